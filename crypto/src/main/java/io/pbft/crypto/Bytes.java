@@ -154,6 +154,12 @@ public final class Bytes implements Comparable<Bytes> {
         return size == bytes.length ? bytes : toByteArray();
     }
 
+    /** Whether {@code part} stands here from {@code index} on, where there is room for it. */
+    boolean hasAt(int index, byte[] part) {
+        int from = start + Objects.checkFromIndexSize(index, part.length, size);
+        return Arrays.equals(bytes, from, from + part.length, part, 0, part.length);
+    }
+
     /** What it keeps in memory. */
     int allocated() {
         return bytes.length;

@@ -1,7 +1,6 @@
 package io.pbft.crypto;
 
 import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
 import java.util.Arrays;
 import java.util.HexFormat;
 
@@ -12,14 +11,6 @@ public final class Digest implements Comparable<Digest> {
 
     public static final Digest ZERO = new Digest(new byte[SIZE]);
 
-    private static final ThreadLocal<MessageDigest> SHA_256 = ThreadLocal.withInitial(() -> {
-        try {
-            return MessageDigest.getInstance("SHA-256");
-        } catch (NoSuchAlgorithmException e) {
-            throw new IllegalStateException("every Java platform has SHA-256", e);
-        }
-    });
-
     private final byte[] bytes;
 
     private Digest(byte[] bytes) {
@@ -28,32 +19,40 @@ public final class Digest implements Comparable<Digest> {
 
     /** The digest of {@code content}. */
     public static Digest of(byte[] content) {
-        return new Digest(SHA_256.get().digest(content));
+        return new Digest(Sha256.forBytes(content.length).digest(content));
     }
 
     /** The digest of {@code length} bytes of {@code content} from {@code offset} on. */
     public static Digest of(byte[] content, int offset, int length) {
-        MessageDigest sha = SHA_256.get();
+        MessageDigest sha = Sha256.forBytes(length);
         sha.update(content, offset, length);
         return new Digest(sha.digest());
     }
 
     public static Digest of(Bytes content) {
-        MessageDigest sha = SHA_256.get();
+        MessageDigest sha = Sha256.forBytes(content.size());
         content.addTo(sha);
+        return new Digest(sha.digest());
+    }
+
+    /** The digest of {@code head} and then {@code tail}, neither of which is copied. */
+    public static Digest ofBoth(Bytes head, Bytes tail) {
+        MessageDigest sha = Sha256.forBytes((long) head.size() + tail.size());
+        head.addTo(sha);
+        tail.addTo(sha);
         return new Digest(sha.digest());
     }
 
     /** The digest of a tag byte and then {@code content}: how a leaf is told apart from an inner node. */
     public static Digest ofTagged(byte tag, byte[] content) {
-        MessageDigest sha = SHA_256.get();
+        MessageDigest sha = Sha256.forBytes(content.length);
         sha.update(tag);
         sha.update(content);
         return new Digest(sha.digest());
     }
 
     public static Digest ofTagged(byte tag, Bytes content) {
-        MessageDigest sha = SHA_256.get();
+        MessageDigest sha = Sha256.forBytes(content.size());
         sha.update(tag);
         content.addTo(sha);
         return new Digest(sha.digest());
@@ -61,7 +60,7 @@ public final class Digest implements Comparable<Digest> {
 
     /** The digest of a tag byte and then {@code left} and {@code right}: how the trees of this project hash. */
     public static Digest ofNode(byte tag, Digest left, Digest right) {
-        MessageDigest sha = SHA_256.get();
+        MessageDigest sha = Sha256.forBytes(2 * SIZE);
         sha.update(tag);
         sha.update(left.bytes);
         sha.update(right.bytes);
@@ -88,6 +87,11 @@ public final class Digest implements Comparable<Digest> {
     public static Digest fromHex(String hex) {
         byte[] bytes = HexFormat.of().parseHex(hex);
         return copyOf(bytes, 0, bytes.length);
+    }
+
+    /** Whether this digest stands in {@code source} from {@code offset} on, where there is room for one. */
+    public boolean isAt(Bytes source, int offset) {
+        return source.hasAt(offset, bytes);
     }
 
     public Bytes toBytes() {

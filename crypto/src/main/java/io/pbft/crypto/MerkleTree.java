@@ -1,6 +1,7 @@
 package io.pbft.crypto;
 
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
 
@@ -23,7 +24,7 @@ import java.util.Optional;
  */
 public final class MerkleTree {
     private static final byte LEAF_TAG = 0x00;
-    private static final byte NODE_TAG = 0x01;
+    static final byte NODE_TAG = 0x01;
 
     /** The root of no leaves: SHA-256 of the empty string (RFC 9162, section 2.1.1). */
     public static final Digest EMPTY_ROOT = Digest.of(Bytes.EMPTY);
@@ -87,16 +88,17 @@ public final class MerkleTree {
         if (index < 0 || index >= size()) {
             throw new IndexOutOfBoundsException("no leaf " + index + " in a tree of " + size());
         }
-        List<Digest> path = new ArrayList<>(levels.size());
+        Digest[] path = new Digest[levels.size() - 1];
+        int steps = 0;
         int node = index;
         for (Digest[] level : levels) {
             int neighbour = node ^ 1;
             if (neighbour < level.length) {
-                path.add(level[neighbour]);
+                path[steps++] = level[neighbour];
             }
             node >>= 1;
         }
-        return List.copyOf(path);
+        return List.of(steps == path.length ? path : Arrays.copyOf(path, steps));
     }
 
     /**
@@ -105,31 +107,7 @@ public final class MerkleTree {
      * proves something only to one who compares it with a root that is trusted.
      */
     public static Optional<Digest> rootOf(Digest leafHash, int index, int size, List<Digest> path) {
-        if (index < 0 || index >= size) {
-            return Optional.empty();
-        }
-        // node and last are the place of our node, and of the last node, on the level that the loop has reached.
-        int node = index;
-        int last = size - 1;
-        Digest hash = leafHash;
-        for (Digest neighbour : path) {
-            if (last == 0) {
-                return Optional.empty();
-            }
-            if ((node & 1) == 1 || node == last) {
-                hash = Digest.ofNode(NODE_TAG, neighbour, hash);
-                // A last node without a neighbour was lifted: go up to where it has one on its left.
-                while ((node & 1) == 0 && node != 0) {
-                    node >>= 1;
-                    last >>= 1;
-                }
-            } else {
-                hash = Digest.ofNode(NODE_TAG, hash, neighbour);
-            }
-            node >>= 1;
-            last >>= 1;
-        }
-        return last == 0 ? Optional.of(hash) : Optional.empty();
+        return new MerklePaths().rootOf(leafHash, index, size, path);
     }
 
     /**

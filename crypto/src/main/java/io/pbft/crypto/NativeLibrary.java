@@ -29,4 +29,9 @@ final class NativeLibrary {
             return Optional.empty();
         }
     }
+
+    /** Loads nothing. */
+    static boolean is(Provider provider) {
+        return provider.getClass().getName().equals(PROVIDER);
+    }
 }

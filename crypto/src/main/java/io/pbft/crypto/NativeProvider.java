@@ -65,6 +65,12 @@ public final class NativeProvider extends Provider {
         return library.isPresent();
     }
 
+    /** Whether it is for {@link #register} that the platform has chosen {@code provider}. */
+    static boolean hasPutFirst(Provider provider) {
+        // In this order: to look for one that is not there loads all that the platform has.
+        return NativeLibrary.is(provider) && Security.getProvider(NAME) != null;
+    }
+
     @Override
     public @Nullable Service getService(String type, String algorithm) {
         // The library's own service: whoever looks it up gets an object of the library, whose jar is signed, as some

@@ -11,7 +11,9 @@ import java.security.Security;
 import java.security.Signature;
 import java.security.spec.ECGenParameterSpec;
 import java.util.Arrays;
+import java.util.List;
 import java.util.Random;
+import java.util.concurrent.FutureTask;
 import javax.crypto.Cipher;
 import javax.crypto.KeyAgreement;
 import javax.crypto.spec.GCMParameterSpec;
@@ -55,6 +57,16 @@ class NativeProviderTest {
         assertThat(MessageDigest.getInstance("SHA-512").getProvider().getName()).isEqualTo(PLATFORM_DIGESTS);
         assertThat(Cipher.getInstance("AES/CBC/PKCS5Padding").getProvider().getName())
                 .isEqualTo(PLATFORM_SEALS);
+    }
+
+    @Test
+    void whatIsShortIsHashedByThePlatform() throws Exception {
+        FutureTask<List<String>> providers = new FutureTask<>(() -> List.of(
+                Sha256.forBytes(Sha256.SHORT_BYTES_MAX).getProvider().getName(),
+                Sha256.forBytes(Sha256.SHORT_BYTES_MAX + 1).getProvider().getName()));
+        // A thread keeps the engines that it began with.
+        new Thread(providers).start();
+        assertThat(providers.get()).containsExactly(PLATFORM_DIGESTS, "AmazonCorrettoCryptoProvider");
     }
 
     @Test

@@ -11,6 +11,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The canonical encoding of everything that travels, is signed, or is kept (docs/wire-format.md has it byte by byte).
@@ -66,13 +67,30 @@ public final class Codec {
     }
 
     /**
-     * Gives {@code sink} what {@link #encode(Message)} makes, in memory that is used again: it must have taken its bytes when it
-     * returns, and not encode anything itself.
+     * Gives {@code sink} what {@link #encode(Message)} makes, in one piece or several, in memory that is used again: it
+     * must have taken the bytes of each when it returns, and not encode anything itself.
      *
      * @throws IllegalArgumentException as above
      */
     public static void encode(Message message, Consumer<ByteBuffer> sink) {
+        if (message instanceof Decision decision) {
+            Bytes batch = encodingAtHand(decision.batch());
+            if (batch != null && batch.size() <= Limits.BATCH_BYTES_MAX) {
+                WireWriter head = WireWriter.scratch();
+                head.raw(MessageType.DECISION.code());
+                StatementCodec.putCommitCertificate(head, decision.certificate());
+                sink.accept(head.written());
+                sink.accept(batch.asReadOnlyBuffer());
+                return;
+            }
+        }
         sink.accept(encoded(message).written());
+    }
+
+    /** Where it stands in the frame of its proposal; null where that is not in memory. */
+    private static @Nullable Bytes encodingAtHand(Batch batch) {
+        Bytes frame = batch.frame();
+        return frame == null ? null : frame.view(PROPOSAL_HEAD_BYTES, frame.size());
     }
 
     private static WireWriter encoded(Message message) {
@@ -197,9 +215,9 @@ public final class Codec {
 
     /** What {@link Batch#digest} remembers. */
     static Digest computeDigest(Batch batch) {
-        Bytes frame = batch.frame();
-        if (frame != null) {
-            return Digest.of(frame.view(PROPOSAL_HEAD_BYTES, frame.size()));
+        Bytes encoding = encodingAtHand(batch);
+        if (encoding != null) {
+            return Digest.of(encoding);
         }
         WireWriter out = WireWriter.scratch();
         putBatch(out, batch);
@@ -208,6 +226,10 @@ public final class Codec {
 
     static Digest computeDigest(Statement statement) {
         WireWriter out = WireWriter.scratch();
+        if (statement instanceof Request request) {
+            StatementCodec.putRequestHead(out, request);
+            return Digest.ofBoth(out.toBytes(), request.packed().encoding());
+        }
         StatementCodec.put(out, statement);
         return out.digest();
     }
@@ -429,7 +451,9 @@ public final class Codec {
             putResult(out, item.result());
             out.u32(item.index());
             out.u32(item.path().size());
-            item.path().forEach(out::digest);
+            for (int i = 0; i < item.path().size(); i++) {
+                out.digest(item.path().get(i));
+            }
         }
     }
 
@@ -439,7 +463,7 @@ public final class Codec {
         List<Item> items = new ArrayList<>(count);
         int previous = -1;
         for (int i = 0; i < count; i++) {
-            Item item = item(in);
+            Item item = item(in, i == 0 ? List.of() : items.get(i - 1).path());
             if (item.index() <= previous) {
                 throw in.malformed(Reason.OUT_OF_ORDER, "items", "an index above " + previous, item.index());
             }
@@ -449,16 +473,17 @@ public final class Codec {
         return new Reply(root, items);
     }
 
-    private static Item item(WireReader in) {
+    /** @param before the path of the item before: neighbours have most of their digests in common */
+    private static Item item(WireReader in, List<Digest> before) {
         ReplyLeaf leaf = leaf(in);
         Optional<Bytes> result = result(in);
         int index = in.u32("index", Limits.REPLY_LEAVES_MAX - 1);
         int count = in.count("path", Limits.MERKLE_PATH_MAX, Digest.SIZE);
-        List<Digest> path = new ArrayList<>(count);
+        Digest[] path = new Digest[count];
         for (int i = 0; i < count; i++) {
-            path.add(in.digest("path"));
+            path[i] = i < before.size() ? in.digest("path", before.get(i)) : in.digest("path");
         }
-        return new Item(leaf, result, index, path);
+        return new Item(leaf, result, index, List.of(path));
     }
 
     private static void putLeaf(WireWriter out, ReplyLeaf leaf) {

@@ -1,6 +1,7 @@
 package io.pbft.protocol;
 
 import io.pbft.crypto.Bytes;
+import java.nio.ByteBuffer;
 import java.util.AbstractList;
 import java.util.List;
 import java.util.RandomAccess;
@@ -26,13 +27,21 @@ final class Operations extends AbstractList<Bytes> implements RandomAccess {
         if (operations instanceof Operations same) {
             return same;
         }
-        WireWriter out = new WireWriter();
         int[] ends = new int[operations.size()];
+        int size = 0;
         for (int i = 0; i < ends.length; i++) {
-            out.bytes(operations.get(i));
-            ends[i] = out.size();
+            size = Math.addExact(size, Integer.BYTES + operations.get(i).size());
+            ends[i] = size;
         }
-        return new Operations(out.toBytes(), ends);
+        byte[] encoding = new byte[size];
+        ByteBuffer out = ByteBuffer.wrap(encoding);
+        for (int i = 0; i < ends.length; i++) {
+            Bytes operation = operations.get(i);
+            out.putInt(operation.size());
+            operation.copyTo(encoding, out.position());
+            out.position(ends[i]);
+        }
+        return new Operations(Bytes.wrap(encoding), ends);
     }
 
     /** The same, in memory of their own unless they are most of what they are a part of. */
@@ -66,9 +75,9 @@ final class Operations extends AbstractList<Bytes> implements RandomAccess {
         return encoding.size() - ends.length * Integer.BYTES;
     }
 
-    /** Appends all as they stand in a request's encoding, after their count. */
-    void put(WireWriter out) {
-        out.raw(encoding);
+    /** All as they stand in a request's encoding, after their count. */
+    Bytes encoding() {
+        return encoding;
     }
 
     private int start(int index) {

@@ -115,13 +115,18 @@ final class StatementCodec {
     // REQUEST
 
     static void putRequest(WireWriter out, Request request) {
+        putRequestHead(out, request);
+        out.raw(request.packed().encoding());
+    }
+
+    /** All that stands before its operations. */
+    static void putRequestHead(WireWriter out, Request request) {
         out.u32(request.client());
         out.i64(request.epoch());
         out.i64(request.lowest());
         out.i64(request.first());
         out.u8(request.replier() + 1);
         out.u32(request.packed().size());
-        request.packed().put(out);
     }
 
     static Signed<Request> signedRequest(WireReader in) {

@@ -2,6 +2,7 @@ package io.pbft.protocol;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
+import io.pbft.crypto.MerklePaths;
 import io.pbft.crypto.MerkleTree;
 import io.pbft.crypto.PublicKey;
 import io.pbft.crypto.SignatureScheme;
@@ -386,9 +387,11 @@ public final class Verifier {
             }
         }
         signature(reply.root());
+        MerklePaths paths = new MerklePaths();
+        Optional<Digest> signed = Optional.of(root.root());
         for (Reply.Item item : reply.items()) {
             Digest leaf = MerkleTree.leafHash(Codec.leafBytes(item.leaf()));
-            if (!MerkleTree.verify(root.root(), leaf, item.index(), root.leaves(), item.path())) {
+            if (!paths.rootOf(leaf, item.index(), root.leaves(), item.path()).equals(signed)) {
                 throw new Refused(Rejection.BAD_PATH, "leaf " + item.index() + " of " + root.leaves());
             }
             resultMatches(item.leaf().result(), item.result());

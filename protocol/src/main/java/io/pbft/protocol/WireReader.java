@@ -139,6 +139,16 @@ public final class WireReader {
         return digest;
     }
 
+    /** The same; {@code likely} itself, and no copy, where that is what follows. */
+    Digest digest(String field, Digest likely) {
+        need(Digest.SIZE, field);
+        if (!likely.isAt(source, position)) {
+            return digest(field);
+        }
+        position += Digest.SIZE;
+        return likely;
+    }
+
     public Signature signature(String field) {
         need(Signature.SIZE, field);
         Signature signature = Signature.copyOf(source, position);

@@ -8,6 +8,7 @@ import io.pbft.crypto.Digest;
 import io.pbft.crypto.Signature;
 import io.pbft.protocol.MalformedMessage.Reason;
 import java.lang.management.ManagementFactory;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
@@ -136,6 +137,38 @@ class CodecTest {
             assertThat(Codec.frame(message)).isEqualTo(encoding);
             assertThat(Codec.frame(message)).isEqualTo(encoding);
         }
+    }
+
+    @Test
+    void thePiecesOfADecisionAreItsEncodingWhereverItsBatchComesFrom() {
+        Messages messages = new Messages(9);
+        for (int i = 0; i < 100; i++) {
+            Proposal own = (Proposal) messages.next(MessageType.PROPOSAL);
+            Proposal decoded = (Proposal) Codec.decode(Bytes.wrap(Codec.encode(own)));
+            CommitCertificate certificate = ((Decision) messages.next(MessageType.DECISION)).certificate();
+            for (Batch batch : List.of(own.batch(), decoded.batch())) {
+                Decision decision = new Decision(certificate, batch);
+                byte[] whole = Codec.encode(decision);
+                ByteBuffer pieces = ByteBuffer.allocate(whole.length);
+                Codec.encode(decision, pieces::put);
+                assertThat(pieces.flip()).isEqualTo(ByteBuffer.wrap(whole));
+            }
+        }
+    }
+
+    @Test
+    void thePathsOfAReplyShareTheDigestsThatTheyHaveInCommon() {
+        Digest other = Digest.of(Bytes.utf8("other"));
+        ReplyLeaf leaf = new ReplyLeaf(0, 1, 1, 1, 1, DIGEST, Outcome.EXECUTED, DIGEST);
+        Reply reply = new Reply(
+                new Signed<>(new ReplyRoot(0, DIGEST, 5, 0), SIGNATURE),
+                List.of(
+                        new Reply.Item(leaf, Optional.empty(), 0, List.of(DIGEST, DIGEST)),
+                        new Reply.Item(leaf, Optional.empty(), 1, List.of(other, DIGEST, other))));
+        Reply decoded = (Reply) Codec.decode(Codec.encode(reply));
+        assertThat(decoded).isEqualTo(reply);
+        assertThat(decoded.items().get(1).path().get(1))
+                .isSameAs(decoded.items().get(0).path().get(1));
     }
 
     @Test
