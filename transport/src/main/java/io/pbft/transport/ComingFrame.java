@@ -22,7 +22,13 @@ final class ComingFrame {
      */
     ComingFrame(int size, int there) {
         this.size = size;
-        this.bytes = new byte[Math.min(size, Math.max(there, FIRST_BYTES))];
+        // So that the last step of growing is a whole one: a frame just over a megabyte is not copied for its last
+        // bytes.
+        int first = size;
+        while (first > Math.max(there, FIRST_BYTES)) {
+            first = (first - 1) / GROWTH + 1;
+        }
+        this.bytes = new byte[first];
     }
 
     /** Takes what there is of it. Whether it is whole. */

@@ -165,11 +165,16 @@ final class PeerConnection extends ByteToMessageDecoder implements Inbound {
         }
         boolean wrote = false;
         while (current.channel().isWritable()) {
-            ByteBuf packed = pack(current);
-            if (packed == null) {
+            Bytes frame = outbox.poll(Integer.MAX_VALUE);
+            if (frame == null) {
                 break;
             }
-            current.write(packed);
+            // There may be many clients. What they leave unread stays out of the heap.
+            if (frame.size() > PACK_BYTES && peer.isReplica()) {
+                writeInPlace(current, frame);
+            } else {
+                current.write(pack(current, frame));
+            }
             wrote = true;
         }
         if (wrote) {
@@ -191,12 +196,18 @@ final class PeerConnection extends ByteToMessageDecoder implements Inbound {
         }
     }
 
-    /** The next frames in one buffer: as many as fit into {@link #PACK_BYTES}, or one that is larger. */
-    private @Nullable ByteBuf pack(ChannelHandlerContext current) {
-        Bytes frame = outbox.poll(Integer.MAX_VALUE);
-        if (frame == null) {
-            return null;
-        }
+    /** TLS reads a large frame where it stands, but for the beginning, which shares a record with its length. */
+    private void writeInPlace(ChannelHandlerContext current, Bytes frame) {
+        int first = PACK_BYTES - HEADER_BYTES;
+        ByteBuf beginning = current.alloc().buffer(PACK_BYTES).writeInt(frame.size());
+        current.write(beginning.writeBytes(frame.view(0, first).asReadOnlyBuffer()));
+        current.write(Unpooled.wrappedBuffer(frame.view(first, frame.size()).asReadOnlyBuffer()));
+        counters.frameOut(frame.size());
+    }
+
+    /** A frame and the next ones in one buffer: as many as fit into {@link #PACK_BYTES}, or one that is larger. */
+    private ByteBuf pack(ChannelHandlerContext current, Bytes first) {
+        Bytes frame = first;
         ByteBuf packed = current.alloc().buffer(Math.max(PACK_BYTES, HEADER_BYTES + frame.size()));
         while (frame != null) {
             packed.writeInt(frame.size());

@@ -1,13 +1,6 @@
 package io.pbft.transport;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import io.netty.channel.ChannelHandlerContext;
-import io.netty.channel.ChannelPromise;
-import io.netty.handler.ssl.ClientAuth;
-import io.netty.handler.ssl.SslContext;
-import io.netty.handler.ssl.SslContextBuilder;
-import io.netty.handler.ssl.SslHandler;
-import io.netty.handler.ssl.SslProvider;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.KeyFiles;
@@ -36,12 +29,14 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
-import java.util.concurrent.Executor;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
+import javax.net.ssl.KeyManager;
+import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLEngine;
-import javax.net.ssl.SSLException;
 import javax.net.ssl.SSLPeerUnverifiedException;
 import javax.net.ssl.SSLSession;
+import javax.net.ssl.TrustManager;
 import javax.net.ssl.X509ExtendedKeyManager;
 import javax.net.ssl.X509ExtendedTrustManager;
 import org.bouncycastle.asn1.ASN1ObjectIdentifier;
@@ -177,34 +172,32 @@ final class Tls {
     }
 
     /** What accepts connections: from any registered node that is to dial this one. */
-    SslContext server() {
-        try {
-            return SslContextBuilder.forServer(new OwnKey())
-                    .sslProvider(SslProvider.JDK)
-                    .protocols("TLSv1.3")
-                    .ciphers(CIPHERS)
-                    .clientAuth(ClientAuth.REQUIRE)
-                    .trustManager(new PinnedKeys(this::mayDialUs))
-                    .build();
-        } catch (SSLException e) {
-            throw new IllegalStateException("cannot set up TLS 1.3 with an Ed25519 certificate", e);
-        }
+    Supplier<SSLEngine> server() {
+        return engines(this::mayDialUs, false);
     }
 
     /** What dials: {@code peer} and no one else. */
-    SslContext client(NodeId peer) {
+    Supplier<SSLEngine> client(NodeId peer) {
+        return engines(peer::equals, true);
+    }
+
+    /** Not by Netty's builder: that reads the platform's trusted certificates and tries an RSA key, in every process anew. */
+    private Supplier<SSLEngine> engines(Predicate<NodeId> expected, boolean dials) {
+        SSLContext context;
         try {
-            return SslContextBuilder.forClient()
-                    .keyManager(new OwnKey())
-                    .sslProvider(SslProvider.JDK)
-                    .protocols("TLSv1.3")
-                    .ciphers(CIPHERS)
-                    .endpointIdentificationAlgorithm(null)
-                    .trustManager(new PinnedKeys(peer::equals))
-                    .build();
-        } catch (SSLException e) {
+            context = SSLContext.getInstance("TLS");
+            context.init(new KeyManager[] {new OwnKey()}, new TrustManager[] {new PinnedKeys(expected)}, null);
+        } catch (GeneralSecurityException e) {
             throw new IllegalStateException("cannot set up TLS 1.3 with an Ed25519 certificate", e);
         }
+        return () -> {
+            SSLEngine engine = context.createSSLEngine();
+            engine.setUseClientMode(dials);
+            engine.setNeedClientAuth(!dials);
+            engine.setEnabledProtocols(new String[] {"TLSv1.3"});
+            engine.setEnabledCipherSuites(CIPHERS.toArray(new String[0]));
+            return engine;
+        };
     }
 
     /** Of two nodes one dials the other. */
@@ -290,36 +283,6 @@ final class Tls {
         @Override
         public byte[] getSignature() {
             return signer.sign(content.toByteArray()).toByteArray();
-        }
-    }
-
-    /**
-     * Keeps to itself what fails after the channel has closed: by then nobody is left in the pipeline to take it, and
-     * Netty would log a warning for each stranger.
-     */
-    static final class Handler extends SslHandler {
-        Handler(SSLEngine engine, Executor tasks) {
-            super(engine, false, tasks);
-        }
-
-        /**
-         * Before the handshake has ended there is nobody to say goodbye to. Netty would try, and where the handshake fails
-         * meanwhile it would complete one promise twice, and log that.
-         */
-        @Override
-        public void close(ChannelHandlerContext context, ChannelPromise promise) throws Exception {
-            if (handshakeFuture().isSuccess()) {
-                super.close(context, promise);
-            } else {
-                context.close(promise);
-            }
-        }
-
-        @Override
-        public void exceptionCaught(ChannelHandlerContext context, Throwable cause) throws Exception {
-            if (context.channel().isOpen()) {
-                super.exceptionCaught(context, cause);
-            }
         }
     }
 

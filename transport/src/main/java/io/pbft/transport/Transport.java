@@ -13,7 +13,6 @@ import io.netty.channel.group.ChannelGroup;
 import io.netty.channel.group.ChannelGroupFuture;
 import io.netty.channel.group.DefaultChannelGroup;
 import io.netty.channel.socket.SocketChannel;
-import io.netty.handler.ssl.SslContext;
 import io.netty.handler.ssl.SslHandler;
 import io.netty.util.concurrent.GlobalEventExecutor;
 import io.pbft.crypto.Bytes;
@@ -31,6 +30,8 @@ import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
+import javax.net.ssl.SSLEngine;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -307,7 +308,7 @@ public final class Transport implements AutoCloseable {
     // Accepting
 
     private void listen(InetSocketAddress address) {
-        SslContext context = tls.server();
+        Supplier<SSLEngine> engines = tls.server();
         ServerBootstrap bootstrap = new ServerBootstrap()
                 .group(threads.eventLoops())
                 .channelFactory(Sockets::server)
@@ -321,7 +322,7 @@ public final class Transport implements AutoCloseable {
                 .childHandler(new ChannelInitializer<SocketChannel>() {
                     @Override
                     protected void initChannel(SocketChannel channel) {
-                        accept(channel, context);
+                        accept(channel, engines);
                     }
                 });
         ChannelFuture bound = bootstrap.bind(address).awaitUninterruptibly();
@@ -351,7 +352,7 @@ public final class Transport implements AutoCloseable {
                 cause);
     }
 
-    private void accept(SocketChannel channel, SslContext context) {
+    private void accept(SocketChannel channel, Supplier<SSLEngine> engines) {
         InetAddress address = channel.remoteAddress().getAddress();
         Incident refused = handshakes.enter(address);
         if (refused != null) {
@@ -367,7 +368,7 @@ public final class Transport implements AutoCloseable {
         };
         var timeIsUp = channel.eventLoop().schedule(leave, config.timing().handshakeMillisMax(), TimeUnit.MILLISECONDS);
         channels.add(channel);
-        install(channel, context, tls::mayDialUs, false, () -> {
+        install(channel, engines, tls::mayDialUs, false, () -> {
             timeIsUp.cancel(false);
             leave.run();
         });
@@ -376,7 +377,7 @@ public final class Transport implements AutoCloseable {
     // Dialling
 
     private Dialer dialer(NodeId peer, InetSocketAddress address) {
-        SslContext context = tls.client(peer);
+        Supplier<SSLEngine> engines = tls.client(peer);
         EventLoop eventLoop = config.listen().isPresent() ? threads.eventLoops().next() : home;
         Bootstrap bootstrap = new Bootstrap()
                 .group(eventLoop)
@@ -391,7 +392,7 @@ public final class Transport implements AutoCloseable {
                     @Override
                     protected void initChannel(SocketChannel channel) {
                         channels.add(channel);
-                        install(channel, context, peer::equals, true, () -> {});
+                        install(channel, engines, peer::equals, true, () -> {});
                     }
                 });
         return new Dialer(peer, address, bootstrap, config.timing(), counters, threads.resolver(), eventLoop);
@@ -399,11 +400,11 @@ public final class Transport implements AutoCloseable {
 
     private void install(
             SocketChannel channel,
-            SslContext context,
+            Supplier<SSLEngine> engines,
             Predicate<NodeId> expected,
             boolean dialled,
             Runnable authenticated) {
-        SslHandler ssl = new Tls.Handler(context.newEngine(channel.alloc()), threads.handshaker());
+        SslHandler ssl = new TlsHandler(engines.get(), threads.handshaker());
         ssl.setHandshakeTimeoutMillis(config.timing().handshakeMillisMax());
         ssl.setCloseNotifyFlushTimeoutMillis(CLOSE_NOTIFY_MILLIS_MAX);
         channel.pipeline()

@@ -38,4 +38,19 @@ class ComingFrameTest {
         assertThat(frame.take(Unpooled.wrappedBuffer(new byte[100_000]))).isFalse();
         assertThat(frame.allocated()).isLessThanOrEqualTo(400_000);
     }
+
+    @Test
+    void growingCopiesAThirdOfAFrameAtMost() {
+        for (int size : new int[] {ComingFrame.FIRST_BYTES + 1, 300_000, 1 << 20, (1 << 20) + 4_000}) {
+            ComingFrame frame = new ComingFrame(size, 0);
+            int copied = 0;
+            boolean whole = false;
+            while (!whole) {
+                int before = frame.allocated();
+                whole = frame.take(Unpooled.wrappedBuffer(new byte[1_000]));
+                copied += frame.allocated() == before ? 0 : before;
+            }
+            assertThat(copied).as("of %d bytes", size).isLessThanOrEqualTo(size / 3);
+        }
+    }
 }

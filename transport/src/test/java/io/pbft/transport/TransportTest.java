@@ -208,7 +208,7 @@ class TransportTest {
         net.start(R0, at0);
         Transport replica1 = net.start(R1, at1);
         at1.awaitUp(R0);
-        int[] sizes = {1, 3, 16_379, 16_380, 16_381, 100_000, 1, 5_000_000, 2, 65_535, 65_536};
+        int[] sizes = {1, 3, 16_379, 16_380, 16_381, 16_384, 16_385, 100_000, 1, 5_000_000, 2, 65_535, 65_536};
         for (int round = 0; round < 3; round++) {
             for (int size : sizes) {
                 assertThat(replica1.send(R0, Lane.BULK, patterned(size))).isTrue();
