@@ -20,8 +20,11 @@ final class LmdbBuffers extends BufferProxy<ByteBuffer> {
     /** A window begins at a multiple of this, and reaches as far as a buffer can: every record that begins here ends here. */
     private static final int WINDOW_BITS = 30;
 
-    /** Remembered windows: LMDB's map, and the heap where it keeps the pages that a transaction changes. */
-    private static final int WINDOWS = 16;
+    /**
+     * Remembered windows: LMDB's map, and the heap where it keeps the pages that a transaction changes.
+     * The two often lie the map's size apart, a power of two. So this is a prime, or they would take each other's place in turn.
+     */
+    private static final int WINDOWS = 61;
 
     /** Stands where LMDB has shown nothing yet, and where only a size is handed in. */
     private static final ByteBuffer NOTHING = ByteBuffer.allocateDirect(0);
@@ -90,7 +93,7 @@ final class LmdbBuffers extends BufferProxy<ByteBuffer> {
     }
 
     private ByteBuffer window(long number) {
-        int place = (int) number & (WINDOWS - 1);
+        int place = Math.floorMod(number, WINDOWS);
         Window window = windows[place];
         if (window == null || window.number() != number) {
             window = new Window(number, MEMORY.newDirectByteBuffer(number << WINDOW_BITS, Integer.MAX_VALUE));

@@ -17,8 +17,8 @@ import java.util.stream.Stream;
  * be used again. A spare has its blocks on the disk already, so that a synchronous write to it changes no metadata.
  */
 final class SegmentFiles {
-    /** Spares beyond these are deleted. */
-    static final int SPARES_MAX = 2;
+    /** Spares beyond these are deleted. So many segments become free at once where a checkpoint ends a full log. */
+    static final int SPARES_MAX = 4;
 
     private static final Pattern SEGMENT = Pattern.compile("segment-(\\d{12})");
     private static final Pattern SPARE = Pattern.compile("spare-\\d{12}");
@@ -75,7 +75,11 @@ final class SegmentFiles {
     /** Makes a segment that is not needed any more a spare, or deletes it. Becomes durable some time. */
     static void retire(Path folder, long number) throws IOException {
         Path file = segment(folder, number);
-        boolean keep = Files.size(file) == JournalFormat.SEGMENT_BYTES
+        long size = Files.size(file);
+        // A segment ends where the next group does not fit, so one of large groups never reaches its full size.
+        boolean keep = size >= JournalFormat.SEGMENT_BYTES / 2
+                && size <= JournalFormat.SEGMENT_BYTES
+                && size % JournalFormat.BLOCK_BYTES == 0
                 && spares(folder).size() < SPARES_MAX;
         if (keep) {
             Files.move(file, folder.resolve("spare-%012d".formatted(number)), StandardCopyOption.REPLACE_EXISTING);

@@ -30,8 +30,11 @@ final class SegmentWriter {
     /** A segment that is not full grows by so much. */
     static final int GROWTH_BYTES = 1 << 20;
 
-    /** The buffer is this large, except while a group needs more. */
+    /** The buffer is this large, except while groups need more. */
     private static final int BUFFER_BYTES = 1 << 20;
+
+    /** A larger one goes after so many groups in a row that did not need it: a new one costs more than a write of its size. */
+    private static final int SMALL_GROUPS_MAX = 256;
 
     /** A segment that is complete. {@code highest} as in {@link JournalScan.Segment}. */
     private record Past(long number, long highest) {}
@@ -47,6 +50,7 @@ final class SegmentWriter {
     private final ByteBuffer zeros = ByteBuffer.allocateDirect(GROWTH_BYTES);
     private ByteBuffer buffer = ByteBuffer.allocateDirect(BUFFER_BYTES);
     private ByteBuffer view = buffer.duplicate();
+    private int smallGroups;
     private @Nullable UninterruptibleFile file;
     private long segment;
     private long position;
@@ -189,7 +193,9 @@ final class SegmentWriter {
 
     private void beginGroup() {
         records = 0;
-        if (buffer.capacity() > BUFFER_BYTES) {
+        smallGroups = buffer.position() > BUFFER_BYTES / 2 ? 0 : Math.min(smallGroups + 1, SMALL_GROUPS_MAX);
+        boolean huge = buffer.capacity() > 2 * GROUP_BYTES_MAX;
+        if (huge || (buffer.capacity() > BUFFER_BYTES && smallGroups == SMALL_GROUPS_MAX)) {
             buffer = ByteBuffer.allocateDirect(BUFFER_BYTES);
             view = buffer.duplicate();
         }
@@ -254,10 +260,8 @@ final class SegmentWriter {
         long oldest = oldestNeeded();
         int bytes = buffer.position() - JournalFormat.GROUP_HEAD_BYTES;
         format.putGroupHead(buffer, new GroupHead(lastGroup + 1, oldest, records, bytes));
-        while (buffer.position() % JournalFormat.BLOCK_BYTES != 0) {
-            buffer.put((byte) 0);
-        }
-        int size = buffer.position();
+        int size = JournalFormat.padded(buffer.position());
+        buffer.put(zeros.clear().limit(size - buffer.position()));
         current().write(buffer.flip(), position);
         position += size;
         if (position > allocated) {

@@ -18,6 +18,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.LinkedBlockingQueue;
+import java.util.stream.LongStream;
 import java.util.zip.CRC32C;
 import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.Test;
@@ -352,6 +353,33 @@ class SegmentJournalTest {
             assertThat(journal.load())
                     .containsExactly(
                             large(601), entry(Kind.STABLE, 0, 0, "at 300"), entry(Kind.VIEW_CHANGE, 0, 0, "left"));
+        }
+    }
+
+    @Test
+    void aSegmentThatLargeGroupsLeftShortIsUsedAgainAndGrows() throws IOException {
+        Path own = folder.resolve("journal");
+        try (SegmentJournal journal = open()) {
+            for (int seq = 1; seq <= 4; seq++) {
+                appendAndWait(journal, new JournalEntry(Kind.PROPOSAL, seq, 0, StateStoreContract.large(seq, 4 << 20)));
+            }
+            journal.truncate(4);
+            fill(journal, 5, 5);
+            assertThat(SegmentFiles.spares(own)).hasSize(1);
+            assertThat(Files.size(SegmentFiles.spares(own).get(0))).isLessThan(JournalFormat.SEGMENT_BYTES);
+            fill(journal, 6, 150);
+            assertThat(SegmentFiles.spares(own)).isEmpty();
+        }
+        // What the file held before lies behind the last group.
+        try (SegmentJournal journal = open()) {
+            fill(journal, 151, 300);
+            assertThat(segments().get(1)).hasSize(JournalFormat.SEGMENT_BYTES);
+        }
+        try (SegmentJournal journal = open()) {
+            assertThat(journal.load())
+                    .isEqualTo(LongStream.rangeClosed(5, 300)
+                            .mapToObj(SegmentJournalTest::large)
+                            .toList());
         }
     }
 
