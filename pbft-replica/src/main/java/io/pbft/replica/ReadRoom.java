@@ -80,7 +80,7 @@ final class ReadRoom {
     ReadRoom(ProtocolParameters parameters, long bytesMax) {
         this.bytesMax = bytesMax;
         this.partMin = Math.min(PART_MIN, bytesMax);
-        this.patienceTicks = parameters.requestTimeoutMillis() / 8 / parameters.tickMillis();
+        this.patienceTicks = Math.max(1, parameters.requestTimeoutMillis() / 8 / parameters.tickMillis());
     }
 
     /** {@code client} is served, whatever it asked for: the room is for it, too. */

@@ -174,4 +174,21 @@ class ReadRoomTest {
         room.tick(this::answer);
         assertThat(read).isEmpty();
     }
+
+    @Test
+    void aReadWaitsForOneTickHoweverLongTicksAre() {
+        ProtocolParameters coarse = ProtocolParameters.builder()
+                .tickMillis(50)
+                .requestTimeoutMillis(300)
+                .build();
+        ReadRoom slow = new ReadRoom(coarse, LARGE);
+        assertThat(slow.admits(new Effect.Query(0, 1, 1, 1, true, KEY))).isTrue();
+        slow.take(0, LARGE);
+        assertThat(slow.admits(new Effect.Query(0, 2, 1, 1, true, KEY))).isFalse();
+        inFlight.put(2L, new Asked(0, 0));
+
+        slow.tick(this::answer);
+
+        assertThat(read).containsEntry(0, (long) LARGE);
+    }
 }
