@@ -42,10 +42,17 @@ public final class ReplySealer {
         if (answers.isEmpty()) {
             return;
         }
-        List<ReplyLeaf> leaves = answers.stream().map(ReplySealer::leaf).toList();
-        MerkleTree tree = MerkleTree.of(leaves.stream()
-                .map(leaf -> MerkleTree.leafHash(Codec.leafBytes(leaf)))
-                .toList());
+        List<ReplyLeaf> leaves = new ArrayList<>(answers.size());
+        List<Digest> hashes = new ArrayList<>(answers.size());
+        for (int i = 0; i < answers.size(); i++) {
+            Bytes result = answers.get(i).result();
+            // Writes mostly have one and the same result.
+            boolean again = i > 0 && result.equals(answers.get(i - 1).result());
+            ReplyLeaf leaf = leaf(answers.get(i), again ? leaves.get(i - 1).result() : Digest.of(result));
+            leaves.add(leaf);
+            hashes.add(MerkleTree.leafHash(Codec.leafBytes(leaf)));
+        }
+        MerkleTree tree = MerkleTree.of(hashes);
         Signed<ReplyRoot> root = sealer.seal(new ReplyRoot(replies.view(), tree.root(), tree.size(), self))
                 .message();
         Map<Integer, List<Integer>> places = new TreeMap<>();
@@ -64,7 +71,7 @@ public final class ReplySealer {
         });
     }
 
-    private static ReplyLeaf leaf(Effect.UnsignedReply answer) {
+    private static ReplyLeaf leaf(Effect.UnsignedReply answer, Digest result) {
         return new ReplyLeaf(
                 answer.client(),
                 answer.epoch(),
@@ -73,7 +80,7 @@ public final class ReplySealer {
                 answer.timeMillis(),
                 answer.operation(),
                 answer.outcome(),
-                Digest.of(answer.result()));
+                result);
     }
 
     /** One client's share, in messages of bounded size. */

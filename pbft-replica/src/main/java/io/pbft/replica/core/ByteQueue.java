@@ -16,10 +16,11 @@ final class ByteQueue {
     /** By their number: the first byte of a chunk stands at this times {@link #CHUNK_BYTES}. */
     private final TreeMap<Long, byte[]> chunks = new TreeMap<>();
 
-    /** Not more than are in use. */
+    /** Not more than are in use, or than came between the last two removals: as many are likely to come again. */
     private final ArrayDeque<byte[]> spares = new ArrayDeque<>();
 
     private long end;
+    private long endAtRemoval;
 
     /** The position of what is added next. */
     long end() {
@@ -57,7 +58,9 @@ final class ByteQueue {
         Map<Long, byte[]> gone = chunks.headMap(position / CHUNK_BYTES);
         gone.values().forEach(spares::push);
         gone.clear();
-        while (spares.size() > chunks.size()) {
+        long came = (end - endAtRemoval) / CHUNK_BYTES;
+        endAtRemoval = end;
+        while (spares.size() > Math.max(chunks.size(), came)) {
             spares.pop();
         }
     }

@@ -248,7 +248,9 @@ final class ClientTable {
     /** Forgets results that the client has acknowledged. */
     private void acknowledge(Request request, Sessions sessions, Session session) {
         session.low = Math.max(session.low, request.lowest());
-        SortedMap<Long, Cached> below = session.replies.headMap(session.low);
+        // Mostly it has all of them, and a whole map is emptied in one step.
+        boolean all = session.replies.ceilingKey(session.low) == null;
+        SortedMap<Long, Cached> below = all ? session.replies : session.replies.headMap(session.low);
         release(request.client(), sessions, below.values());
         below.clear();
     }

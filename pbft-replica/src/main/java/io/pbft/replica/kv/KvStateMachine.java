@@ -84,8 +84,10 @@ public final class KvStateMachine implements StateMachine {
     }
 
     private static void set(Bytes key, Bytes value, State state) {
-        state.put(key, value);
-        state.emit(key, KvEvent.body(Optional.of(value)));
+        // The event ends with a copy of the value, so the state need not make another.
+        Bytes event = KvEvent.body(Optional.of(value));
+        state.put(key, event.view(event.size() - value.size(), event.size()));
+        state.emit(key, event);
     }
 
     private static KvResult increment(KvOperation.Increment increment, State state) {

@@ -53,4 +53,19 @@ class ByteQueueTest {
         queue.removeBefore(ByteQueue.CHUNK_BYTES);
         assertThatThrownBy(() -> queue.copy(0, 1)).isInstanceOf(InvariantViolation.class);
     }
+
+    /** As a log of large batches does from checkpoint to checkpoint. */
+    @Test
+    void whereMuchComesAndLittleStaysItsRoomIsKeptUntilLessComes() {
+        byte[] much = new byte[10 * ByteQueue.CHUNK_BYTES];
+        queue.add(ByteBuffer.wrap(new byte[ByteQueue.CHUNK_BYTES]));
+        for (int i = 0; i < 3; i++) {
+            queue.add(ByteBuffer.wrap(much));
+            queue.removeBefore(queue.end() - ByteQueue.CHUNK_BYTES);
+            assertThat(queue.allocated()).isEqualTo(11L * ByteQueue.CHUNK_BYTES);
+        }
+        queue.add(ByteBuffer.wrap(new byte[ByteQueue.CHUNK_BYTES]));
+        queue.removeBefore(queue.end() - ByteQueue.CHUNK_BYTES);
+        assertThat(queue.allocated()).isEqualTo(2L * ByteQueue.CHUNK_BYTES);
+    }
 }
