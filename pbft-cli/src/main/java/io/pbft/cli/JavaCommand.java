@@ -11,18 +11,22 @@ import java.util.List;
 /** The command line of another process of this program: the same Java, the same jar. */
 public final class JavaCommand {
     /**
-     * A replica of a cluster on one machine is light: it shares it with the others. A heap that grows late, and memory that is
-     * given back once it is not needed (see {@link HeapKeeper}), cost some more collections. What the log holds lives for a
-     * second or two, until a checkpoint is stable: the survivors' spaces are large enough for that to die in them under a
-     * moderate load, or it would fill the old generation, whose collection stops a replica ten times as long.
+     * Room for what a busy replica keeps, since each step of growing would be a collection of the whole heap. It takes no memory
+     * before its first use, and {@link HeapKeeper} keeps garbage from using it.
+     */
+    private static final String FIRST_HEAP = "-Xms176m";
+
+    /**
+     * A replica of a cluster on one machine is light: it shares it with the others. What the log holds lives for a second or two,
+     * until a checkpoint is stable: the survivors' spaces are large enough for that to die in them under a moderate load, or it
+     * would fill the old generation, whose collection stops a replica ten times as long.
      */
     private static final List<String> HEAP = List.of(
             "-XX:+IgnoreUnrecognizedVMOptions",
-            "-Xms48m",
-            "-Xmx256m",
-            "-XX:NewSize=40m",
-            "-XX:MaxNewSize=40m",
-            "-XX:SurvivorRatio=3",
+            "-Xmx288m",
+            "-XX:NewSize=48m",
+            "-XX:MaxNewSize=48m",
+            "-XX:SurvivorRatio=2",
             "-XX:MinHeapFreeRatio=25",
             "-XX:MaxHeapFreeRatio=45",
             "-XX:-ShrinkHeapInSteps",
@@ -30,17 +34,21 @@ public final class JavaCommand {
             "-XX:TrimNativeHeapInterval=10000");
 
     /**
-     * The optimising compiler has some thousand methods to compile until a replica is as fast as it gets, beside the work itself.
-     * With methods inlined less deep into each other it is done in half of the processor time, and the code is as fast. It begins
-     * later than by default, with what a replica really does most: so the first seconds under load are for the load.
+     * The optimising compiler has some thousand methods to compile until a replica is as fast as it gets, beside the work itself,
+     * and some of them again whenever the load is of another kind. So it gets small pieces, with little inlined, and gets them
+     * early: until then they run in code that counts its steps, which is slow. Loops over a batch are not compiled by themselves,
+     * since their methods soon are. Loading classes is no reason to collect the whole heap.
      */
     static final List<String> COMPILER = List.of(
-            "-XX:MaxInlineLevel=9",
-            "-XX:InlineSmallCode=1200",
-            "-XX:FreqInlineSize=150",
-            "-XX:Tier4InvocationThreshold=20000",
-            "-XX:Tier4MinInvocationThreshold=2400",
-            "-XX:Tier4CompileThreshold=60000");
+            "-XX:MaxInlineLevel=6",
+            "-XX:MaxRecursiveInlineLevel=0",
+            "-XX:InlineSmallCode=700",
+            "-XX:FreqInlineSize=75",
+            "-XX:Tier4InvocationThreshold=3000",
+            "-XX:Tier4CompileThreshold=10000",
+            "-XX:Tier3BackEdgeThreshold=200000",
+            "-XX:Tier4BackEdgeThreshold=400000",
+            "-XX:MetaspaceSize=96m");
 
     /** Buffers are pooled by the older of Netty's allocators, and none is watched for being lost: that looks at stack traces. */
     private static final List<String> NETWORK =
@@ -74,13 +82,20 @@ public final class JavaCommand {
 
     /** Of the JVM that a replica runs in; those of this one are the last of them. */
     public static List<String> replicaOptions() {
+        return replicaOptions(inherited(ManagementFactory.getRuntimeMXBean().getInputArguments()));
+    }
+
+    static List<String> replicaOptions(List<String> own) {
         List<String> options = new ArrayList<>(HEAP);
         options.addAll(COMPILER);
         options.addAll(NETWORK);
         if (mayAskForLargePages()) {
             options.add("-XX:+UseTransparentHugePages");
         }
-        List<String> own = inherited(ManagementFactory.getRuntimeMXBean().getInputArguments());
+        // No JVM starts where its first heap is larger than the limit that a user has set.
+        if (own.stream().noneMatch(option -> option.matches("(-Xmx|-XX:MaxHeapSize=).*"))) {
+            options.add(FIRST_HEAP);
+        }
         if (own.stream().noneMatch(option -> option.matches("-XX:\\+Use\\w+GC"))) {
             options.add("-XX:+UseSerialGC");
         }

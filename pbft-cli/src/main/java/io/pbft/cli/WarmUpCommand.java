@@ -22,9 +22,9 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Spec;
 
 /**
- * Does once what the other commands do, and prints nothing: all help texts, and a cluster that lives in this process for one
- * operation. The launcher runs it after a build with the JVM recording which classes are loaded; every later command and replica
- * finds them parsed and verified in the shared archive.
+ * Does once what the other commands do, and prints nothing: all help texts, and a cluster that lives in this process for a
+ * checkpoint and a view change. The launcher runs it after a build with the JVM recording which classes are loaded; every later
+ * command and replica finds them parsed and verified in the shared archive.
  */
 @Command(
         name = "warm-up",
@@ -32,6 +32,9 @@ import picocli.CommandLine.Spec;
         description = "Loads what the other commands need, for the launcher's archive.")
 final class WarmUpCommand implements Callable<Integer> {
     private static final Duration DEADLINE = Duration.ofSeconds(20);
+
+    /** Somebody waits for a command meanwhile: on a slow disk the archive does without a checkpoint. */
+    private static final Duration WRITING_MAX = Duration.ofSeconds(8);
 
     @Spec
     private CommandSpec spec;
@@ -68,7 +71,15 @@ final class WarmUpCommand implements Callable<Integer> {
                                 config, 0, folder.client(0).resolve("key.pem"))
                         .withDeadline(DEADLINE);
                 try (PbftClient client = PbftClient.connect(identity)) {
-                    client.call(new KvOperation.Put(Bytes.utf8("key"), Bytes.utf8("value")).encode());
+                    Bytes put = new KvOperation.Put(Bytes.utf8("key"), Bytes.utf8("value")).encode();
+                    long enough = System.nanoTime() + WRITING_MAX.toNanos();
+                    for (int i = 0;
+                            i < config.parameters().checkpointInterval() && System.nanoTime() - enough < 0;
+                            i++) {
+                        client.call(put);
+                    }
+                    servers.remove(0).close();
+                    client.call(put);
                 } catch (PbftException e) {
                     // On a machine that slow the archive gets what was loaded by now.
                     sink.println(e.getMessage());
