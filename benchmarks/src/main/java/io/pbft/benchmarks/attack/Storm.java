@@ -11,15 +11,19 @@ import io.pbft.protocol.Statement;
 import io.pbft.protocol.Vote;
 import io.pbft.replica.Outbox;
 import io.pbft.replica.core.Config;
-import java.util.concurrent.TimeUnit;
+import java.util.concurrent.ArrayBlockingQueue;
+import java.util.concurrent.BlockingQueue;
 import java.util.function.Supplier;
 
 /**
  * Votes without end to all other replicas, each another one, for the numbers that they are about to come to: so none can be told
  * from a vote that counts but by its signature.
+ *
+ * <p>They are made on a thread of the lowest priority. The rest of the replica keeps its own: one that fell behind would vote for
+ * numbers that are past, which cost the others nothing.
  */
 final class Storm {
-    private static final int AT_ONCE = 64;
+    private static final int PER_TICK_MAX = 512;
 
     private final Config config;
     private final Sealer sealer;
@@ -28,7 +32,7 @@ final class Storm {
     private final Supplier<Vote> last;
     private final Signature falseSignature;
     private final Thread thread = new Thread(this::blow, "storm");
-    private volatile boolean blows = true;
+    private final BlockingQueue<Signed<?>> made = new ArrayBlockingQueue<>(PER_TICK_MAX);
 
     /** @param last what this replica voted for last as a correct one */
     Storm(Config config, Sealer sealer, Outbox outbox, boolean forged, Supplier<Vote> last) {
@@ -64,24 +68,24 @@ final class Storm {
     }
 
     private void blow() {
-        for (long number = 0; blows; number++) {
-            outbox.broadcast(vote(number));
-            if (number % AT_ONCE == 0) {
-                // A full queue drops its oldest frame: without a pause most would never leave.
-                pause();
-            }
-        }
-    }
-
-    private static void pause() {
+        Priority.lowerThisThread();
         try {
-            TimeUnit.MILLISECONDS.sleep(1);
+            for (long number = 0; ; number++) {
+                made.put(vote(number));
+            }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }
     }
 
+    /** Sends what has been made. On the core's thread: the outbox notes the votes that leave, which no other thread may do. */
+    void send() {
+        for (int left = made.size(); left > 0; left--) {
+            outbox.broadcast(made.remove());
+        }
+    }
+
     void end() {
-        blows = false;
+        thread.interrupt();
     }
 }

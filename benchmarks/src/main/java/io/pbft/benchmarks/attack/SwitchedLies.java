@@ -22,7 +22,7 @@ final class SwitchedLies implements Corruption {
     private @Nullable Config config;
     private @Nullable Sealer sealer;
     private @Nullable Parts honest;
-    private @Nullable Storm storm;
+    private volatile @Nullable Storm storm;
 
     /** What it voted for last. */
     private volatile @Nullable Vote voted;
@@ -49,7 +49,6 @@ final class SwitchedLies implements Corruption {
         Sealer signs = set(sealer);
         Parts correct = set(honest);
         if (way.endsWith("storm")) {
-            Priority.lowerThisProcess();
             storm = new Storm(own, signs, correct.outbox(), way.startsWith("forged"), () -> set(voted));
             storm.start();
         } else {
@@ -77,6 +76,10 @@ final class SwitchedLies implements Corruption {
         @Override
         public void step(Input input, Effects out) {
             set(now).core().step(input, out);
+            Storm blowing = storm;
+            if (blowing != null && input instanceof Input.Tick) {
+                blowing.send();
+            }
         }
 
         @Override

@@ -55,6 +55,11 @@ final class Trial implements AutoCloseable {
     /** A primary is given this share of the time after which it would be replaced. */
     private static final double DELAY_SHARE = 0.9;
 
+    private static final double PATIENT_DELAY_SHARE = 1 / 3.0;
+
+    /** A patient primary is measured once the backups have had several fairness timeouts to judge it. */
+    private static final int PATIENT_SECONDS = 12;
+
     private final Path directory;
     private final int seconds;
     private final List<Child> replicas = new ArrayList<>();
@@ -137,7 +142,7 @@ final class Trial implements AutoCloseable {
         List<Load> spared = new ArrayList<>();
         List<Load> attacked = new ArrayList<>();
         long view = view();
-        // A primary is replaced for what it does, and then the attack is over.
+        // A primary may be replaced for what it does, and then the attack is over.
         boolean lasts = attack.who() != Attack.Who.PRIMARY;
         int liar = lasts ? BYZANTINE_BACKUP : (int) (view % REPLICAS);
         List<Child> outsiders = new ArrayList<>();
@@ -160,7 +165,7 @@ final class Trial implements AutoCloseable {
                     attacked.add(peak(outsiders, WARM_UP_SECONDS));
                 }
             } else {
-                attacked.add(peak(outsiders, WARM_UP_SECONDS));
+                attacked.add(peak(outsiders, attack == Attack.PATIENT_PRIMARY ? PATIENT_SECONDS : WARM_UP_SECONDS));
             }
             atRate = observe(rate, List.of(), WARM_UP_SECONDS);
             named = doctor();
@@ -287,13 +292,14 @@ final class Trial implements AutoCloseable {
     }
 
     private String way(Attack attack) {
-        if (attack != Attack.SLOW_PRIMARY) {
+        if (attack.who() != Attack.Who.PRIMARY) {
             return attack.ofReplica();
         }
         int timeout = ClusterConfig.read(directory.resolve("cluster.json"), new Ed25519())
                 .parameters()
                 .requestTimeoutMillis();
-        return attack.ofReplica() + ":" + (int) (DELAY_SHARE * timeout) + "ms";
+        double share = attack == Attack.PATIENT_PRIMARY ? PATIENT_DELAY_SHARE : DELAY_SHARE;
+        return attack.ofReplica() + ":" + (int) (share * timeout) + "ms";
     }
 
     /** As many operations as there can be, or at a rate; {@code atEnds} is called when it begins and when it ends. */
