@@ -26,8 +26,8 @@ import org.slf4j.event.Level;
  * Decodes and verifies frames: on threads of its own, or, with none, on the core's thread when it takes them. All
  * frames of one sender go to one worker, so that they keep their order. A refused frame is counted by sender and
  * reason, logged the first time, and dropped: no frame stops a worker. An {@link Error}, such as no memory, is not
- * about the frame: it goes to {@code failed}, or to the core's thread where that verifies. Whose own signature is false
- * is not heard for a while: see {@link Admission}.
+ * about the frame: it goes to {@code failed}, or to the core's thread where that verifies. Whose own signature is false,
+ * or whose votes contradict each other, is not heard for a while: see {@link Admission}.
  *
  * <p>A vote that comes after its quorum is not verified: see {@link io.pbft.replica.SpentVotes}. Where the core's own
  * thread verifies, it knows of each vote whether the ones before it were enough.
@@ -207,6 +207,10 @@ final class VerifierPool implements AutoCloseable {
             if (spent.test(message)) {
                 counters.spentVote();
                 return null;
+            }
+            if (quota.contradicts(from, message)) {
+                // Within the quota this one still goes to the core, which keeps the two as evidence.
+                admission.shutOut(from);
             }
             if (!quota.admits(from, message)) {
                 refuse(from, Counters.MORE_VOTES, "it votes more often than a correct replica does");

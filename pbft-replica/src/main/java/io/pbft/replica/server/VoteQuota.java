@@ -43,6 +43,19 @@ final class VoteQuota {
         return senders.computeIfAbsent(from, node -> new Sender()).admits(from, vote);
     }
 
+    /**
+     * Whether {@code message} is for another batch than the first vote that its sender gave for this view and number. Both came over
+     * the connection that is pinned to its key, so nobody else can bring this about.
+     */
+    boolean contradicts(NodeId from, Message message) {
+        Sender sender = senders.get(from);
+        return sender != null
+                && message instanceof Signed<?> signed
+                && signed.statement() instanceof Vote vote
+                && vote.signer().equals(from)
+                && sender.contradicts(vote);
+    }
+
     /** What came of one replica. */
     private final class Sender {
         /** By sequence number, modulo what lies in a window or just beyond it: the last one that was voted for. */
@@ -53,12 +66,26 @@ final class VoteQuota {
         private double more = most;
         private long filledNanos = nanoClock.getAsLong();
 
+        private @Nullable Vote[] heard(Vote like) {
+            return like instanceof Commit ? commits : prepares;
+        }
+
+        private int place(Vote vote) {
+            return Math.floorMod(vote.seq(), 2 * window);
+        }
+
+        boolean contradicts(Vote vote) {
+            Vote first = heard(vote)[place(vote)];
+            return first != null
+                    && first.seq() == vote.seq()
+                    && first.view() == vote.view()
+                    && !first.digest().equals(vote.digest());
+        }
+
         boolean admits(NodeId from, Vote vote) {
-            @Nullable Vote[] heard = vote instanceof Commit ? commits : prepares;
-            int place = (int) Math.floorMod(vote.seq(), (long) heard.length);
-            Vote last = heard[place];
+            Vote last = heard(vote)[place(vote)];
             if (vote.signer().equals(from) && (last == null || last.seq() < vote.seq())) {
-                heard[place] = vote;
+                heard(vote)[place(vote)] = vote;
                 return true;
             }
             long now = nanoClock.getAsLong();

@@ -228,4 +228,21 @@ class VerifierPoolTest {
             throw error;
         }
     }
+
+    @ParameterizedTest
+    @ValueSource(ints = {0, 1})
+    void whoVotesForTwoBatchesIsShutOutAndTheCoreHasBothVotes(int threads) {
+        try (VerifierPool pool = pool(threads, DriverBench.VERIFIER)) {
+            NodeId liar = NodeId.replica(1);
+            for (int batch = 0; batch < 10; batch++) {
+                Commit vote = new Commit(0, 1, Digest.of(Bytes.utf8("batch " + batch)), 1);
+                pool.submit(liar, frame(DriverBench.signed(vote)), new CountingFlow());
+            }
+
+            assertThat(take(2)).extracting(Verified::from).containsExactly(liar, liar);
+            assertThat(admission.isShutOut(liar)).isTrue();
+            pool.submit(NodeId.replica(2), frame(commit(2, 1)), new CountingFlow());
+            assertThat(take(1)).extracting(Verified::from).containsExactly(NodeId.replica(2));
+        }
+    }
 }

@@ -69,4 +69,29 @@ class VoteQuotaTest {
         }
         assertThat(looked).isEqualTo(AT_ONCE);
     }
+
+    @Test
+    void onlyItsOwnVoteForAnotherBatchAtTheSamePlaceContradicts() {
+        quota.admits(SENDER, commit(2, 0, 1, 0));
+
+        assertThat(quota.contradicts(SENDER, commit(2, 0, 1, 1))).isTrue();
+        assertThat(quota.contradicts(SENDER, commit(2, 0, 1, 0)))
+                .as("the same again")
+                .isFalse();
+        assertThat(quota.contradicts(SENDER, commit(2, 1, 1, 1)))
+                .as("in another view")
+                .isFalse();
+        assertThat(quota.contradicts(SENDER, commit(2, 0, 1 + 2 * WINDOW, 1)))
+                .as("a later number")
+                .isFalse();
+        assertThat(quota.contradicts(SENDER, commit(1, 0, 1, 1)))
+                .as("passed on")
+                .isFalse();
+        assertThat(quota.contradicts(NodeId.replica(1), commit(2, 0, 1, 1)))
+                .as("in its name")
+                .isFalse();
+        assertThat(quota.contradicts(SENDER, DriverBench.signed(new Prepare(0, 1, Digest.ZERO, 2))))
+                .as("a PREPARE")
+                .isFalse();
+    }
 }
