@@ -6,9 +6,10 @@ import java.util.List;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** A primary that is slow to all by a little less than the request timeout. */
+/** A primary that is slow to all by less than the request timeout. */
 class SlowPrimaryTest {
     /** The timeouts of a cluster with default parameters. */
     private static final String DEFAULTS = " --parameters requestTimeoutMillis=1000,disconnectedTimeoutMillis=150,"
@@ -40,10 +41,21 @@ class SlowPrimaryTest {
         assertThat(far.views()).isZero();
     }
 
+    @ParameterizedTest
+    @CsvSource({"400, 1, 150", "400, 4, 400", "100, 4, 1200"})
+    @DisplayName("So does a delay below half of the request timeout, where agreement is much quicker")
+    void aPatientOneIsReplaced(int millis, int clients, int operations) {
+        SimResult slow =
+                run("--seed 1 --clients " + clients + " --ops " + operations + " --byzantine 0=delay=" + millis);
+
+        assertThat(slow.views()).isEqualTo(1);
+        assertThat(slow.answered()).isEqualTo(operations);
+    }
+
     @Test
-    @DisplayName("A delay of 400 ms is within what is forgiven")
+    @DisplayName("A delay of 10 ms is within what is forgiven")
     void aSmallerDelayIsForgiven() {
-        SimResult slow = run("--seed 1 --ops 160 --byzantine 0=delay=400");
+        SimResult slow = run("--seed 1 --ops 2000 --byzantine 0=delay=10");
         assertThat(slow.views()).isZero();
     }
 }

@@ -41,6 +41,7 @@ import java.util.Optional;
  * very same signed bytes go to all replicas, which makes the backups watch the primary. Late is four times what answers took of
  * late, within the bounds of {@link Config}, doubling each time. Once answers take as long as the lower of these bounds, one
  * request in {@link #TELL_ALL_EVERY} goes to all at once, so that the backups can tell whether it is the primary that is slow.
+ * Where they take less, but some ticks still, one in {@link #SAMPLE_EVERY} does.
  *
  * <h2>What is believed</h2>
  * An outcome is believed once f + 1 replicas have signed the same leaf for it, about the very bytes that were submitted. The
@@ -65,6 +66,15 @@ public final class ClientCore {
     /** While answers take long, one in so many requests goes to all replicas at once. */
     static final int TELL_ALL_EVERY = 4;
 
+    /** The same while they take this part of that time, and a few ticks at least: replicas notice no shorter delay. */
+    static final int SAMPLE_EVERY = 16;
+
+    private static final int SAMPLE_DIVISOR = 16;
+    private static final int SAMPLE_TICKS_MIN = 3;
+
+    /** Larger requests are no such samples: to send them to all would cost too much. */
+    static final int SAMPLE_BYTES_MAX = 64 << 10;
+
     private final Config config;
     private final ViewBelief views;
     private final HeldBytes held;
@@ -87,7 +97,8 @@ public final class ClientCore {
     /** Smoothed: eight times the ticks until an answer. */
     private long latencyTicks8;
 
-    private int sinceToldAll;
+    private long lateRequests;
+    private long slowRequests;
     private long retransmissions;
 
     /**
@@ -302,19 +313,22 @@ public final class ClientCore {
                     replicas.end(),
                     held));
         }
-        if (replicas.up[views.primary()] && !tellsAll()) {
+        if (replicas.up[views.primary()] && !tellsAll(request)) {
             out.add(new Effect.SendRequest(List.of(views.primary()), request));
         } else {
             sendToAll(inFlight, out);
         }
     }
 
-    private boolean tellsAll() {
-        if (latencyTicks8 / 8 < config.retransmitTicks() || ++sinceToldAll < TELL_ALL_EVERY) {
-            return false;
+    private boolean tellsAll(Request request) {
+        long latencyTicks = latencyTicks8 / 8;
+        if (latencyTicks >= config.retransmitTicks()) {
+            return ++lateRequests % TELL_ALL_EVERY == 0;
         }
-        sinceToldAll = 0;
-        return true;
+        // Clients whose answers come together take turns.
+        return latencyTicks >= Math.max(SAMPLE_TICKS_MIN, config.retransmitTicks() / SAMPLE_DIVISOR)
+                && request.operationBytes() <= SAMPLE_BYTES_MAX
+                && (++slowRequests + config.client()) % SAMPLE_EVERY == 0;
     }
 
     private void sendToAll(RequestInFlight inFlight, Effects out) {

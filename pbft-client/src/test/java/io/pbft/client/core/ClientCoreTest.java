@@ -70,6 +70,28 @@ class ClientCoreTest {
     }
 
     @Test
+    void whileAnswersTakeSomeTicksAFewSmallRequestsGoToAll() {
+        assertThat(sentToAll(2, OP)).isZero();
+        assertThat(sentToAll(5, OP)).isEqualTo(2);
+        assertThat(sentToAll(5, large(ClientCore.SAMPLE_BYTES_MAX + 1, 1))).isZero();
+    }
+
+    /** How many of two rounds of samples go to all, once the client is used to answers that take so long. */
+    private int sentToAll(int latencyTicks, Bytes operation) {
+        core = new ClientCore(config, EPOCH);
+        int toAll = 0;
+        for (int i = 0; i < 3 * ClientCore.SAMPLE_EVERY; i++) {
+            boolean counts = i >= ClientCore.SAMPLE_EVERY;
+            List<Effect> out = submit(i, counts ? operation : OP);
+            Request request = onlyRequest(out);
+            toAll += counts && out.contains(new Effect.SendRequest(List.of(0, 1, 2, 3), request)) ? 1 : 0;
+            ticks(latencyTicks);
+            answer(request, 0, 1);
+        }
+        return toAll;
+    }
+
+    @Test
     void anAnswerLetsGoWhatWaitedForIt() {
         int few = ClientCore.FEW_OPERATIONS;
         onlyRequest(submit(1, few));
@@ -368,7 +390,7 @@ class ClientCoreTest {
     @Test
     void whileAnswersTakeLongSomeRequestsGoToAllAtOnce() {
         List<Integer> toldAtOnce = new ArrayList<>();
-        for (int i = 1; i <= 40; i++) {
+        for (int i = 1; i <= 80; i++) {
             List<Effect> out = submit(i, OP);
             Effect.SendRequest sent = (Effect.SendRequest) out.get(0);
             toldAtOnce.add(sent.to().size());
@@ -379,7 +401,8 @@ class ClientCoreTest {
         assertThat(toldAtOnce.subList(0, 6)).containsOnly(1);
         assertThat(toldAtOnce.subList(10, 14)).containsExactlyInAnyOrder(1, 1, 1, 4);
         assertThat(toldAtOnce.subList(14, 18)).containsExactlyInAnyOrder(1, 1, 1, 4);
-        assertThat(toldAtOnce.subList(28, 40)).containsOnly(1);
+        assertThat(toldAtOnce.subList(28, 28 + ClientCore.SAMPLE_EVERY)).containsOnlyOnce(4);
+        assertThat(toldAtOnce.subList(52, 80)).containsOnly(1);
     }
 
     @Test

@@ -71,6 +71,7 @@ final class CatchUp {
     private final Checkpoints checkpoints;
     private final ViewChanger viewChanger;
     private final PrimaryPace pace;
+    private final Complaints complaints;
     private final Padding padding;
     private final Peer[] peers;
     private final AnswerQuota quota;
@@ -98,6 +99,7 @@ final class CatchUp {
             Checkpoints checkpoints,
             ViewChanger viewChanger,
             PrimaryPace pace,
+            Complaints complaints,
             Padding padding) {
         this.state = state;
         this.said = said;
@@ -106,6 +108,7 @@ final class CatchUp {
         this.checkpoints = checkpoints;
         this.viewChanger = viewChanger;
         this.pace = pace;
+        this.complaints = complaints;
         this.padding = padding;
         this.intervalTicks = state.ticks(state.parameters.statusIntervalMillis());
         this.quota = new AnswerQuota(state);
@@ -120,6 +123,11 @@ final class CatchUp {
         // Replicas send their STATUS in different ticks.
         if ((state.tick + state.self) % intervalTicks != 0) {
             return;
+        }
+        if (complaints.hasOwn()) {
+            // First, since a replica that knows no complaints goes by what the last STATUS awaits.
+            out.add(new Effect.Broadcast(own(true).asComplaint()));
+            complaints.add(state.self, state.view());
         }
         out.add(new Effect.Broadcast(own(true)));
         boolean stuck = state.lastExecuted == executedAtLastInterval;
@@ -212,6 +220,10 @@ final class CatchUp {
     }
 
     void onStatus(int from, Status status, Effects out) {
+        if (status.isComplaint()) {
+            complaints.add(from, status.view());
+            return;
+        }
         Peer peer = peers[from];
         said.says(from, status);
         padding.awaits(from, clocks.awaited(from, status.awaited(), out));

@@ -26,7 +26,9 @@ public record Concern(Kind kind, int replica, long amount) {
          */
         STATE_DIFFERS,
         /** Administrators have added it, and the others wait until it says that it has the state. */
-        AWAITED
+        AWAITED,
+        /** As the primary of view {@code amount} it was slow to propose, and the replica that says so left that view. */
+        SLOW
     }
 
     /** For a person to read. */
@@ -43,6 +45,7 @@ public record Concern(Kind kind, int replica, long amount) {
                 "replica " + replica + " left its view alone: it has no vote until the others reach view " + amount;
             case STATE_DIFFERS ->
                 "replica " + replica + " has another state at checkpoint " + amount + ", and no quorum has one";
+            case SLOW -> "replica " + replica + " was slow as the primary of view " + amount;
             case AWAITED -> "replica " + replica + " is to join, and has not said that it has the state";
         };
     }

@@ -29,6 +29,8 @@ import java.util.List;
  * <p>Nobody but the primary can make a request slow: the time runs from when this replica itself sent the request to the primary,
  * not from when a client or another replica says that it did. Clients whose answers take long tell all replicas of some of their
  * requests at once, so that there is something to measure.
+ *
+ * <p>This is what one backup may act on by itself. {@link Turnaround} is told the same, and finds shorter delays.
  */
 final class PrimaryPace {
     /** With fewer requests the primary is not judged. */
@@ -39,6 +41,7 @@ final class PrimaryPace {
 
     private final ReplicaState state;
     private final Peers peers;
+    private final Turnaround turnaround;
 
     /** Ticks in which nothing was in flight here: the clock that requests are measured by. */
     private long emptyTicks;
@@ -52,12 +55,14 @@ final class PrimaryPace {
     /** Views in a row whose primary this replica found slow. */
     private int slowViews;
 
-    PrimaryPace(ReplicaState state, Peers peers) {
+    PrimaryPace(ReplicaState state, Peers peers, Turnaround turnaround) {
         this.state = state;
         this.peers = peers;
+        this.turnaround = turnaround;
     }
 
     void viewBegins() {
+        turnaround.viewBegins();
         // The others may have found this replica slow in the view before. It does not judge itself, so it counts that
         // view all the same: otherwise it would be the one that accuses a primary more than the others do, and leave
         // alone.
@@ -79,6 +84,7 @@ final class PrimaryPace {
     void told(Request request) {
         if (state.isConnected(state.primary())) {
             state.queue.told(request, emptyTicks);
+            turnaround.told(request);
         }
     }
 
@@ -96,6 +102,7 @@ final class PrimaryPace {
         if (!state.clients.settled(request)) {
             operations += request.operations().size();
             bytes += request.operationBytes();
+            turnaround.proposed(request);
         }
         long toldAt = state.queue.proposed(request);
         if (toldAt >= 0) {
@@ -113,9 +120,11 @@ final class PrimaryPace {
     /** One tick of a backup in its view; true when the primary is to be replaced. */
     boolean tick() {
         // A replica that is behind does not know what is in flight.
-        if (!peers.areAhead() && !inFlight()) {
+        boolean empty = !peers.areAhead() && !inFlight();
+        if (empty) {
             emptyTicks++;
         }
+        turnaround.tick(empty);
         long elapsed = state.tick - periodTick;
         long periodTicks = state.ticks(state.parameters.fairnessTimeoutMillis());
         if (elapsed < periodTicks) {

@@ -37,26 +37,34 @@ final class PrimaryWatch {
     private final ReplicaState state;
     private final Peers peers;
     private final PrimaryPace pace;
+    private final Complaints complaints;
 
     /** The last tick at which nothing waited here. */
     private long idleSinceTick;
 
-    PrimaryWatch(ReplicaState state, Peers peers, PrimaryPace pace) {
+    PrimaryWatch(ReplicaState state, Peers peers, PrimaryPace pace, Complaints complaints) {
         this.state = state;
         this.peers = peers;
         this.pace = pace;
+        this.complaints = complaints;
     }
 
     void viewBegins() {
         idleSinceTick = state.tick;
         pace.viewBegins();
+        complaints.viewBegins();
     }
 
     /** Counts one tick in a view. Returns why the view must be left, or null. */
     @Nullable
     String tick() {
         if (judgesPrimary() && pace.tick()) {
+            complaints.leaves();
             return "the primary is slow to all";
+        }
+        if (judgesPrimary() && complaints.areEnough()) {
+            complaints.leaves();
+            return Complaints.REASON;
         }
         if (!isWaiting()) {
             idleSinceTick = state.tick;

@@ -46,7 +46,7 @@ import java.util.Optional;
  *   <li>{@link PrimaryWatch}: when a view is to be left;
  *   <li>{@link ViewChanger}: VIEW-CHANGE, NEW-VIEW;
  *   <li>{@link CatchUp}: status, decisions for those who lag, repetition of what is open;
- *   <li>{@link PrimaryPace}: whether the primary is slow to everybody;
+ *   <li>{@link PrimaryPace}, {@link Turnaround}, {@link Complaints}: whether the primary is slow to everybody;
  *   <li>{@link Padding}: null requests up to a checkpoint that somebody waits for;
  *   <li>{@link Followers}: clients that follow events, which {@link EventLog} keeps.
  * </ul>
@@ -61,6 +61,7 @@ public final class Replica implements Core {
     private final Followers followers;
     private final Clocks clocks;
     private final LoneVotes loneVotes;
+    private final Complaints complaints;
     private final VainRequests vainRequests;
 
     /** What recovery has to say; it leaves with the first step. */
@@ -69,8 +70,10 @@ public final class Replica implements Core {
     public Replica(Config config, Recovered recovered) {
         state = new ReplicaState(config, recovered);
         Peers peers = new Peers(state);
-        PrimaryPace pace = new PrimaryPace(state, peers);
-        PrimaryWatch watch = new PrimaryWatch(state, peers, pace);
+        Turnaround turnaround = new Turnaround(state);
+        complaints = new Complaints(state, peers, turnaround);
+        PrimaryPace pace = new PrimaryPace(state, peers, turnaround);
+        PrimaryWatch watch = new PrimaryWatch(state, peers, pace, complaints);
         Padding padding = new Padding(state);
         clocks = new Clocks(state);
         loneVotes = new LoneVotes(state, peers);
@@ -80,7 +83,7 @@ public final class Replica implements Core {
         followers = new Followers(state);
         checkpoints = new Checkpoints(state, execution);
         viewChanger = new ViewChanger(state, agreement, checkpoints, watch, loneVotes, pace);
-        catchUp = new CatchUp(state, peers, clocks, agreement, checkpoints, viewChanger, pace, padding);
+        catchUp = new CatchUp(state, peers, clocks, agreement, checkpoints, viewChanger, pace, complaints, padding);
         recover(recovered);
     }
 
@@ -318,6 +321,7 @@ public final class Replica implements Core {
         Map.Entry<Long, Digest> root = execution.roots.lastEntry();
         List<Concern> concerns = new ArrayList<>(loneVotes.concerns());
         concerns.addAll(clocks.concerns());
+        concerns.addAll(complaints.concerns());
         concerns.addAll(checkpoints.concerns());
         concerns.addAll(state.registry.plans().concerns());
         return new ReplicaReport(

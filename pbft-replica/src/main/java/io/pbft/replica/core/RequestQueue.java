@@ -48,6 +48,14 @@ final class RequestQueue {
         REFUSED
     }
 
+    /** How far a request that was taken has come. */
+    enum Stage {
+        UNPROPOSED,
+        PROPOSED,
+        /** It was executed, or is forgotten. */
+        GONE
+    }
+
     private record Key(int client, long epoch, long first) implements Comparable<Key> {
         static Key of(Request request) {
             return new Key(request.client(), request.epoch(), request.first());
@@ -397,6 +405,14 @@ final class RequestQueue {
         }
         propose(pending);
         return pending.toldAt;
+    }
+
+    Stage stage(Request request) {
+        Pending pending = byKey.get(Key.of(request));
+        if (pending == null || !pending.isFor(request)) {
+            return Stage.GONE;
+        }
+        return pending.proposed ? Stage.PROPOSED : Stage.UNPROPOSED;
     }
 
     /** This replica tells the primary of {@code request}; the first time counts. */

@@ -5,6 +5,7 @@ import io.pbft.protocol.Members;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Quorum;
 import io.pbft.protocol.Rejection;
+import io.pbft.replica.core.Concern;
 import io.pbft.replica.server.Finding.Kind;
 import java.util.ArrayList;
 import java.util.List;
@@ -15,7 +16,7 @@ import java.util.TreeSet;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/** What replicas hold against others and against clients: that they run by something else, lie, or forge. NOT thread-safe. */
+/** What replicas hold against others and against clients: that they run by something else, lie, stall or forge. NOT thread-safe. */
 final class Accusations {
     /** Why messages are refused that no correct replica sends, whatever its version and era. */
     private static final Set<String> NEVER_SENT = Stream.of(
@@ -49,6 +50,7 @@ final class Accusations {
         Accusations accusations = new Accusations(cluster, working);
         accusations.configurations();
         accusations.lies();
+        accusations.delays();
         accusations.forgeries();
         return accusations.findings;
     }
@@ -121,6 +123,25 @@ final class Accusations {
                                 + String.join(", ", reasons.getOrDefault(liar, Set.of())) + ".",
                         "Start it again with the version and the cluster.json that the others have. Where it goes on,"
                                 + " its memory fails, or its machine is broken into: replace it.");
+            }
+        });
+    }
+
+    private void delays() {
+        Map<Integer, Set<Integer>> namedBy = new TreeMap<>();
+        for (Sighting seen : working) {
+            Diagnosis.status(seen).concerns().stream()
+                    .filter(concern -> concern.kind() == Concern.Kind.SLOW)
+                    .forEach(concern -> namedBy.computeIfAbsent(concern.replica(), slow -> new TreeSet<>())
+                            .add(seen.id()));
+        }
+        namedBy.forEach((slow, naming) -> {
+            if (naming.size() >= quorum.weak()) {
+                add(
+                        Kind.SLOW.about(slow),
+                        "Replicas " + naming + " waited for its proposals while they had nothing else to do.",
+                        "Look at the load of its machine, its disk and its network. Where all are well, it may have"
+                                + " held proposals back on purpose.");
             }
         });
     }

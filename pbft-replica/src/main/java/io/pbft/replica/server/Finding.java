@@ -27,6 +27,7 @@ public record Finding(boolean blocks, String what, String how, String todo) {
         LEFT_ALONE("Replica I waits alone for view V and does not vote."),
         VIEW_CHANGE("Replica I waits for view V and does not vote."),
         UNSTEADY("The primary was replaced again and again."),
+        SLOW("Replica I was replaced as the primary, since it was slow."),
         TRANSFER("Replica I fetches the state from the others, and votes when it has it."),
         PARTS_LOST("Replica I lacks a part of the state that no replica has."),
         AWAITED("Replica I is to join, and does not have the state yet."),

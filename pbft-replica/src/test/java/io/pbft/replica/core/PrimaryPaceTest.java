@@ -14,6 +14,7 @@ import io.pbft.protocol.Request;
 import io.pbft.protocol.Rights;
 import io.pbft.protocol.Sealer;
 import io.pbft.protocol.Signed;
+import io.pbft.protocol.Status;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -25,14 +26,16 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * A primary that is slow to everybody is replaced, one that is busy is not (Aardvark, NSDI'09, section 4.1.3; rule:
- * slow primary). The request timeout is 50 ticks, so that 25 are slow; the fairness timeout is 200.
+ * slow primary). The request timeout is 50 ticks, so that 25 are slow; the fairness timeout is 200. These are
+ * the judgements of each backup by itself: {@link TurnaroundTest} has those that take the complaints of others.
  */
 class PrimaryPaceTest {
     private CoreWorld world = new CoreWorld(4);
     private int number;
 
-    /** The view's primary proposes so many ticks late. */
+    /** The view's primary proposes so many ticks late, and nobody hears a complaint of it. */
     private void delayProposals(IntUnaryOperator ticksOfPrimary) {
+        world.link = letter -> !(letter.message() instanceof Status status && status.isComplaint());
         world.delay = letter -> letter.message() instanceof Proposal
                 ? ticksOfPrimary.applyAsInt(letter.from().index())
                 : 0;
@@ -83,7 +86,7 @@ class PrimaryPaceTest {
     }
 
     @Test
-    @DisplayName("A primary that takes less than half of the request timeout is left alone")
+    @DisplayName("No backup leaves by itself where the primary takes less than half of the request timeout")
     void aLittleDelayIsForgiven() {
         delayProposals(primary -> 22);
         assertThat(ask(3_000, 30)).isEqualTo(3_000);

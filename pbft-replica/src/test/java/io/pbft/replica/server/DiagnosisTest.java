@@ -267,4 +267,14 @@ class DiagnosisTest {
         seen.set(1, with(1, Map.of("CHECKPOINT_DIVERGED", 4L), List.of()));
         assertThat(said()).containsExactly("Replica 1 comes to another state than the others, again and again.");
     }
+
+    @Test
+    void aSlowPrimaryIsNamedOnceACorrectReplicaSaysSo() {
+        Concern slow = new Concern(Concern.Kind.SLOW, 2, 2);
+        seen.set(0, with(0, Map.of(), List.of(slow, slow)));
+        assertThat(said()).isEmpty();
+
+        seen.set(1, with(1, Map.of(), List.of(slow)));
+        assertThat(said()).containsExactly("Replica 2 was replaced as the primary, since it was slow.");
+    }
 }

@@ -120,6 +120,14 @@ class FindingTest {
                     case LEFT_ALONE -> after(() -> says(3, "'state':'VIEW_CHANGE','view':4"), 3, 4);
                     case VIEW_CHANGE -> after(() -> each(4, id -> says(id, "'state':'VIEW_CHANGE','view':4")), 3, 4);
                     case UNSTEADY -> after(() -> each(2, id -> sawPrimariesReplaced(id, 6)));
+                    case SLOW ->
+                        after(
+                                () -> each(
+                                        2,
+                                        id -> says(
+                                                id,
+                                                "'state':'NORMAL','concerns':[{'kind':'SLOW','replica':3,'amount':3}]")),
+                                3);
                     case TRANSFER -> after(() -> says(3, "'state':'NORMAL'," + TRANSFER), 3);
                     case PARTS_LOST ->
                         after(() -> says(3, "'state':'NORMAL','events':{'STATE_PARTS_LOST':1}," + TRANSFER), 3);

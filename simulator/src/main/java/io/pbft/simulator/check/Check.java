@@ -42,7 +42,7 @@ public enum Check {
     ROBUSTNESS(true),
     /** Once the network is stable and at most f are faulty, every request completes and every replica catches up in time. */
     LIVENESS(false),
-    /** No view change without a fault. */
+    /** No view change without a fault, nor for the complaints of too few. */
     CALM(false),
     /** Of the operations of a user's state machine some succeed: a run in which all are refused shows nothing. */
     SUCCESS(false);

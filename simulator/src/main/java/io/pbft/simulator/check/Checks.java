@@ -53,6 +53,7 @@ public final class Checks implements Watch {
     private final Promises promises;
     private final Bonds bonds;
     private final Turns turns;
+    private final Depositions depositions;
     private final LostDisks lostDisks;
     private final ModelFollower model;
     private final CheckpointCheck checkpoints;
@@ -101,6 +102,10 @@ public final class Checks implements Watch {
                 (replica, kind, seq, view) -> replicas.apply(replica).disk().bounds(kind, seq, view));
         this.bonds = new Bonds(findings);
         this.turns = new Turns(findings);
+        this.depositions = new Depositions(
+                findings,
+                options.faulty(),
+                replica -> replicas.apply(replica).config().era().members());
         this.lostDisks = new LostDisks(findings);
         this.model = new ModelFollower(options.quorum(), options.parameters(), options.faulty());
         this.checkpoints = new CheckpointCheck(findings);
@@ -290,6 +295,7 @@ public final class Checks implements Watch {
         }
         bonds.wanted(replica, effect);
         turns.wanted(replica, effect);
+        depositions.wanted(replica, effect);
         probes.wanted(replica, effect);
         if (effect instanceof Effect.TakeSnapshot snapshot) {
             logReplay.taken(snapshot);

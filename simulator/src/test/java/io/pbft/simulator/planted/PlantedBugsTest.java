@@ -36,6 +36,7 @@ class PlantedBugsTest {
         "goes-on-after-a-crash, model",
         "reserves-too-late, persistence",
         "founders-after-a-restart, access",
+        "one-complaint-is-enough, calm",
     })
     void bugsOfOtherKindsAreCaught(String name, String check) {
         assertThat(firstViolation(name, 200, check)).startsWith(check);

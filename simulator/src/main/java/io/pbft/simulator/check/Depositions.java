@@ -1,0 +1,60 @@
+package io.pbft.simulator.check;
+
+import io.pbft.protocol.Members;
+import io.pbft.protocol.Status;
+import io.pbft.replica.core.CoreEvent;
+import io.pbft.replica.core.Effect;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.function.IntFunction;
+
+/**
+ * Watches correct replicas that leave a view for complaints: those who have nothing against its primary are no quorum (rule:
+ * turnaround). NOT thread-safe.
+ */
+final class Depositions {
+    private final Findings findings;
+    private final Set<Integer> faulty;
+    private final IntFunction<Members> membersAt;
+
+    /** Who has complained, by view. */
+    private final Map<Long, Set<Integer>> complained = new TreeMap<>();
+
+    /** The highest view that each replica has come to. */
+    private final Map<Integer, Long> views = new TreeMap<>();
+
+    Depositions(Findings findings, Set<Integer> faulty, IntFunction<Members> membersAt) {
+        this.findings = findings;
+        this.faulty = faulty;
+        this.membersAt = membersAt;
+    }
+
+    void wanted(int replica, Effect effect) {
+        if (effect instanceof Effect.Broadcast sent
+                && sent.message() instanceof Status status
+                && status.isComplaint()) {
+            complained.computeIfAbsent(status.view(), view -> new TreeSet<>()).add(replica);
+        } else if (effect instanceof Effect.Note note) {
+            views.merge(replica, note.view(), Math::max);
+            if (note.event() == CoreEvent.REQUEST_TIMED_OUT && note.detail().contains("complain")) {
+                leaves(replica, note.view());
+            }
+        }
+    }
+
+    private void leaves(int replica, long view) {
+        Members members = membersAt.apply(replica);
+        Set<Integer> content = new TreeSet<>(members.ids());
+        content.removeAll(complained.getOrDefault(view, Set.of()));
+        content.removeIf(other -> faulty.contains(other) || views.getOrDefault(other, view) > view);
+        content.add(members.primary(view));
+        if (content.contains(replica) || content.size() >= members.quorum().quorum()) {
+            findings.report(
+                    Check.CALM,
+                    "replica " + replica + " leaves view " + view + " for complaints, though " + content
+                            + " have none");
+        }
+    }
+}
