@@ -12,9 +12,9 @@ enum Attack {
     NOTHING("nobody attacks", Who.OUTSIDER),
     /** Beside which those of clients are read: what they take from the others by working on the same machine. */
     SILENT_CLIENT("a client signs as many requests, and sends none", Who.OUTSIDER, "silent"),
-    SLOW_PRIMARY("the primary sends each proposal just before it would be replaced", Who.PRIMARY, "delay"),
-    /** Less than {@code PrimaryPace} takes for slow. */
+    /** Before the slow one: backups that have just replaced a primary complain of no other. */
     PATIENT_PRIMARY("the primary delays each proposal by a third of the request timeout", Who.PRIMARY, "delay"),
+    SLOW_PRIMARY("the primary sends each proposal just before it would be replaced", Who.PRIMARY, "delay"),
     FORGED_REQUESTS("a client sends requests whose signatures are false", Who.OUTSIDER, "forged"),
     REQUEST_FLOOD("a client sends valid requests without waiting for answers", Who.OUTSIDER, "flood"),
     SPLIT_REQUESTS("a client tells each replica another operation under one number", Who.OUTSIDER, "split"),
@@ -29,7 +29,7 @@ enum Attack {
             "forged-storm",
             "forged",
             "strangers"),
-    /** The last one: the proofs against this liar stay, and would be named in every row after it. */
+    /** The last one: the proofs against this liar stay, and nothing else is said of it from then on. */
     REPLICA_FLOOD("a replica floods the others with votes that it signed", Who.BACKUP, "storm");
 
     /** Where an attack comes from. */

@@ -8,6 +8,7 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.DoubleSummaryStatistics;
 import java.util.EnumMap;
 import java.util.List;
 import java.util.Locale;
@@ -27,7 +28,7 @@ import picocli.CommandLine.Option;
             "What honest clients lose while somebody attacks: four replicas, ten clients, and one attack after the"
                     + " other,",
             "each switched on and off again and again. Attackers run where a processor has nothing else to do.",
-            "Prints a table; with several rounds the medians."
+            "Prints a table; with several rounds the medians, and the range of the throughput."
         },
         footer = {
             "Examples:",
@@ -93,9 +94,9 @@ public final class AttackCommand implements Callable<Integer> {
         long failed = rounds.stream().mapToLong(Trial.Outcome::failed).sum();
         return String.format(
                 Locale.ROOT,
-                "| %s | %.2f | %.0f %% | %.0f us, else %.0f | %.1f / %.0f ms, else %.1f / %.0f | %.0f | %s%s |",
+                "| %s | %s | %.0f %% | %.0f us, else %.0f | %.1f / %.0f ms, else %.1f / %.0f | %.0f | %s%s |",
                 rounds.get(0).attack().words(),
-                median(rounds, outcome -> outcome.during() / outcome.calm()),
+                kept(rounds),
                 100 * median(rounds, Trial.Outcome::appetite),
                 median(rounds, Trial.Outcome::costDuring),
                 median(rounds, Trial.Outcome::costCalm),
@@ -104,8 +105,25 @@ public final class AttackCommand implements Callable<Integer> {
                 median(rounds, outcome -> outcome.spared().p50Millis()),
                 median(rounds, outcome -> outcome.spared().p99Millis()),
                 median(rounds, Trial.Outcome::views),
-                named.isEmpty() ? "nothing" : String.join(" ", named),
+                named.isEmpty() ? "nothing new" : String.join(" ", named),
                 failed == 0 ? "" : " " + failed + " operations of honest clients failed");
+    }
+
+    private static String kept(List<Trial.Outcome> rounds) {
+        ToDoubleFunction<Trial.Outcome> share = outcome -> outcome.during() / outcome.calm();
+        String kept = String.format(Locale.ROOT, "%.2f", median(rounds, share));
+        if (rounds.size() > 1) {
+            DoubleSummaryStatistics range = rounds.stream().mapToDouble(share).summaryStatistics();
+            kept += String.format(Locale.ROOT, " (%.2f-%.2f)", range.getMin(), range.getMax());
+        }
+        if (rounds.get(0).attack().who() == Attack.Who.PRIMARY) {
+            kept += String.format(
+                    Locale.ROOT,
+                    ", after %.0f s at %.2f",
+                    median(rounds, outcome -> outcome.office().seconds()),
+                    median(rounds, outcome -> outcome.office().perSecond() / outcome.calm()));
+        }
+        return kept;
     }
 
     private static double median(List<Trial.Outcome> rounds, ToDoubleFunction<Trial.Outcome> of) {

@@ -57,8 +57,8 @@ final class Trial implements AutoCloseable {
 
     private static final double PATIENT_DELAY_SHARE = 1 / 3.0;
 
-    /** A patient primary is measured once the backups have had several fairness timeouts to judge it. */
-    private static final int PATIENT_SECONDS = 12;
+    /** A primary that is not replaced within this time is measured in office. */
+    private static final int OFFICE_SECONDS_MAX = 40;
 
     private final Path directory;
     private final int seconds;
@@ -106,8 +106,9 @@ final class Trial implements AutoCloseable {
      * @param attacked latencies at a fixed rate, while it lasts
      * @param spared the same after it
      * @param views how often the primary was replaced
+     * @param office of a primary that attacks; all else is measured after it, while the liar goes on as a backup
      * @param failed operations of honest clients that ended with an error
-     * @param named what {@code pbft doctor} says meanwhile
+     * @param named what {@code pbft doctor} says meanwhile, and did not say before
      */
     record Outcome(
             Attack attack,
@@ -121,11 +122,22 @@ final class Trial implements AutoCloseable {
             Latencies attacked,
             Latencies spared,
             long views,
+            Office office,
             long failed,
             List<String> named) {
         Outcome {
             named = List.copyOf(named);
         }
+    }
+
+    /**
+     * Until a primary was replaced.
+     *
+     * @param seconds to the end of the measurement in which it was
+     * @param perSecond operations, in the first measurement
+     */
+    record Office(double seconds, double perSecond) {
+        static final Office NONE = new Office(0, 0);
     }
 
     /** At a fixed rate. */
@@ -147,9 +159,11 @@ final class Trial implements AutoCloseable {
         int liar = lasts ? BYZANTINE_BACKUP : (int) (view % REPLICAS);
         List<Child> outsiders = new ArrayList<>();
         Load atRate;
+        List<String> namedBefore = doctor();
         List<String> named;
+        Office office = Office.NONE;
         if (!lasts) {
-            spared.add(peak(List.of(), WARM_UP_SECONDS));
+            spared.addAll(peaks());
         }
         try {
             for (String way : attack.outsiders()) {
@@ -165,10 +179,13 @@ final class Trial implements AutoCloseable {
                     attacked.add(peak(outsiders, WARM_UP_SECONDS));
                 }
             } else {
-                attacked.add(peak(outsiders, attack == Attack.PATIENT_PRIMARY ? PATIENT_SECONDS : WARM_UP_SECONDS));
+                office = sitOut(view);
+                attacked.addAll(peaks());
             }
             atRate = observe(rate, List.of(), WARM_UP_SECONDS);
-            named = doctor();
+            named = doctor().stream()
+                    .filter(said -> !namedBefore.contains(said))
+                    .toList();
         } finally {
             outsiders.forEach(Child::close);
             tell(liar, "relent");
@@ -190,8 +207,27 @@ final class Trial implements AutoCloseable {
                 Latencies.of(atRate.measured()),
                 Latencies.of(calm.measured()),
                 views,
+                office,
                 atRate.failed() + attacked.stream().mapToLong(Load::failed).sum(),
                 named);
+    }
+
+    private List<Load> peaks() throws IOException {
+        List<Load> loads = new ArrayList<>();
+        while (loads.size() < TURNS / 2) {
+            loads.add(peak(List.of(), WARM_UP_SECONDS));
+        }
+        return loads;
+    }
+
+    /** Keeps up the load until {@code view} has ended. */
+    private Office sitOut(long view) throws IOException {
+        long begun = System.nanoTime();
+        double perSecond = peak(List.of(), WARM_UP_SECONDS).perSecond();
+        while (view() == view && (System.nanoTime() - begun) / 1e9 < OFFICE_SECONDS_MAX) {
+            peak(List.of(), 0);
+        }
+        return new Office((System.nanoTime() - begun) / 1e9, perSecond);
     }
 
     private void getUsedTo(List<Child> outsiders) throws IOException {
