@@ -32,8 +32,9 @@ import java.util.Optional;
  *
  * <h2>Requests</h2>
  * Everything that waits is sent as one request: at once while fewer than {@link #FEW_OPERATIONS} are in flight, otherwise as soon
- * as it is more than what is in flight, and at the next tick at the latest; but not while {@link Config#requestsMax} requests are
- * in flight. So an idle client adds no delay, and a busy one pays one signature for many operations.
+ * as it is more than what is in flight and than {@link #WORTH_OPERATIONS}, or once a whole tick has passed without a request; but
+ * not while {@link Config#requestsMax} requests are in flight.
+ * So an idle client adds no delay, and a busy one pays one signature for many operations.
  * Operations that wait at the same time may be executed in any order: to keep an order, wait for the first result.
  *
  * <h2>Whom to ask</h2>
@@ -63,6 +64,12 @@ public final class ClientCore {
     /** While fewer are in flight, none waits for others. */
     static final int FEW_OPERATIONS = 8;
 
+    /**
+     * A primary begins no second batch for fewer. They would wait there, and those that come after them would wait here, and miss
+     * their batch.
+     */
+    static final int WORTH_OPERATIONS = 32;
+
     /** While answers take long, one in so many requests goes to all replicas at once. */
     static final int TELL_ALL_EVERY = 4;
 
@@ -86,8 +93,10 @@ public final class ClientCore {
     private final Outstanding outstanding;
     private final OperationQueue queue = new OperationQueue();
 
-    /** Whether this step is a tick's: what waits goes then. */
-    private boolean ticked;
+    /** Whether this step ends a whole tick without a request: what waits goes then. */
+    private boolean overdue;
+
+    private long sentTick;
 
     private final EnumMap<Ignored, Long> ignored = new EnumMap<>(Ignored.class);
 
@@ -172,7 +181,7 @@ public final class ClientCore {
     private void settle(Effects out) {
         session.endWhenDrained(outstanding, out);
         sendWhatWaits(out);
-        ticked = false;
+        overdue = false;
         checkInvariants();
     }
 
@@ -270,7 +279,7 @@ public final class ClientCore {
             return;
         }
         reads.sendWhatWaits(tick, out);
-        while (!queue.isEmpty() && session.isOpen() && (ticked || isWorthARequest()) && outstanding.makeRoom(out)) {
+        while (!queue.isEmpty() && session.isOpen() && (overdue || isWorthARequest()) && outstanding.makeRoom(out)) {
             sendRequest(out);
         }
     }
@@ -283,7 +292,7 @@ public final class ClientCore {
     private boolean isWorthARequest() {
         int inFlight = outstanding.awaited();
         return inFlight < FEW_OPERATIONS
-                || queue.size() > Math.min(inFlight, Limits.REQUEST_OPERATIONS_MAX - 1)
+                || queue.size() > Math.min(Math.max(inFlight, WORTH_OPERATIONS), Limits.REQUEST_OPERATIONS_MAX - 1)
                 || queue.bytes() >= Limits.REQUEST_BYTES_MAX;
     }
 
@@ -303,6 +312,7 @@ public final class ClientCore {
                 operations);
         RequestInFlight inFlight = new RequestInFlight(request, tick, retransmitTicks());
         outstanding.add(inFlight);
+        sentTick = tick;
         for (OperationQueue.Waiting waiting : taken) {
             outstanding.add(new PendingOperation(
                     outstanding.next(),
@@ -495,7 +505,7 @@ public final class ClientCore {
 
     private void onTick(Effects out) {
         tick++;
-        ticked = true;
+        overdue = tick - sentTick > 1;
         outstanding.requests().forEach(inFlight -> retransmitWhenDue(inFlight, out));
         RequestInFlight question = session.question();
         if (question != null) {

@@ -56,17 +56,19 @@ class ClientCoreTest {
     }
 
     @Test
-    void fewOperationsGoAtOnceAndManyWhenMoreWaitsThanIsInFlightOrAtTheNextTick() {
+    void fewOperationsGoAtOnceAndManyWhenMoreWaitsThanIsInFlightOrAfterAWholeTick() {
         int few = ClientCore.FEW_OPERATIONS;
         assertThat(operations(submit(1, 1))).hasSize(1);
         assertThat(operations(submit(2, few))).hasSize(few);
 
-        int inFlight = few + 1;
-        assertThat(submit(100, inFlight)).isEmpty();
-        assertThat(operations(submit(200, 1))).hasSize(inFlight + 1);
+        int worth = ClientCore.WORTH_OPERATIONS;
+        assertThat(submit(100, worth)).isEmpty();
+        assertThat(operations(submit(200, 1))).hasSize(worth + 1);
 
-        assertThat(submit(300, 1)).isEmpty();
-        assertThat(operations(step(new Input.Tick()))).hasSize(1);
+        int inFlight = few + worth + 2;
+        assertThat(submit(300, inFlight)).isEmpty();
+        assertThat(step(new Input.Tick())).isEmpty();
+        assertThat(operations(step(new Input.Tick()))).hasSize(inFlight);
     }
 
     @Test
@@ -95,10 +97,11 @@ class ClientCoreTest {
     void anAnswerLetsGoWhatWaitedForIt() {
         int few = ClientCore.FEW_OPERATIONS;
         onlyRequest(submit(1, few));
-        Request second = onlyRequest(submit(100, few + 1));
-        assertThat(submit(200, few + 1)).isEmpty();
+        int many = ClientCore.WORTH_OPERATIONS + 1;
+        Request second = onlyRequest(submit(100, many));
+        assertThat(submit(200, many)).isEmpty();
 
-        assertThat(operations(answer(second, 0, 1))).hasSize(few + 1);
+        assertThat(operations(answer(second, 0, 1))).hasSize(many);
     }
 
     @Test
@@ -139,6 +142,7 @@ class ClientCoreTest {
                 .toList();
         core.step(many, effects);
         core.step(new Input.Tick(), effects);
+        core.step(new Input.Tick(), effects);
         assertThat(requests(effects.drain()))
                 .extracting(request -> request.operations().size())
                 .containsExactly(Limits.REQUEST_OPERATIONS_MAX, 1);
@@ -151,6 +155,7 @@ class ClientCoreTest {
         assertThat(requests(effects.drain()))
                 .extracting(request -> request.operations().size())
                 .containsExactly(4);
+        core.step(new Input.Tick(), effects);
         core.step(new Input.Tick(), effects);
         assertThat(requests(effects.drain()))
                 .extracting(request -> request.operations().size())
