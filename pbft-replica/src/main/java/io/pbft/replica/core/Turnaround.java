@@ -7,7 +7,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Whether the primary takes much longer to propose a request than the replicas then take to agree on it, as one backup sees it
- * (rule: turnaround; Prime, TDSC'11, has the word). NOT thread-safe.
+ * (rule: turnaround). The word is Prime's (TDSC'11). NOT thread-safe.
  *
  * <p>From a backup to the primary and back a request takes two messages and a synchronous write. So does agreement, which needs
  * no primary. So agreement is the measure, on every network and disk, and no timeout has to fit them.

@@ -44,8 +44,8 @@ final class VoteQuota {
     }
 
     /**
-     * Whether {@code message} is for another batch than the first vote that its sender gave for this view and number. Both came over
-     * the connection that is pinned to its key, so nobody else can bring this about.
+     * Whether {@code message} is for another batch than the first vote that its sender gave for this view and number. Both
+     * came over the connection that is pinned to its key, so nobody else can bring this about.
      */
     boolean contradicts(NodeId from, Message message) {
         Sender sender = senders.get(from);

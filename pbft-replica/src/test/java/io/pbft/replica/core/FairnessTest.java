@@ -212,14 +212,15 @@ class FairnessTest {
     @DisplayName("To refuse what waits is progress: a client that asks for nothing else brings no correct primary down")
     void refusalsOfWhatWaitsAreProgress() {
         Signed<Request> waits = world.submit(0, 1_000_000, "jump", 1, 2, 3);
-        for (int i = 1; i <= 30; i++) {
+        for (int i = 1; i <= 300; i++) {
             Signed<Request> next = world.submit(0, 1_000_000 + i, "jump", 1, 2, 3);
             world.deliver();
             order(of(waits));
-            world.tick(20);
+            // A correct primary does not sit on the next one for longer.
+            world.tick(2);
             waits = next;
         }
-        assertThat(30 * 20).isGreaterThan(fairnessTicks());
+        assertThat(300 * 2).isGreaterThan(fairnessTicks());
         assertThat(viewChanged()).isFalse();
         assertThat(world.node(1).report().queued()).isEqualTo(1);
     }

@@ -126,7 +126,8 @@ class FindingTest {
                                         2,
                                         id -> says(
                                                 id,
-                                                "'state':'NORMAL','concerns':[{'kind':'SLOW','replica':3,'amount':3}]")),
+                                                "'state':'NORMAL','concerns':"
+                                                        + "[{'kind':'SLOW','replica':3,'amount':3}]")),
                                 3);
                     case TRANSFER -> after(() -> says(3, "'state':'NORMAL'," + TRANSFER), 3);
                     case PARTS_LOST ->
