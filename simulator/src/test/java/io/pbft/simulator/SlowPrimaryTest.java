@@ -53,6 +53,19 @@ class SlowPrimaryTest {
     }
 
     @Test
+    @DisplayName("The gaps between the batches that a request queues behind do not add up to a slow primary")
+    void aQueueIsNoDelay() {
+        String line = "--seed 53 --ops 250 --workload append --think 18685us --read-share 0.18"
+                + " --latency 12500us..27777us --gst 0ms --parameters batchOperationsMax=1,checkpointInterval=13,"
+                + "fairnessTimeoutMillis=1000,pipelineDepth=1,requestTimeoutMillis=250,statusIntervalMillis=120,"
+                + "viewChangeTimeoutMaxMillis=3000,viewChangeTimeoutMillis=180,window=37";
+        SimResult queued = Simulation.run(SimOptions.parse(List.of(line.split(" "))), false);
+
+        assertThat(queued.violations()).isEmpty();
+        assertThat(queued.views()).isZero();
+    }
+
+    @Test
     @DisplayName("A delay of 10 ms is within what is forgiven")
     void aSmallerDelayIsForgiven() {
         SimResult slow = run("--seed 1 --ops 2000 --byzantine 0=delay=10");

@@ -101,7 +101,8 @@ final class Turnaround {
 
     private void follow(Request request, boolean empty) {
         switch (state.clients.settled(request) ? RequestQueue.Stage.GONE : state.queue.stage(request)) {
-            case UNPROPOSED -> turnaroundTicks += empty && !awaitsCheckpoint() ? 1 : 0;
+            // Behind a queue the gaps between batches add up: each is a proposal's way, and shorter than its agreement.
+            case UNPROPOSED -> turnaroundTicks += empty && !awaitsCheckpoint() ? 1 : -1;
             case PROPOSED -> agreementTicks++;
             case GONE -> {
                 if (turnarounds.isEmpty()) {

@@ -29,7 +29,10 @@ public final class Hunt implements LongFunction<String> {
     @Override
     public String apply(long seed) {
         SimOptions options = Swarm.drawMoreThanF(seed, base);
-        if (!aim.matcher(options.toCommandLine()).find()) {
+        // The liars that a bug asks for come on top of those that are drawn, and more than f may break anything.
+        boolean tooMany = !base.byzantine().isEmpty()
+                && options.faulty().size() > options.quorum().faulty();
+        if (tooMany || !aim.matcher(options.toCommandLine()).find()) {
             return "";
         }
         SimResult result = Simulation.run(options, false);
