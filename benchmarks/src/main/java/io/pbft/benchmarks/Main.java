@@ -14,6 +14,7 @@ import io.pbft.benchmarks.profile.ProfileCommand;
 import io.pbft.benchmarks.zookeeper.SuiteCommand;
 import io.pbft.benchmarks.zookeeper.WatchesCommand;
 import io.pbft.benchmarks.zookeeper.ZookeeperCommand;
+import java.util.Objects;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 
@@ -47,8 +48,13 @@ public final class Main {
         Runtime.getRuntime()
                 .addShutdownHook(new Thread(
                         () -> ProcessHandle.current().descendants().forEach(ProcessHandle::destroyForcibly)));
-        System.exit(new CommandLine(new Main())
-                .setCaseInsensitiveEnumValuesAllowed(true)
-                .execute(args));
+        System.exit(commandLine().execute(args));
+    }
+
+    static CommandLine commandLine() {
+        CommandLine line = new CommandLine(new Main()).setCaseInsensitiveEnumValuesAllowed(true);
+        // They are JMH's.
+        Objects.requireNonNull(line.getSubcommands().get("micro")).setUnmatchedOptionsArePositionalParams(true);
+        return line;
     }
 }

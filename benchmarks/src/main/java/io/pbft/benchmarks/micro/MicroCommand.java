@@ -14,7 +14,7 @@ import picocli.CommandLine.Parameters;
         mixinStandardHelpOptions = true,
         description = {
             "What is hot, one piece at a time, by JMH: signatures, encoding, digests, Merkle trees, a step of the",
-            "core, the journal, checkpoints. Options that are not known here go to JMH itself (-h shows them)."
+            "core, the journal, checkpoints. Options that are not known here go to JMH itself."
         },
         footer = {
             "Examples:",
