@@ -72,6 +72,7 @@ public final class Transport implements AutoCloseable {
     private final SharedRoom toClients = new SharedRoom(TransportConfig.TO_CLIENTS_BYTES_MAX);
     private final Connections connections;
     private final Handshakes handshakes;
+    private final ReplicaAddresses replicaAddresses;
     private final TransportThreads threads;
     private final boolean ownThreads;
     private final EventLoop home;
@@ -111,6 +112,7 @@ public final class Transport implements AutoCloseable {
         this.served = config.keys();
         this.connections = new Connections(config.admission(), handler);
         this.handshakes = new Handshakes(config.admission());
+        this.replicaAddresses = new ReplicaAddresses(threads.resolver(), handshakes::replicasAreAt);
         this.threads = threads;
         this.ownThreads = ownThreads;
         this.home = threads.eventLoops().next();
@@ -357,6 +359,9 @@ public final class Transport implements AutoCloseable {
         Incident refused = handshakes.enter(address);
         if (refused != null) {
             counters.count(refused);
+            if (refused == Incident.REFUSED_HANDSHAKES_FULL) {
+                replicaAddresses.lookUp(config.replicas().values());
+            }
             channel.close();
             return;
         }
@@ -368,7 +373,14 @@ public final class Transport implements AutoCloseable {
         };
         var timeIsUp = channel.eventLoop().schedule(leave, config.timing().handshakeMillisMax(), TimeUnit.MILLISECONDS);
         channels.add(channel);
-        install(channel, engines, tls::mayDialUs, false, () -> {
+        Predicate<NodeId> welcome = peer -> {
+            boolean may = tls.mayDialUs(peer);
+            if (may) {
+                handshakes.authenticated(address);
+            }
+            return may;
+        };
+        install(channel, engines, welcome, false, () -> {
             timeIsUp.cancel(false);
             leave.run();
         });

@@ -78,7 +78,8 @@ public record TransportConfig(
     /**
      * How many connections are let in.
      *
-     * @param handshakesMax accepted connections that have not authenticated yet, together
+     * @param handshakesMax accepted connections that have not authenticated yet, together; twice as many for an address
+     *     from which somebody has authenticated before, and no limit for that of a replica
      * @param handshakesPerAddressMax the same from one remote address
      * @param connectionsPerClientMax authenticated connections of one client: that many processes may use one key
      * @param connectionsMax authenticated connections of clients, together; replicas are not counted

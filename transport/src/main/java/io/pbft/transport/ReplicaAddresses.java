@@ -1,0 +1,70 @@
+package io.pbft.transport;
+
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.UnknownHostException;
+import java.util.Arrays;
+import java.util.Collection;
+import java.util.HashSet;
+import java.util.Set;
+import java.util.concurrent.Executor;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Consumer;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Looks up where the replicas are, when that is needed: a name may mean another machine at any time. Thread-safe. */
+final class ReplicaAddresses {
+    private static final Logger LOG = LoggerFactory.getLogger(ReplicaAddresses.class);
+
+    /** From the end of one look-up to the next: strangers cause them, and dialling needs the same thread. */
+    private static final long PAUSE_NANOS = TimeUnit.SECONDS.toNanos(5);
+
+    /** A faulty replica's name may stand for as many addresses as it likes. */
+    private static final int OF_A_NAME_MAX = 4;
+
+    private final Executor resolver;
+    private final Consumer<Set<InetAddress>> found;
+    private final AtomicBoolean underWay = new AtomicBoolean();
+    private volatile long dueNanos = System.nanoTime();
+
+    ReplicaAddresses(Executor resolver, Consumer<Set<InetAddress>> found) {
+        this.resolver = resolver;
+        this.found = found;
+    }
+
+    /** Never blocks; does nothing where it was done a moment ago. */
+    void lookUp(Collection<InetSocketAddress> replicas) {
+        if (System.nanoTime() - dueNanos < 0 || !underWay.compareAndSet(false, true)) {
+            return;
+        }
+        try {
+            resolver.execute(() -> {
+                try {
+                    found.accept(resolve(replicas));
+                } finally {
+                    dueNanos = System.nanoTime() + PAUSE_NANOS;
+                    underWay.set(false);
+                }
+            });
+        } catch (RejectedExecutionException e) {
+            LOG.debug("no more look-ups: the transport is closing");
+        }
+    }
+
+    private static Set<InetAddress> resolve(Collection<InetSocketAddress> replicas) {
+        Set<InetAddress> addresses = new HashSet<>();
+        for (InetSocketAddress replica : replicas) {
+            try {
+                Arrays.stream(InetAddress.getAllByName(replica.getHostString()))
+                        .limit(OF_A_NAME_MAX)
+                        .forEach(addresses::add);
+            } catch (UnknownHostException e) {
+                LOG.debug("cannot look up {}: {}", replica, e.getMessage());
+            }
+        }
+        return addresses;
+    }
+}

@@ -1,0 +1,70 @@
+package io.pbft.transport;
+
+import static io.pbft.transport.Net.C0;
+import static io.pbft.transport.Net.R0;
+import static io.pbft.transport.Net.R1;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.Socket;
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+
+/** Strangers hold all places for handshakes: here there is one. */
+class CrowdTest {
+    private static final int FOR_GOOD_MILLIS = 3_600_000;
+
+    private final Net net = new Net();
+    private final List<Socket> strangers = new ArrayList<>();
+
+    @AfterEach
+    void closeAll() throws IOException {
+        for (Socket stranger : strangers) {
+            stranger.close();
+        }
+        net.close();
+    }
+
+    private Transport start(FrameHandler handler, int handshakeMillis) {
+        return net.start(
+                R0,
+                handler,
+                config -> config.withAdmission(new TransportConfig.Admission(1, 64, 4, 100))
+                        .withTiming(new TransportConfig.Timing(handshakeMillis, 500, 30_000, 10, 100)));
+    }
+
+    private Socket comeTo(Transport replica) throws IOException {
+        Socket stranger = new Socket(
+                replica.listenAddress().getAddress(), replica.listenAddress().getPort());
+        stranger.setSoTimeout(1_000 * Recorder.PATIENCE_SECONDS);
+        strangers.add(stranger);
+        return stranger;
+    }
+
+    @Test
+    void aReplicaThatWasNeverHereGetsIn() throws Exception {
+        net.addresses.put(R1, new InetSocketAddress(InetAddress.getLoopbackAddress(), 0));
+        Transport replica = start(new Recorder(), FOR_GOOD_MILLIS);
+        comeTo(replica);
+        RawPeer.readToEnd(comeTo(replica));
+        assertThat(replica.stats().count(Incident.REFUSED_HANDSHAKES_FULL)).isEqualTo(1);
+
+        Recorder at1 = new Recorder();
+        net.start(R1, at1);
+        at1.await(R0, true);
+    }
+
+    @Test
+    void aClientThatWasHereGetsInAgain() throws Exception {
+        Transport replica = start(new Recorder(), FOR_GOOD_MILLIS);
+        RawPeer.accepted(replica.listenAddress(), C0).close();
+        comeTo(replica);
+
+        RawPeer.accepted(replica.listenAddress(), C0).close();
+        assertThat(replica.stats().handshakes()).isEqualTo(1);
+    }
+}
