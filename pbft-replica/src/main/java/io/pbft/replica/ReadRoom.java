@@ -34,6 +34,9 @@ final class ReadRoom {
 
     static final long ALL_WAITING_BYTES_MAX = 32L << 20;
 
+    /** So many reads cost a replica about as much to take in as one request with its signature. */
+    static final int READS_PER_REQUEST = 16;
+
     /** Over how many ticks it is averaged who is busy. */
     private static final int SMOOTHING = 16;
 
@@ -50,6 +53,9 @@ final class ReadRoom {
 
         /** What it has read, less its part for each tick since. */
         long taken;
+
+        /** Its reads that were dropped, and are not forgotten yet. */
+        int dropped;
     }
 
     /** Of clients that have read something lately. */
@@ -104,8 +110,19 @@ final class ReadRoom {
             lane.waiting.add(waiting);
             lane.waitingBytes += waiting.bytes();
             waitingBytes += waiting.bytes();
+        } else {
+            lane.dropped++;
         }
         return false;
+    }
+
+    /**
+     * What {@code client} has asked for in vain, counted in requests. With each tick half as many reads are forgotten as its part
+     * has room for: a replica that is slower than a quorum drops some of a correct client's all the time.
+     */
+    int inVain(int client) {
+        Lane lane = lanes.get(client);
+        return lane == null ? 0 : lane.dropped / READS_PER_REQUEST;
     }
 
     private boolean isRoomFor(Lane lane) {
@@ -140,12 +157,15 @@ final class ReadRoom {
         lastServed = -1;
         taken = Math.max(0, taken - bytesMax);
         long part = part();
+        int forgotten = (int) Math.max(1, part / READ_BYTES / 2);
         lanes.values().removeIf(lane -> {
             lane.taken = Math.max(0, lane.taken - part);
             while (!lane.waiting.isEmpty() && tick - lane.waiting.element().since() > patienceTicks) {
                 next(lane);
+                lane.dropped++;
             }
-            return lane.taken == 0 && lane.waiting.isEmpty();
+            lane.dropped = Math.max(0, lane.dropped - forgotten);
+            return lane.taken == 0 && lane.dropped == 0 && lane.waiting.isEmpty();
         });
         List<Integer> turns = new ArrayList<>(lanes.tailMap(first).keySet());
         turns.addAll(lanes.headMap(first).keySet());

@@ -194,9 +194,9 @@ public final class ReplicaDriver {
         return core.waiting();
     }
 
-    /** See {@link Core#waitingOf}. On the thread that calls {@link #handle}. */
+    /** See {@link Core#waitingOf}; reads that were dropped count too. On the thread that calls {@link #handle}. */
     public int waitingOf(int client) {
-        return core.waitingOf(client);
+        return core.waitingOf(client) + readRoom.inVain(client);
     }
 
     /** How far a state transfer is; nothing when there is none. On the thread that calls {@link #handle}. */

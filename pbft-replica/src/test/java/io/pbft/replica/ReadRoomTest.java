@@ -191,4 +191,30 @@ class ReadRoomTest {
 
         assertThat(read).containsEntry(0, (long) LARGE);
     }
+
+    @Test
+    void aFloodIsHeldAgainstItsClientAloneAndForgotten() {
+        for (int i = 0; i < 10_000; i++) {
+            ask(1, 0, KEY);
+        }
+        ask(2, 0, KEY);
+        assertThat(room.inVain(1)).as("what found no room to wait").isBetween(360, 370);
+        assertThat(room.inVain(2)).isZero();
+        for (int tick = 0; tick < PATIENCE_TICKS; tick++) {
+            room.tick(this::answer);
+        }
+        assertThat(room.inVain(1)).isZero();
+    }
+
+    @Test
+    void readsThatWaitedTooLongAreHeldAgainstItToo() {
+        run(1, 4_000, 30, 1);
+        assertThat(room.inVain(0)).isGreaterThan(256);
+    }
+
+    @Test
+    void whatACorrectClientAsksInVainDoesNotAddUp() {
+        run(1, 1_024, 30, 1);
+        assertThat(room.inVain(0)).isLessThanOrEqualTo(1_024 / ReadRoom.READS_PER_REQUEST);
+    }
 }
