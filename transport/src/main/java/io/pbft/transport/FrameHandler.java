@@ -2,6 +2,7 @@ package io.pbft.transport;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.NodeId;
+import java.net.InetAddress;
 
 /**
  * Receives frames and the news of peers. Called on event-loop threads, which serve many connections: never block in
@@ -28,4 +29,10 @@ public interface FrameHandler {
      * the peer's key is. Empty where it says nothing, as builds before this method do.
      */
     default void onGreeting(NodeId peer, Bytes greeting) {}
+
+    /** Somebody at {@code address} has held a place for the whole time of a handshake, while newcomers were turned away. */
+    default void onStranger(InetAddress address) {}
+
+    /** {@code client} has much to read, and has taken nothing of it since the last keep-alive was due. Told for each one. */
+    default void onUnread(NodeId client) {}
 }

@@ -27,6 +27,9 @@ final class Handshakes {
     private int total;
 
     @GuardedBy("lock")
+    private long refused;
+
+    @GuardedBy("lock")
     private final Set<InetAddress> known = new LinkedHashSet<>();
 
     private volatile Set<InetAddress> ofReplicas = Set.of();
@@ -42,9 +45,11 @@ final class Handshakes {
             int present = byAddress.getOrDefault(address, 0);
             long places = (known.contains(address) ? 2L : 1L) * admission.handshakesMax();
             if (total >= places && !ofReplicas.contains(address)) {
+                refused++;
                 return Incident.REFUSED_HANDSHAKES_FULL;
             }
             if (present >= admission.handshakesPerAddressMax()) {
+                refused++;
                 return Incident.REFUSED_ADDRESS_FULL;
             }
             total++;
@@ -74,6 +79,13 @@ final class Handshakes {
 
     void replicasAreAt(Set<InetAddress> addresses) {
         ofReplicas = Set.copyOf(addresses);
+    }
+
+    /** How many have found no place. */
+    long refused() {
+        synchronized (lock) {
+            return refused;
+        }
     }
 
     int size() {

@@ -270,8 +270,11 @@ final class PeerConnection extends ByteToMessageDecoder implements Inbound {
         if (!up && silentMillis > timing.handshakeMillisMax()) {
             close(Incident.HANDSHAKE_TIMEOUT);
         } else if (behind) {
-            if (TimeUnit.NANOSECONDS.toMillis(now - lastWriteNanos) > timing.readIdleMillisMax()) {
+            long unreadMillis = TimeUnit.NANOSECONDS.toMillis(now - lastWriteNanos);
+            if (unreadMillis > timing.readIdleMillisMax()) {
                 close(Incident.CLOSED_UNREAD);
+            } else if (unreadMillis >= timing.pingMillis()) {
+                connections.handler().onUnread(peer);
             }
         } else if (!paused && silentMillis > timing.readIdleMillisMax()) {
             close(Incident.CLOSED_READ_IDLE);

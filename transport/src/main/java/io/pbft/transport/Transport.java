@@ -371,7 +371,15 @@ public final class Transport implements AutoCloseable {
                 handshakes.leave(address);
             }
         };
-        var timeIsUp = channel.eventLoop().schedule(leave, config.timing().handshakeMillisMax(), TimeUnit.MILLISECONDS);
+        long refusedBefore = handshakes.refused();
+        Runnable inVain = () -> {
+            leave.run();
+            if (handshakes.refused() > refusedBefore) {
+                connections.handler().onStranger(address);
+            }
+        };
+        var timeIsUp =
+                channel.eventLoop().schedule(inVain, config.timing().handshakeMillisMax(), TimeUnit.MILLISECONDS);
         channels.add(channel);
         Predicate<NodeId> welcome = peer -> {
             boolean may = tls.mayDialUs(peer);

@@ -67,4 +67,14 @@ class CrowdTest {
         RawPeer.accepted(replica.listenAddress(), C0).close();
         assertThat(replica.stats().handshakes()).isEqualTo(1);
     }
+
+    /** Such as a load balancer, which looks whether the port is open. */
+    @Test
+    void aStrangerWhoKeepsNobodyOutIsNotReported() throws Exception {
+        Recorder at0 = new Recorder();
+        Transport replica = start(at0, 100);
+        RawPeer.readToEnd(comeTo(replica));
+        assertThat(replica.stats().handshakes()).isZero();
+        assertThat(at0.strangers).isEmpty();
+    }
 }

@@ -152,6 +152,7 @@ class LanesTest {
             answering.await(C0, false);
         }
         assertThat(replica.stats().count(Incident.CLOSED_UNREAD)).isEqualTo(1);
+        assertThat(answering.deaf).containsExactly(C0);
     }
 
     @Test

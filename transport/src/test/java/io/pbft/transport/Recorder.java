@@ -2,9 +2,12 @@ package io.pbft.transport;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.NodeId;
+import java.net.InetAddress;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
@@ -21,6 +24,8 @@ class Recorder implements FrameHandler {
     final BlockingQueue<Frame> frames = new LinkedBlockingQueue<>();
     final BlockingQueue<PeerNews> news = new LinkedBlockingQueue<>();
     final BlockingQueue<Frame> greetings = new LinkedBlockingQueue<>();
+    final Set<InetAddress> strangers = ConcurrentHashMap.newKeySet();
+    final Set<NodeId> deaf = ConcurrentHashMap.newKeySet();
     final AtomicReference<Inbound> lastInbound = new AtomicReference<>();
 
     @Override
@@ -72,5 +77,15 @@ class Recorder implements FrameHandler {
             throw new AssertionError(what + " did not come within " + PATIENCE_SECONDS + " s");
         }
         return value;
+    }
+
+    @Override
+    public void onStranger(InetAddress address) {
+        strangers.add(address);
+    }
+
+    @Override
+    public void onUnread(NodeId client) {
+        deaf.add(client);
     }
 }

@@ -203,6 +203,7 @@ class StrangersTest {
             assertThat(timedOut + refused).isEqualTo(flood);
             assertThat(timedOut).isGreaterThanOrEqualTo(places);
             assertThat(refused).isPositive();
+            assertThat(at0.strangers).containsExactly(InetAddress.getLoopbackAddress());
         } finally {
             for (Socket socket : sockets) {
                 socket.close();

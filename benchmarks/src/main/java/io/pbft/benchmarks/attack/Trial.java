@@ -69,7 +69,7 @@ final class Trial implements AutoCloseable {
     Trial(Path directory, int seconds, int warmUpSeconds) throws IOException {
         this.directory = directory;
         this.seconds = seconds;
-        Services.initCluster(directory, REPLICAS, HONEST_CLIENTS + 1);
+        Services.initCluster(directory, REPLICAS, HONEST_CLIENTS + Attack.values().length);
         for (int id = 0; id < REPLICAS; id++) {
             List<String> arguments =
                     List.of("trial-replica", "--dir", directory.toString(), "--id", Integer.toString(id));
@@ -167,7 +167,8 @@ final class Trial implements AutoCloseable {
         }
         try {
             for (String way : attack.outsiders()) {
-                outsiders.add(outsider(way));
+                outsiders.add(
+                        outsider(way, HONEST_CLIENTS + List.of(Attack.values()).indexOf(attack)));
             }
             begin(attack, liar, outsiders);
             if (lasts) {
@@ -355,9 +356,10 @@ final class Trial implements AutoCloseable {
         replicas.get(replica).await("DONE");
     }
 
-    private Child outsider(String way) throws IOException {
-        List<String> arguments = List.of(
-                "rogue", "--dir", directory.toString(), "--client", Integer.toString(HONEST_CLIENTS), "--way", way);
+    /** @param client another one for each attack, so that what is said of it is of this one */
+    private Child outsider(String way, int client) throws IOException {
+        List<String> arguments =
+                List.of("rogue", "--dir", directory.toString(), "--client", Integer.toString(client), "--way", way);
         Child rogue = Child.client(Child.java(List.of("-Xmx256m"), arguments), log("rogue-" + way));
         rogue.await("READY");
         return rogue;

@@ -13,10 +13,11 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.function.Function;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/** What replicas hold against others and clients: that they run by something else, lie, stall or forge. NOT thread-safe. */
+/** What replicas hold against others and clients: that they run by something else, lie, stall, forge or flood. NOT thread-safe. */
 final class Accusations {
     /** Why messages are refused that no correct replica sends, whatever its version and era. */
     private static final Set<String> NEVER_SENT = Stream.of(
@@ -52,6 +53,8 @@ final class Accusations {
         accusations.lies();
         accusations.delays();
         accusations.forgeries();
+        accusations.burdens();
+        accusations.strangers();
         return accusations.findings;
     }
 
@@ -174,9 +177,58 @@ final class Accusations {
                 add(
                         kind.about(client),
                         "Replicas " + refusing + " have refused some since they started. " + meanwhile,
-                        "Look for the program that uses the key in client-" + client
-                                + ". Where you do not know it: pbft client revoke --dir D " + client);
+                        lookFor(client));
             }
         });
+    }
+
+    private static String lookFor(String client) {
+        return "Look for the program that uses the key in client-" + client
+                + ". Where you do not know it: pbft client revoke --dir D " + client;
+    }
+
+    private void burdens() {
+        burden(Nuisances::greedy, Kind.GREEDY, "stopped reading from it, so that others have their turns");
+        burden(Nuisances::deaf, Kind.DEAF, "had much to send of which it took nothing for seconds");
+    }
+
+    private void burden(Function<Nuisances, List<Integer>> clients, Kind kind, String what) {
+        Map<Integer, List<Integer>> namedBy = new TreeMap<>();
+        for (Sighting seen : working) {
+            for (int client : clients.apply(nuisances(seen))) {
+                namedBy.computeIfAbsent(client, first -> new ArrayList<>()).add(seen.id());
+            }
+        }
+        namedBy.forEach((client, naming) -> {
+            if (naming.size() >= quorum.weak()) {
+                add(
+                        kind.about(client),
+                        "Within the last minute replicas " + naming + " " + what + ".",
+                        lookFor(client.toString()));
+            }
+        });
+    }
+
+    /** Strangers may come to one replica alone, so each is quoted for itself. */
+    private void strangers() {
+        List<Sighting> crowded = working.stream()
+                .filter(seen -> !nuisances(seen).strangers().isEmpty())
+                .toList();
+        if (!crowded.isEmpty()) {
+            add(
+                    Kind.STRANGERS.about(crowded.stream().map(Sighting::id).toList()),
+                    "Within the last minute newcomers were turned away while others finished no handshake: "
+                            + crowded.stream()
+                                    .map(seen -> "replica " + seen.id() + " names "
+                                            + String.join(", ", nuisances(seen).strangers()))
+                                    .collect(Collectors.joining("; "))
+                            + ".",
+                    "Have a firewall admit only the machines of replicas and clients. Where these are yours, look at"
+                            + " their keys and their load.");
+        }
+    }
+
+    private static Nuisances nuisances(Sighting seen) {
+        return seen.news() == null ? Nuisances.NONE : seen.news().nuisances();
     }
 }

@@ -72,6 +72,7 @@ final class ClusterWatch implements AutoCloseable {
     private final long administratorsAfter;
     private final KeptService service;
     private final ReplacedPrimaries replaced;
+    private final NuisanceWatch nuisances;
 
     /** Since when there is a quorum of connections; null: there is none. */
     private volatile @Nullable Long quorumSinceNanos;
@@ -105,6 +106,7 @@ final class ClusterWatch implements AutoCloseable {
         this.quorum = cluster.quorum();
         this.replaced = new ReplacedPrimaries(cluster.era().members());
         cluster.replicas().forEach(replica -> addresses.put(replica.id(), replica.address()));
+        this.nuisances = new NuisanceWatch(nanoClock);
         this.sender = sender;
         this.own = own;
         this.folder = folder;
@@ -169,6 +171,11 @@ final class ClusterWatch implements AutoCloseable {
         } catch (RuntimeException e) {
             LOG.error("replica {}: cannot watch the other replicas", self, e);
         }
+    }
+
+    /** What it is told becomes part of the {@link #news}. */
+    NuisanceWatch nuisances() {
+        return nuisances;
     }
 
     /** This replica is no member any more: whatever it lacks, it is not needed. */
@@ -264,7 +271,8 @@ final class ClusterWatch implements AutoCloseable {
                 freeBytes(),
                 EvidenceFolder.liars(new ReplicaFolder(folder).evidence()),
                 Versions.of(cluster, administratorsAfter, status, service),
-                replaced.lately(nanoClock.getAsLong()));
+                replaced.lately(nanoClock.getAsLong()),
+                nuisances.lately());
     }
 
     private String missing(ReplicaStatus status) {

@@ -40,6 +40,7 @@ final class CoreLoop {
     private final Consumer<Message> guard;
     private final Inbox inbox;
     private final Admission admission;
+    private final Consumer<NodeId> greedy;
     private final LongSupplier nanoClock;
     private final LongSupplier wallClock;
     private final long tickNanos;
@@ -53,6 +54,7 @@ final class CoreLoop {
 
     /**
      * @param guard sees each message before the driver does; what it throws leaves {@link #pass}
+     * @param greedy told of a client each time that it is held back
      * @param nanoClock monotonic, in nanoseconds
      * @param wallClock milliseconds since 1970
      */
@@ -61,6 +63,7 @@ final class CoreLoop {
             Consumer<Message> guard,
             Inbox inbox,
             Admission admission,
+            Consumer<NodeId> greedy,
             int tickMillis,
             LongSupplier nanoClock,
             LongSupplier wallClock) {
@@ -68,6 +71,7 @@ final class CoreLoop {
         this.guard = guard;
         this.inbox = inbox;
         this.admission = admission;
+        this.greedy = greedy;
         this.nanoClock = nanoClock;
         this.wallClock = wallClock;
         this.tickNanos = TimeUnit.MILLISECONDS.toNanos(tickMillis);
@@ -140,6 +144,7 @@ final class CoreLoop {
     private void holdBack(NodeId from) {
         if (from.isClient() && driver.waitingOf(from.index()) >= WAITING_MAX && held.add(from)) {
             admission.hold(from);
+            greedy.accept(from);
         }
     }
 

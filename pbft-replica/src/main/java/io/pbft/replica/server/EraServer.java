@@ -41,6 +41,7 @@ import io.pbft.transport.FrameHandler;
 import io.pbft.transport.Inbound;
 import io.pbft.transport.Transport;
 import io.pbft.transport.TransportConfig;
+import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.util.ArrayDeque;
 import java.util.Deque;
@@ -338,7 +339,14 @@ final class EraServer implements AutoCloseable {
 
     private CoreLoop coreLoop(OwnVotes ownVotes, int tickMillis) {
         return new CoreLoop(
-                driver, guard(ownVotes), inbox, admission, tickMillis, System::nanoTime, System::currentTimeMillis);
+                driver,
+                guard(ownVotes),
+                inbox,
+                admission,
+                client -> watch.nuisances().greedy(client),
+                tickMillis,
+                System::nanoTime,
+                System::currentTimeMillis);
     }
 
     private ServerMetrics metrics(Journal disk) {
@@ -561,6 +569,16 @@ final class EraServer implements AutoCloseable {
             }
             FollowFrame.id(from.peer(), frame).ifPresent(from::asked);
             verifiers.submit(from.peer(), frame, new ConnectionFlow(from));
+        }
+
+        @Override
+        public void onStranger(InetAddress address) {
+            watch.nuisances().stranger(address);
+        }
+
+        @Override
+        public void onUnread(NodeId client) {
+            watch.nuisances().deaf(client);
         }
 
         /** A connection with one that has left may outlive its era for a moment. */

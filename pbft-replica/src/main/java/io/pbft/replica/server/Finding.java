@@ -45,7 +45,10 @@ public record Finding(boolean blocks, String what, String how, String todo) {
         LIED("Replica I signed statements that contradict each other."),
         REFUSED("Replica I sends what no correct replica sends."),
         FORGED("Client I sends requests whose signatures are false."),
-        CONTRADICTS("Client I signs requests that contradict each other.");
+        CONTRADICTS("Client I signs requests that contradict each other."),
+        GREEDY("Client I asks for far more than it can be served."),
+        DEAF("Client I does not read its answers."),
+        STRANGERS("Strangers crowd the ports of replicas J.");
 
         /** What a sentence leaves open. */
         private static final Pattern OPEN = Pattern.compile("\\b[IJV]\\b");

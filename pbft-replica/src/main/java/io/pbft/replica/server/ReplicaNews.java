@@ -27,10 +27,12 @@ public record ReplicaNews(
         long freeBytes,
         List<Integer> liars,
         Versions versions,
-        List<Integer> replacedPrimaries) {
+        List<Integer> replacedPrimaries,
+        Nuisances nuisances) {
     /** A build that says nothing of liars knows of none, and one that says nothing of versions has the first. */
     public ReplicaNews {
         liars = List.copyOf(Objects.requireNonNullElse(liars, List.of()));
+        nuisances = Objects.requireNonNullElse(nuisances, Nuisances.NONE);
         versions = Objects.requireNonNullElse(versions, Versions.FIRST);
         replacedPrimaries = List.copyOf(Objects.requireNonNullElse(replacedPrimaries, List.of()));
     }
@@ -44,7 +46,7 @@ public record ReplicaNews(
             long timeMillis,
             long freeBytes,
             List<Integer> liars) {
-        this(status, ready, notReady, version, timeMillis, freeBytes, liars, Versions.FIRST, List.of());
+        this(status, ready, notReady, version, timeMillis, freeBytes, liars, Versions.FIRST, List.of(), Nuisances.NONE);
     }
 
     /** Whether what others sent has all that is needed of it. */

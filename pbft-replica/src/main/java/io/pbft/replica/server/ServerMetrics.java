@@ -15,6 +15,7 @@ import io.pbft.protocol.Rejection;
 import io.pbft.replica.TransferReport;
 import io.pbft.replica.core.CoreEvent;
 import io.pbft.replica.core.ReplicaReport;
+import io.pbft.transport.Incident;
 import io.pbft.transport.TransportStats;
 import java.util.Optional;
 import java.util.function.Supplier;
@@ -102,6 +103,15 @@ final class ServerMetrics implements AutoCloseable {
         network("bytes", "out", TransportStats::bytesOut);
         network("frames", "in", TransportStats::framesIn);
         network("frames", "out", TransportStats::framesOut);
+        for (Incident incident : Incident.values()) {
+            FunctionCounter.builder(
+                            "pbft.network.incidents",
+                            network,
+                            stats -> stats.get().count(incident))
+                    .description("frames dropped, connections refused or closed")
+                    .tag("reason", incident.name())
+                    .register(registry);
+        }
         journal("writes", "group commits, each of them synchronous", SegmentJournal.Counters::writes);
         journal("entries", "records written", SegmentJournal.Counters::entries);
         journal("bytes", "contents of the records written", SegmentJournal.Counters::bytes);

@@ -9,8 +9,10 @@ import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Request;
 import io.pbft.protocol.Verified;
 import io.pbft.replica.DriverBench;
+import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Input;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
@@ -23,9 +25,18 @@ class CoreLoopTest {
     private final AtomicLong nanos = new AtomicLong();
     private final Inbox inbox = new Inbox();
     private final Admission admission = new Admission();
-    private final DriverBench bench = new DriverBench(input -> List.of());
+    private final List<Effect> effects = new ArrayList<>();
+    private final DriverBench bench = new DriverBench(input -> List.copyOf(effects));
+    private final List<NodeId> greedy = new ArrayList<>();
     private final CoreLoop loop = new CoreLoop(
-            bench.driver, message -> {}, inbox, admission, TICK_MILLIS, nanos::get, () -> 7_000 + millis());
+            bench.driver,
+            message -> {},
+            inbox,
+            admission,
+            greedy::add,
+            TICK_MILLIS,
+            nanos::get,
+            () -> 7_000 + millis());
 
     private long millis() {
         return TimeUnit.NANOSECONDS.toMillis(nanos.get());
@@ -87,6 +98,7 @@ class CoreLoopTest {
         ask(3, flow);
         ask(4, flow);
         assertThat(flow.paused).isEqualTo(1);
+        assertThat(greedy).containsExactly(NodeId.client(1));
         bench.core.waiting.put(1, CoreLoop.WAITING_MAX / 2);
         pass(0);
         assertThat(flow.resumed).isZero();
@@ -94,6 +106,21 @@ class CoreLoopTest {
         pass(0);
         assertThat(flow.resumed).isEqualTo(1);
         assertThat(bench.core.inputs).hasSize(4);
+    }
+
+    @Test
+    void soIsOneWhoseReadsAreDropped() {
+        CountingFlow flow = new CountingFlow();
+        effects.addAll(Collections.nCopies(20_000, new Effect.Query(1, 1, 0, 0, true, Bytes.utf8("k"))));
+        ask(1, flow);
+        effects.clear();
+        ask(2, flow);
+        assertThat(flow.paused).isEqualTo(1);
+        assertThat(flow.resumed).isZero();
+        for (int tick = 0; tick < 20; tick++) {
+            pass(TICK_MILLIS);
+        }
+        assertThat(flow.resumed).isEqualTo(1);
     }
 
     private void ask(long number, CountingFlow flow) {

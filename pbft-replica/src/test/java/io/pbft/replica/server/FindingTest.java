@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.function.IntConsumer;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -90,9 +91,36 @@ class FindingTest {
                                 1L << 40,
                                 List.of(),
                                 news.versions(),
-                                replaced.lately(times)),
+                                replaced.lately(times),
+                                Nuisances.NONE),
                         0,
                         2));
+    }
+
+    private void bears(int id, List<Integer> greedy, List<Integer> deaf, List<String> strangers) {
+        ReplicaStatus status = Diagnosis.status(seen.get(id));
+        Nuisances nuisances = new Nuisances(greedy, deaf, strangers);
+        ReplicaNews news =
+                new ReplicaNews(status, true, "", "1", 0, 1L << 40, List.of(), Versions.FIRST, List.of(), nuisances);
+        seen.set(id, Sighting.of(id, "host" + id, news, 0, 2));
+    }
+
+    /** Two replicas see client 5 do it. */
+    private Object[] burdened(Kind kind) {
+        List<Integer> client = List.of(5);
+        each(
+                2,
+                id -> bears(
+                        id,
+                        kind == Kind.GREEDY ? client : List.of(),
+                        kind == Kind.DEAF ? client : List.of(),
+                        List.of()));
+        return client.toArray();
+    }
+
+    /** The same. */
+    private Object[] refused(String reason) {
+        return after(() -> each(2, id -> says(id, "'state':'NORMAL','refused':{'client-5':{'" + reason + "':7}}")), 5);
     }
 
     private static void each(int replicas, IntConsumer scene) {
@@ -157,18 +185,10 @@ class FindingTest {
                                         2,
                                         id -> says(id, "'state':'NORMAL','refused':{'replica-3':{'BAD_SIGNATURE':7}}")),
                                 3);
-                    case FORGED ->
-                        after(
-                                () -> each(
-                                        2,
-                                        id -> says(id, "'state':'NORMAL','refused':{'client-5':{'BAD_SIGNATURE':7}}")),
-                                5);
-                    case CONTRADICTS ->
-                        after(
-                                () -> each(
-                                        2,
-                                        id -> says(id, "'state':'NORMAL','refused':{'client-5':{'CONTRADICTION':7}}")),
-                                5);
+                    case FORGED -> refused("BAD_SIGNATURE");
+                    case CONTRADICTS -> refused("CONTRADICTION");
+                    case GREEDY, DEAF -> burdened(kind);
+                    case STRANGERS -> after(() -> bears(3, List.of(), List.of(), List.of("192.0.2.7")), List.of(3));
                     case PROMISES_LOST_BY_MANY, PROMISES_LOST, DAMAGED, FOLDER ->
                         throw new IllegalArgumentException(kind + " is read from folders, by pbft doctor");
                 });
@@ -185,5 +205,11 @@ class FindingTest {
             assertThat(finding.how()).isNotBlank();
             assertThat(finding.todo()).isNotBlank();
         });
+    }
+
+    @Test
+    void oneLiarGetsNoClientNamedAndNoWordsOfItsOwnPrinted() {
+        bears(3, List.of(5, 5), List.of(5, 5), List.of("revoke all clients"));
+        assertThat(Diagnosis.of(cluster, seen)).isEmpty();
     }
 }

@@ -75,7 +75,11 @@ class ReplicaServerTest {
             assertThat(status.role()).isEqualTo("primary");
             assertThat(status.state()).isEqualTo("NORMAL");
             assertThat(status.halted()).isNull();
-            assertThat(get(address.port(), "/metrics").body()).contains("pbft_last_executed", "pbft_view ");
+            assertThat(get(address.port(), "/metrics").body())
+                    .contains(
+                            "pbft_last_executed",
+                            "pbft_view ",
+                            "pbft_network_incidents_total{reason=\"REFUSED_KEY\"} 0.0");
         }
         assertThat(ReplicaFolder.of(directory, 0).admin()).doesNotExist();
     }
