@@ -215,9 +215,10 @@ Stabilize(r, n) ==
     /\ UNCHANGED <<liars, view, status, begun, executed, reserved, awaited, said, restarts>>
 
 (* The state at `n' comes from others, and takes the place of what is here [Checkpoints.onStateInstalled]. Of f + 1   *)
-(* who vouch for it one is correct. *)
+(* who vouch for it one is correct. It may be a step on the way to a window that has moved on meanwhile [StateSync]. *)
 Install(r, n) ==
-    /\ n \in Checkpoints /\ n >= stable[r] /\ n /= executed[r]
+    /\ n \in Checkpoints /\ n /= executed[r]
+    /\ n >= stable[r] \/ n > executed[r]
     /\ Certified(n, IF Mistake = "state-of-anybody" THEN F ELSE Weak)
     /\ executed' = [executed EXCEPT ![r] = n]
     /\ step' = <<r, "installs the state at", n>>

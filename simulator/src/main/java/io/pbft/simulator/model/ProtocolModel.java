@@ -335,8 +335,8 @@ final class ProtocolModel {
         Standing r = standings[s.by()];
         if (s.seq() == r.executed) {
             return null;
-        } else if (s.seq() < r.stable) {
-            return "its window begins at " + r.stable;
+        } else if (s.seq() < r.stable && s.seq() < r.executed) {
+            return "it goes back, and its window begins at " + r.stable;
         } else if (!said.certified(s.seq(), quorum.weak())) {
             return "no f + 1 replicas vouch for that state";
         }
