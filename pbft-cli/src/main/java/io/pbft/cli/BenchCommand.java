@@ -4,6 +4,7 @@ import io.pbft.cli.load.Load;
 import io.pbft.client.ClientConfig;
 import io.pbft.crypto.NativeProvider;
 import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.Limits;
 import io.pbft.protocol.kv.KvOperation;
 import java.io.PrintWriter;
 import java.util.ArrayList;
@@ -105,6 +106,14 @@ final class BenchCommand implements Callable<Integer> {
                     "Operations that begin every second, of all clients together; 0: a closed loop (${DEFAULT-VALUE}).")
     private double rate;
 
+    @Option(
+            names = "--spread",
+            paramLabel = "B",
+            defaultValue = "0",
+            description = "Requests of B bytes or more go to all replicas, not through the primary; 0: none"
+                    + " (${DEFAULT-VALUE}).")
+    private int spread;
+
     @Option(names = "--json", description = "Print one JSON document.")
     private boolean json;
 
@@ -117,6 +126,7 @@ final class BenchCommand implements Callable<Integer> {
         CliException.checkRange("--outstanding", outstanding, 1, 1 << 16);
         CliException.checkRange("--size", size, 0, KvOperation.VALUE_BYTES_MAX);
         CliException.checkRange("--reply-size", replySize, 0, KvOperation.VALUE_BYTES_MAX);
+        CliException.checkRange("--spread", spread, 0, Limits.REQUEST_BYTES_MAX);
         CliException.checkRange("--seconds", seconds, 1, 86_400);
         CliException.checkRange("--warm-up", warmUp, 0, 86_400);
         if (!(readShare >= 0 && readShare <= 1)) {
@@ -159,7 +169,8 @@ final class BenchCommand implements Callable<Integer> {
         List<ClientConfig> identities = new ArrayList<>();
         int most = rate > 0 ? Load.OPEN_OUTSTANDING_MAX : outstanding;
         for (int i = 0; i < clients; i++) {
-            ClientConfig identity = ClientConfig.of(cluster, i, folder.client(i).resolve("key.pem"));
+            ClientConfig identity = ClientConfig.of(cluster, i, folder.client(i).resolve("key.pem"))
+                    .withSpreadBytes(spread);
             identities.add(identity.withOutstandingMax(
                     Math.max(most, identity.outstandingMax()), identity.outstandingBytesMax()));
         }

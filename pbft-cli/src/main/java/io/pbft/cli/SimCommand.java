@@ -42,6 +42,7 @@ import picocli.CommandLine.Spec;
             "  --replicas N --clients C --ops M      operations of all clients together",
             "  --workload kv|append|counter|bulk     what clients do",
             "  --think T --read-share P              pauses, and the share of reads",
+            "  --spread B                            requests of B bytes go to all replicas",
             "  --parameters FIELD=NUMBER[,...]       such as window=32",
             "  --crypto fast|real --codec            real signatures; real encoding",
             "Who lies:",

@@ -64,6 +64,28 @@ class ByzantineReplicaIT {
     }
 
     @Test
+    void valuesThatAreSpreadHardlyLeaveThePrimaryThoughABackupHidesThatItHoldsThem() throws Exception {
+        startCluster(2, "false-outlines");
+        JsonNode report = json(PbftProcess.run(
+                "bench",
+                "--dir",
+                dir,
+                "--outstanding",
+                1,
+                "--size",
+                20_000,
+                "--spread",
+                16_384,
+                "--seconds",
+                3,
+                "--json"));
+        assertThat(report.path("operationsPerSecond").asDouble()).isPositive();
+        assertThat(report.path("replicas").path(0).path("bytesOutPerOperation").asDouble())
+                .as("three copies without it; the liar can have one")
+                .isBetween(1.0, 2.0 * 20_000);
+    }
+
+    @Test
     void aReplicaThatLiesAboutResultsIsOutvoted() throws Exception {
         startCluster(2, "lie-reply");
         JsonNode put = json(PbftProcess.run("put", "--dir", dir, "--json", "k", "v"));

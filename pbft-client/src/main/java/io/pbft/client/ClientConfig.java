@@ -27,6 +27,7 @@ import java.util.concurrent.ForkJoinPool;
  * @param closeTimeout how long {@link PbftClient#close} waits for what is outstanding
  * @param callbacks runs what depends on the futures, so that it cannot hold up the client's own thread
  * @param listener is told of each operation and read
+ * @param spreadBytes see {@link #withSpreadBytes}
  */
 public record ClientConfig(
         ClusterConfig cluster,
@@ -38,7 +39,8 @@ public record ClientConfig(
         Duration deadline,
         Duration closeTimeout,
         Executor callbacks,
-        CallListener listener) {
+        CallListener listener,
+        int spreadBytes) {
 
     /** What a call does while as much is outstanding as is allowed. */
     public enum WhenFull {
@@ -80,6 +82,15 @@ public record ClientConfig(
                 outstandingBytesMax);
         require(isPositive(deadline), "deadline", "a time above 0 and below 292 years", deadline);
         require(isPositive(closeTimeout), "closeTimeout", "a time above 0 and below 292 years", closeTimeout);
+        require(
+                spreadBytes >= 0 && spreadBytes <= Limits.REQUEST_BYTES_MAX,
+                "spreadBytes",
+                "0 to " + Limits.REQUEST_BYTES_MAX,
+                spreadBytes);
+        if (spreadBytes > 0 && !cluster.administrators().exist()) {
+            throw new ConfigException("requests cannot be spread in a cluster of protocol version 1, whose cluster.json"
+                    + " names no administrators; \"pbft upgrade\" brings it to version 2");
+        }
         NodeId self = NodeId.client(clientId);
         if (clientId < 0 || !cluster.has(self)) {
             throw new NotAuthorisedException(
@@ -113,7 +124,8 @@ public record ClientConfig(
                 deadline,
                 closeTimeout,
                 callbacks,
-                CallListener.NONE);
+                CallListener.NONE,
+                0);
     }
 
     /** A configuration with the bounds that are the constants of this class. */
@@ -179,7 +191,8 @@ public record ClientConfig(
                 deadline,
                 closeTimeout,
                 callbacks,
-                listener);
+                listener,
+                spreadBytes);
     }
 
     /** The same, waiting or failing at once when it is full: see {@link #whenFull()}. */
@@ -194,7 +207,8 @@ public record ClientConfig(
                 deadline,
                 closeTimeout,
                 callbacks,
-                listener);
+                listener,
+                spreadBytes);
     }
 
     /** The same with another {@link #deadline()}. */
@@ -209,7 +223,8 @@ public record ClientConfig(
                 time,
                 closeTimeout,
                 callbacks,
-                listener);
+                listener,
+                spreadBytes);
     }
 
     /** The same with another {@link #closeTimeout()}. */
@@ -224,7 +239,8 @@ public record ClientConfig(
                 deadline,
                 time,
                 callbacks,
-                listener);
+                listener,
+                spreadBytes);
     }
 
     /** The same with another executor for what depends on the futures: see {@link #callbacks()}. */
@@ -239,7 +255,8 @@ public record ClientConfig(
                 deadline,
                 closeTimeout,
                 executor,
-                listener);
+                listener,
+                spreadBytes);
     }
 
     /** The same with another {@link #listener()}. */
@@ -254,7 +271,31 @@ public record ClientConfig(
                 deadline,
                 closeTimeout,
                 callbacks,
-                other);
+                other,
+                spreadBytes);
+    }
+
+    /**
+     * The same, sending requests to all replicas where the operations that share one have so many bytes, or more. The primary
+     * then need not pass them on. That pays where the primary's network is the limit, and clients on several machines write
+     * large values: each of them sends n times as much.
+     *
+     * @param bytes such as 16,384; 0, the default: none are spread
+     * @throws ConfigException where the cluster has no administrators: it may have replicas that do not understand this
+     */
+    public ClientConfig withSpreadBytes(int bytes) {
+        return new ClientConfig(
+                cluster,
+                clientId,
+                privateKey,
+                outstandingMax,
+                outstandingBytesMax,
+                whenFull,
+                deadline,
+                closeTimeout,
+                callbacks,
+                listener,
+                bytes);
     }
 
     Signer signer() {

@@ -17,6 +17,8 @@ import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Place;
 import io.pbft.protocol.Request;
 import io.pbft.protocol.Sealer;
+import io.pbft.protocol.Signed;
+import io.pbft.protocol.Spread;
 import io.pbft.protocol.Verdict;
 import io.pbft.protocol.Verifier;
 import java.util.ArrayList;
@@ -101,7 +103,7 @@ final class ClientLoop implements Network.Listener, Following.Loop {
     // From here on: the thread's own.
     private final Effects effects = new Effects();
     private final Calls calls;
-    private final Map<Long, Bytes> signedRequests = new HashMap<>();
+    private final Map<Long, Signed<Request>> signedRequests = new HashMap<>();
     /** Calls that the core does not know yet: see {@link #mayGather}. */
     private final List<Input> gathered = new ArrayList<>();
 
@@ -132,7 +134,11 @@ final class ClientLoop implements Network.Listener, Following.Loop {
         var cluster = config.cluster();
         NodeId self = NodeId.client(config.clientId());
         Config limits = Config.of(
-                config.clientId(), cluster.era().members(), cluster.era().number(), cluster.parameters());
+                config.clientId(),
+                cluster.era().members(),
+                cluster.era().number(),
+                cluster.parameters(),
+                config.spreadBytes());
         this.core = new ClientCore(limits, epochs.next());
         this.sealer = new Sealer(cluster.clusterId(), self, config.signer());
         this.known = new KnownCluster(cluster, config.scheme(), config.clientId());
@@ -464,10 +470,9 @@ final class ClientLoop implements Network.Listener, Following.Loop {
 
     private void carryOut(Effect effect) {
         if (effect instanceof Effect.SendRequest send) {
-            Bytes frame = signed(send.request());
-            for (int replica : send.to()) {
-                network.send(replica, frame);
-            }
+            send(send.to(), signed(send.request()));
+        } else if (effect instanceof Effect.SpreadRequest spread) {
+            send(spread.to(), new Spread(signed(spread.request())));
         } else if (effect instanceof Effect.Send send) {
             network.send(send.to(), Bytes.wrap(Codec.encode(send.message())));
         } else if (effect instanceof Effect.ForgetRequest forget) {
@@ -495,10 +500,14 @@ final class ClientLoop implements Network.Listener, Following.Loop {
         }
     }
 
-    private Bytes signed(Request request) {
+    private void send(List<Integer> replicas, Message message) {
+        Bytes frame = Codec.frame(message);
+        replicas.forEach(replica -> network.send(replica, frame));
+    }
+
+    private Signed<Request> signed(Request request) {
         return signedRequests.computeIfAbsent(
-                request.first(),
-                first -> Bytes.wrap(Codec.encode(sealer.seal(request).message())));
+                request.first(), first -> sealer.seal(request).message());
     }
 
     // ---- the end ----

@@ -3,13 +3,15 @@ package io.pbft.replica;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.CheckpointCertificate;
 import io.pbft.protocol.Link;
+import io.pbft.protocol.NodeId;
+import io.pbft.protocol.Proposal;
 import io.pbft.protocol.Signed;
 import io.pbft.protocol.Succession;
 import io.pbft.replica.core.Effect;
 import java.util.List;
 import java.util.Map;
 
-/** What a {@link ReplicaDriver} tells its owner. It changes nothing; the driver's thread calls it, and it must not throw. */
+/** What a {@link ReplicaDriver} tells its owner. The driver's thread calls it, and it must not throw. */
 public interface DriverListener {
     void note(Effect.Note note);
 
@@ -31,6 +33,14 @@ public interface DriverListener {
      * {@link ReplicaDriver.Seams#replies}.
      */
     default void answered(long seq, int operations) {}
+
+    /**
+     * An outline of {@code from} is a proposal again. The owner verifies it as it would if {@code from} had sent it so, and hands
+     * it to the driver if it holds.
+     */
+    default void completes(NodeId from, Proposal proposal) {
+        throw new IllegalStateException("nobody verifies what outlines stand for");
+    }
 
     /** A checkpoint is stable, and its state is durable here. */
     default void stable(CheckpointCertificate checkpoint) {}

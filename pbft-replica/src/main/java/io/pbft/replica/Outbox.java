@@ -2,9 +2,12 @@ package io.pbft.replica;
 
 import io.pbft.protocol.Message;
 import io.pbft.protocol.NodeId;
+import io.pbft.protocol.Outline;
+import io.pbft.protocol.Proposal;
+import java.util.Map;
 
 /**
- * Where messages leave. Neither method blocks or throws for what the network does: a message that cannot be sent now is
+ * Where messages leave. No method blocks or throws for what the network does: a message that cannot be sent now is
  * dropped, and the protocol resends what is needed.
  *
  * <p>The driver's thread calls it, and so does the executor that the driver was given for replies.
@@ -14,4 +17,9 @@ public interface Outbox {
 
     /** To all other replicas. */
     void broadcast(Message message);
+
+    /** Broadcasts {@code proposal}; a backup that has an entry in {@code outlines} may be sent that instead. */
+    default void propose(Proposal proposal, Map<Integer, Outline> outlines) {
+        broadcast(proposal);
+    }
 }

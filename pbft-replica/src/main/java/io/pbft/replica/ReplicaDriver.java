@@ -8,7 +8,10 @@ import io.pbft.crypto.Digest;
 import io.pbft.protocol.CheckpointCertificate;
 import io.pbft.protocol.Commit;
 import io.pbft.protocol.Link;
+import io.pbft.protocol.Message;
 import io.pbft.protocol.NodeId;
+import io.pbft.protocol.Outline;
+import io.pbft.protocol.Proposal;
 import io.pbft.protocol.ReadReply;
 import io.pbft.protocol.Request;
 import io.pbft.protocol.Sealer;
@@ -29,7 +32,9 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.TreeMap;
 import java.util.concurrent.Executor;
 import java.util.function.Supplier;
 
@@ -270,6 +275,8 @@ public final class ReplicaDriver {
             seams.outbox().send(e.to(), e.message());
         } else if (effect instanceof Effect.Broadcast e) {
             seams.outbox().broadcast(e.message());
+        } else if (effect instanceof Effect.Verify e) {
+            seams.listener().completes(e.from(), e.proposal());
         } else if (effect instanceof Effect.Execute e) {
             execute(e);
         } else if (effect instanceof Effect.Reply e) {
@@ -388,11 +395,22 @@ public final class ReplicaDriver {
             Verified<?> kept = message.get();
             try {
                 leaves(promise);
-                seams.outbox().broadcast(kept.message());
+                send(promise, kept.message());
             } catch (Throwable cause) {
                 halt(cause);
             }
             handle(new Input.Received(kept));
+        }
+    }
+
+    private void send(Promise promise, Message kept) {
+        if (promise instanceof Promise.Propose propose && !propose.held().isEmpty()) {
+            Proposal proposal = (Proposal) kept;
+            Map<Integer, Outline> outlines = new TreeMap<>();
+            propose.held().forEach((backup, held) -> outlines.put(backup, Outline.of(proposal, held)));
+            seams.outbox().propose(proposal, outlines);
+        } else {
+            seams.outbox().broadcast(kept);
         }
     }
 

@@ -2,6 +2,8 @@ package io.pbft.testing;
 
 import io.pbft.protocol.Message;
 import io.pbft.protocol.NodeId;
+import io.pbft.protocol.Outline;
+import io.pbft.protocol.Proposal;
 import io.pbft.protocol.Sealer;
 import io.pbft.replica.Outbox;
 import io.pbft.replica.core.Config;
@@ -10,6 +12,7 @@ import io.pbft.replica.core.Effects;
 import io.pbft.replica.core.Input;
 import io.pbft.replica.core.WrappedCore;
 import io.pbft.replica.server.Corruption;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.ReentrantLock;
@@ -110,6 +113,15 @@ final class Wire implements Corruption {
                 if (id != config.self()) {
                     send(NodeId.replica(id), message);
                 }
+            }
+        }
+
+        @Override
+        public void propose(Proposal proposal, Map<Integer, Outline> outlines) {
+            if (cut.isEmpty()) {
+                outbox.propose(proposal, outlines);
+            } else {
+                broadcast(proposal);
             }
         }
     }

@@ -293,11 +293,7 @@ public final class Codec {
                 putBatch(out, decision.batch());
             }
             case STABLE_PROOF -> StatementCodec.putCheckpointCertificate(out, ((StableProof) message).certificate());
-            case BATCH_FETCH -> {
-                List<Digest> digests = ((BatchFetch) message).digests();
-                out.u32(digests.size());
-                digests.forEach(out::digest);
-            }
+            case BATCH_FETCH -> putDigests(out, ((BatchFetch) message).digests());
             case BATCH_BODY -> putBatch(out, ((BatchBody) message).batch());
             case STATE_FETCH -> putStateFetch(out, (StateFetch) message);
             case STATE_NODES -> putStateNodes(out, (StateNodes) message);
@@ -306,6 +302,10 @@ public final class Codec {
                 link.plan().put(out);
                 StatementCodec.putCheckpointCertificate(out, link.border());
             }
+            case SPREAD -> StatementCodec.putSigned(out, ((Spread) message).request());
+            case HELD -> out.digest(((Held) message).request());
+            case OUTLINE -> putOutline(out, (Outline) message);
+            case NOTICE -> ((Notice) message).put(out);
             case FOLLOW -> EventsCodec.put(out, (Follow) message);
             case EVENTS -> EventsCodec.put(out, (Events) message);
         }
@@ -344,11 +344,16 @@ public final class Codec {
                         in.i64("awaited"));
             case DECISION -> new Decision(StatementCodec.commitCertificate(in), batch(in));
             case STABLE_PROOF -> new StableProof(StatementCodec.checkpointCertificate(in));
-            case BATCH_FETCH -> batchFetch(in);
+            case BATCH_FETCH -> new BatchFetch(digests(in, Limits.FETCH_BATCHES_MAX));
             case BATCH_BODY -> new BatchBody(batch(in));
             case STATE_FETCH -> stateFetch(in);
             case STATE_NODES -> stateNodes(in);
             case LINK -> new Link(Plan.Approved.read(in), StatementCodec.checkpointCertificate(in));
+            case SPREAD -> new Spread(StatementCodec.signedRequest(in));
+            case HELD -> new Held(in.digest("request"));
+            case OUTLINE ->
+                new Outline(StatementCodec.signedPrePrepare(in), batch(in), digests(in, Limits.BATCH_REQUESTS_MAX));
+            case NOTICE -> Notice.read(in);
             case FOLLOW -> EventsCodec.follow(in);
             case EVENTS -> EventsCodec.events(in);
         };
@@ -432,13 +437,24 @@ public final class Codec {
         return new Batch(timeMillis, requests, keys);
     }
 
-    private static BatchFetch batchFetch(WireReader in) {
-        int count = in.count("digests", Limits.FETCH_BATCHES_MAX, Digest.SIZE);
+    private static void putOutline(WireWriter out, Outline outline) {
+        StatementCodec.putSigned(out, outline.prePrepare());
+        putBatch(out, outline.rest());
+        putDigests(out, outline.leftOut());
+    }
+
+    private static void putDigests(WireWriter out, List<Digest> digests) {
+        out.u32(digests.size());
+        digests.forEach(out::digest);
+    }
+
+    private static List<Digest> digests(WireReader in, int max) {
+        int count = in.count("digests", max, Digest.SIZE);
         List<Digest> digests = new ArrayList<>(count);
         for (int i = 0; i < count; i++) {
             digests.add(in.digest("digest"));
         }
-        return new BatchFetch(digests);
+        return digests;
     }
 
     // Replies

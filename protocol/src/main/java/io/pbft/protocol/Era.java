@@ -75,6 +75,8 @@ public record Era(long number, Digest id, CheckpointCertificate base, Members me
             return of(signed.statement());
         } else if (message instanceof Proposal proposal) {
             return of(proposal.prePrepare().statement());
+        } else if (message instanceof Outline outline) {
+            return of(outline.prePrepare().statement());
         } else if (message instanceof Decision decision) {
             return of(decision.certificate().view());
         } else if (message instanceof Status status) {

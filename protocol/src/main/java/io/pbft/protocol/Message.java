@@ -20,6 +20,10 @@ public sealed interface Message
                 StateFetch,
                 StateNodes,
                 Link,
+                Spread,
+                Held,
+                Outline,
+                Notice,
                 Follow,
                 Events {
     MessageType type();

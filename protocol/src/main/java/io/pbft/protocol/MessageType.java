@@ -28,6 +28,10 @@ public enum MessageType {
     STATE_FETCH(31),
     STATE_NODES(32),
     LINK(33),
+    SPREAD(34),
+    HELD(35),
+    OUTLINE(36),
+    NOTICE(37),
 
     FOLLOW(40),
     EVENTS(41);

@@ -84,6 +84,10 @@ final class Rules {
                     STABLE_PROOF,
                     BATCH_FETCH,
                     BATCH_BODY,
+                    SPREAD,
+                    HELD,
+                    OUTLINE,
+                    NOTICE,
                     STATE_FETCH,
                     STATE_NODES,
                     LINK,
@@ -149,6 +153,19 @@ final class Rules {
         }
         if (bytes > Limits.BATCH_BYTES_MAX) {
             throw new Refused(Rejection.BAD_BATCH, "at most " + Limits.BATCH_BYTES_MAX + " bytes, found " + bytes);
+        }
+    }
+
+    /** Only a primary knows what a backup holds, so nobody passes an outline on. */
+    void outline(NodeId from, Outline outline) {
+        PrePrepare prePrepare = outline.prePrepare().statement();
+        statement(prePrepare);
+        if (!from.equals(prePrepare.signer())) {
+            throw new Refused(Rejection.WRONG_SENDER, "an OUTLINE of " + prePrepare.signer() + " from " + from);
+        }
+        if (outline.gaps() != outline.leftOut().size()) {
+            throw new Refused(
+                    Rejection.BAD_BATCH, outline.leftOut().size() + " digests for " + outline.gaps() + " requests");
         }
     }
 

@@ -231,7 +231,12 @@ public final class Verifier {
                 rules.statement(signed.statement());
                 signaturesWithin(signed);
             }
+            case SPREAD -> {
+                sentBy(Kind.CLIENT, from, message);
+                return checkRequest(from, ((Spread) message).request());
+            }
             case PROPOSAL -> checkProposal(from, (Proposal) message);
+            case OUTLINE -> checkOutline(from, (Outline) message);
             case DECISION -> checkDecision(from, (Decision) message);
             case BATCH_BODY -> {
                 sentBy(Kind.REPLICA, from, message);
@@ -258,7 +263,8 @@ public final class Verifier {
                 fieldWithin("epoch", fetch.epoch(), Long.MAX_VALUE);
                 fieldWithin("number", fetch.number(), Long.MAX_VALUE);
             }
-            case REFUSAL -> sentBy(Kind.REPLICA, from, message);
+            case REFUSAL, HELD -> sentBy(Kind.REPLICA, from, message);
+            case NOTICE -> checkNotice(from, (Notice) message);
             case STATUS -> checkStatus(from, (Status) message);
             case BATCH_FETCH -> {
                 sentBy(Kind.REPLICA, from, message);
@@ -269,12 +275,7 @@ public final class Verifier {
                 fieldWithin("seq", ((StateFetch) message).seq(), Long.MAX_VALUE);
                 fieldWithin("paths", ((StateFetch) message).paths().size(), Limits.STATE_NODES_MAX);
             }
-            case STATE_NODES -> {
-                sentBy(Kind.REPLICA, from, message);
-                StateNodes nodes = (StateNodes) message;
-                fieldWithin("seq", nodes.seq(), Long.MAX_VALUE);
-                fieldWithin("nodes", nodes.nodes().size(), nodes.available() ? Limits.STATE_NODES_MAX : 0);
-            }
+            case STATE_NODES -> checkStateNodes(from, (StateNodes) message);
             case LINK -> checkLink(from, (Link) message);
             case FOLLOW -> {
                 sentBy(Kind.CLIENT, from, message);
@@ -287,6 +288,17 @@ public final class Verifier {
             }
         }
         return null;
+    }
+
+    private static void checkNotice(NodeId from, Notice notice) {
+        sentBy(Kind.REPLICA, from, notice);
+        fieldWithin("first", notice.first(), Long.MAX_VALUE - notice.operations());
+    }
+
+    private static void checkStateNodes(NodeId from, StateNodes nodes) {
+        sentBy(Kind.REPLICA, from, nodes);
+        fieldWithin("seq", nodes.seq(), Long.MAX_VALUE);
+        fieldWithin("nodes", nodes.nodes().size(), nodes.available() ? Limits.STATE_NODES_MAX : 0);
     }
 
     private void checkLink(NodeId from, Link link) {
@@ -333,6 +345,12 @@ public final class Verifier {
         signature(proposal.prePrepare());
         digestMatches(proposal.prePrepare().statement().digest(), proposal.batch());
         requests(proposal.batch());
+    }
+
+    /** The rest is checked when it is a proposal again. */
+    private void checkOutline(NodeId from, Outline outline) {
+        rules.outline(from, outline);
+        signature(outline.prePrepare());
     }
 
     private void checkDecision(NodeId from, Decision decision) {

@@ -15,6 +15,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -100,6 +101,13 @@ class GoldenTest {
             case STABLE_PROOF -> new StableProof(stable());
             case BATCH_FETCH -> new BatchFetch(List.of(digest(0xaa), digest(0)));
             case BATCH_BODY -> new BatchBody(Batch.NULL);
+            case SPREAD -> new Spread(request());
+            case NOTICE -> Notice.of(request().statement()).asWanted();
+            case HELD -> new Held(digest(0xaa));
+            case OUTLINE ->
+                Outline.of(
+                        (Proposal) message(MessageType.PROPOSAL),
+                        Set.of(request().statement().digest()));
             case STATE_FETCH -> new StateFetch(256, List.of(Bytes.EMPTY, Bytes.fromHex("0102")));
             case STATE_NODES ->
                 new StateNodes(

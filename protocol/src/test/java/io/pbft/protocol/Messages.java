@@ -58,6 +58,17 @@ public final class Messages {
             case BATCH_BODY -> new BatchBody(batch());
             case STATE_FETCH ->
                 new StateFetch(number(), list(random.nextInt(5), i -> bytes(Limits.STATE_PATH_BYTES_MAX)));
+            case SPREAD -> new Spread(signedRequest());
+            case NOTICE ->
+                new Notice(
+                        random.nextInt(Limits.CLIENTS_MAX),
+                        number(),
+                        number(),
+                        random.nextInt(Limits.REQUEST_OPERATIONS_MAX + 1),
+                        random.nextBoolean());
+            case HELD -> new Held(digest());
+            case OUTLINE ->
+                new Outline(prePrepare(number(), number()), batch(), list(random.nextInt(5), i -> digest()));
             case STATE_NODES -> stateNodes();
             case LINK -> link();
             case FOLLOW ->

@@ -12,6 +12,7 @@ import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -208,6 +209,45 @@ class VerifierTest {
             accepted(REPLICA, new BatchBody(batch()));
             rejected(CLIENT, cluster.proposal(0, 1, batch()), Rejection.WRONG_SENDER);
             rejected(CLIENT, new BatchBody(batch()), Rejection.WRONG_SENDER);
+        }
+
+        @Test
+        void onlyItsClientSpreadsARequestAndOnlyAReplicaHoldsOne() {
+            Signed<Request> request = cluster.request(1, 1, Bytes.utf8("x"));
+            accepted(CLIENT, new Spread(request));
+            rejected(NodeId.client(0), new Spread(request), Rejection.WRONG_SENDER);
+            rejected(REPLICA, new Spread(request), Rejection.WRONG_SENDER);
+            rejected(CLIENT, new Spread(flipped(request)), Rejection.BAD_SIGNATURE);
+            accepted(REPLICA, Notice.of(request.statement()));
+            rejected(CLIENT, Notice.of(request.statement()), Rejection.WRONG_SENDER);
+            rejected(REPLICA, new Notice(1, 1, Long.MAX_VALUE, 2, false), Rejection.BAD_FIELD);
+            accepted(REPLICA, new Held(DIGEST));
+            rejected(CLIENT, new Held(DIGEST), Rejection.WRONG_SENDER);
+        }
+
+        @Test
+        void anOutlineIsThePrimarysAndHasADigestForEachGap() {
+            NodeId primary = NodeId.replica(0);
+            Digest first = batch().requests().get(0).statement().digest();
+            Outline right = Outline.of(cluster.proposal(0, 1, batch()), Set.of(first));
+            accepted(primary, right);
+            rejected(REPLICA, right, Rejection.WRONG_SENDER);
+            rejected(NodeId.client(0), right, Rejection.WRONG_SENDER);
+            rejected(primary, new Outline(right.prePrepare(), right.rest(), List.of()), Rejection.BAD_BATCH);
+            rejected(primary, new Outline(right.prePrepare(), batch(), List.of(first)), Rejection.BAD_BATCH);
+            rejected(
+                    primary,
+                    new Outline(flipped(right.prePrepare()), right.rest(), right.leftOut()),
+                    Rejection.BAD_SIGNATURE);
+        }
+
+        @Test
+        void anOutlineAndTheRequestsThatItNamesAreTheProposalAgain() {
+            Proposal proposal = cluster.proposal(0, 1, batch());
+            Request first = batch().requests().get(0).statement();
+            Outline outline = (Outline) Codec.decode(Codec.encode(Outline.of(proposal, Set.of(first.digest()))));
+            assertThat(outline.complete(digest -> Optional.of(first))).contains(proposal);
+            assertThat(outline.complete(digest -> Optional.empty())).isEmpty();
         }
 
         @Test

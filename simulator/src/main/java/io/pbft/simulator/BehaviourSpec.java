@@ -47,11 +47,20 @@ public record BehaviourSpec(String name, String argument, long fromMicros, long 
             "other-cluster",
             "false-view",
             "refuse",
-            "flood-clients");
+            "flood-clients",
+            "false-outlines");
 
     /** The behaviours of a client. */
     public static final List<String> CLIENT = List.of(
-            "forge", "replay", "partial-send", "conflicting-requests", "number-jump", "flood", "hoard", "greedy");
+            "forge",
+            "replay",
+            "partial-send",
+            "conflicting-requests",
+            "number-jump",
+            "flood",
+            "hoard",
+            "greedy",
+            "partial-spread");
 
     /**
      * The behaviours of one replica, separated by commas.

@@ -23,6 +23,7 @@ import java.util.TreeSet;
  * words of a command line, {@link #toArguments} writes them, and the one undoes the other.
  *
  * @param seed what all chance of the run is drawn from
+ * @param spreadBytes from which size on clients spread their requests to all replicas; 0: never
  * @param byzantine the behaviours of each Byzantine replica, and {@code byzantineClients} of each Byzantine client
  * @param atLeastAdministrators see {@link #administrators}
  * @param administratorsAfter the sequence number up to which the cluster is one of version 1, where it has administrators;
@@ -43,6 +44,7 @@ public record SimOptions(
         Workload workload,
         long thinkMicros,
         double readShare,
+        int spreadBytes,
         SortedMap<Integer, List<BehaviourSpec>> byzantine,
         SortedMap<Integer, List<BehaviourSpec>> byzantineClients,
         Net net,
@@ -323,6 +325,7 @@ public record SimOptions(
         Workload workload = Workload.KV;
         long thinkMicros = 20_000;
         double readShare = 0.2;
+        int spreadBytes;
         SortedMap<Integer, List<BehaviourSpec>> byzantine = new TreeMap<>();
         SortedMap<Integer, List<BehaviourSpec>> byzantineClients = new TreeMap<>();
         Topology topology = Topology.LAN;
@@ -364,6 +367,7 @@ public record SimOptions(
             workload = options.workload;
             thinkMicros = options.thinkMicros;
             readShare = options.readShare;
+            spreadBytes = options.spreadBytes;
             byzantine.putAll(options.byzantine);
             byzantineClients.putAll(options.byzantineClients);
             topology = options.net.topology;
@@ -446,6 +450,7 @@ public record SimOptions(
                     workload,
                     thinkMicros,
                     readShare,
+                    spreadBytes,
                     byzantine,
                     byzantineClients,
                     new Net(

@@ -43,6 +43,7 @@ final class SimOptionsParser {
             "--workload",
             "--think",
             "--read-share",
+            "--spread",
             "--byzantine",
             "--byzantine-client",
             "--latency",
@@ -145,6 +146,7 @@ final class SimOptionsParser {
             case "--workload" -> options.workload = word(name, value, Workload.values());
             case "--think" -> options.thinkMicros = OptionText.micros(name, value);
             case "--read-share" -> options.readShare = OptionText.probability(name, value);
+            case "--spread" -> options.spreadBytes = OptionText.number(name, value, 0, Limits.REQUEST_BYTES_MAX);
             case "--byzantine" -> byzantine(name, value);
             case "--byzantine-client" -> byzantineClient(name, value);
             case "--clock-skew" -> clockSkew(name, value);
@@ -327,6 +329,7 @@ final class SimOptionsParser {
         words.addUnless("--workload", word(options.workload()), word(defaults.workload()));
         words.addUnless("--think", OptionText.time(options.thinkMicros()), OptionText.time(defaults.thinkMicros()));
         words.addProbability("--read-share", options.readShare(), defaults.readShare());
+        words.addUnless("--spread", options.spreadBytes(), defaults.spreadBytes());
         options.byzantine().forEach((node, specs) -> words.add("--byzantine", node + "=" + join(specs)));
         options.byzantineClients().forEach((node, specs) -> words.add("--byzantine-client", node + "=" + join(specs)));
         writeNet(options.net(), defaults.net(), words);

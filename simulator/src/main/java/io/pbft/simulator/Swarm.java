@@ -59,6 +59,9 @@ public final class Swarm {
     /** Where there are administrators. */
     private static final String OWN_KEYS = "own-keys";
 
+    /** Where requests are spread. */
+    private static final String FALSE_OUTLINES = "false-outlines";
+
     /** What is aimed at clients alone, or harms nobody else. */
     private static final List<String> CLIENT_LIES = List.of("other-cluster", "false-view", "refuse", "flood-clients");
 
@@ -66,7 +69,7 @@ public final class Swarm {
     private static final List<String> ALONE = BehaviourSpec.REPLICA.stream()
             .filter(name -> !List.of("twin", "collude", "old-requests", "lie-events", "beyond-border", OWN_KEYS)
                     .contains(name))
-            .filter(name -> !CLIENT_LIES.contains(name))
+            .filter(name -> !CLIENT_LIES.contains(name) && !name.equals(FALSE_OUTLINES))
             .toList();
 
     private static final List<Workload> WORKLOADS = List.of(Workload.KV, Workload.APPEND, Workload.COUNTER);
@@ -144,6 +147,7 @@ public final class Swarm {
             }
             followers();
             administrators(!calm);
+            spreading(calm);
             return options.build();
         }
         if (maybe(style == Style.NETWORK ? 90 : 55)) {
@@ -192,7 +196,27 @@ public final class Swarm {
         if (style != Style.NETWORK && base.administrators() == 0 && options.clients > 1 && chance(5)) {
             greedyClient();
         }
+        spreading(style != Style.NETWORK && chance(40));
         return options.build();
+    }
+
+    /** Clients that send their requests to all replicas, all or the larger ones; and those who lie about that. */
+    private void spreading(boolean toSomeOnly) {
+        if (base.administrators() > 0 && chance(30)) {
+            // So that requests of some bytes are large ones, which are named and not sent again.
+            options.parameters =
+                    ParameterFields.with(options.parameters, Map.of("batchBytesMax", (int) between(64, 1_000)));
+        }
+        if (!chance(20)) {
+            return;
+        }
+        options.spreadBytes = chance(70) ? 1 : (int) between(10, 60);
+        if (!options.byzantine.isEmpty() && chance(60)) {
+            alsoLies(FALSE_OUTLINES);
+        }
+        if (toSomeOnly && base.administrators() == 0 && options.clients > 1) {
+            aClientAlso("partial-spread");
+        }
     }
 
     /** Where there are any: they change who may do what, and a primary may act in the name of others. */

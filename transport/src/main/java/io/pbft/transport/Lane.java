@@ -5,7 +5,7 @@ package io.pbft.transport;
  * queue of its connection; within a lane order is kept.
  */
 public enum Lane {
-    /** View changes and checkpoints: small, rare, and needed to get an overloaded cluster going again. */
+    /** Votes, view changes and checkpoints: small, and needed to keep an overloaded cluster going. */
     PRIORITY,
     /** Everything else. */
     BULK

@@ -42,7 +42,8 @@ import java.util.Optional;
  * very same signed bytes go to all replicas, which makes the backups watch the primary. Late is four times what answers took of
  * late, within the bounds of {@link Config}, doubling each time. Once answers take as long as the lower of these bounds, one
  * request in {@link #TELL_ALL_EVERY} goes to all at once, so that the backups can tell whether it is the primary that is slow.
- * Where they take less, but some ticks still, one in {@link #SAMPLE_EVERY} does.
+ * Where they take less, but some ticks still, one in {@link #SAMPLE_EVERY} does. A request of {@link Config#spreadBytes} or more
+ * that would go to the primary is spread to all instead. That has nobody watch the primary, so it counts as sent to it alone.
  *
  * <h2>What is believed</h2>
  * An outcome is believed once f + 1 replicas have signed the same leaf for it, about the very bytes that were submitted. The
@@ -324,7 +325,10 @@ public final class ClientCore {
                     held));
         }
         if (replicas.up[views.primary()] && !tellsAll(request)) {
-            out.add(new Effect.SendRequest(List.of(views.primary()), request));
+            out.add(
+                    config.spreads(request)
+                            ? new Effect.SpreadRequest(replicas.allUp(), request)
+                            : new Effect.SendRequest(List.of(views.primary()), request));
         } else {
             sendToAll(inFlight, out);
         }
@@ -387,6 +391,10 @@ public final class ClientCore {
                     STABLE_PROOF,
                     BATCH_FETCH,
                     BATCH_BODY,
+                    SPREAD,
+                    HELD,
+                    OUTLINE,
+                    NOTICE,
                     STATE_FETCH,
                     STATE_NODES,
                     LINK,

@@ -6,6 +6,7 @@ import io.pbft.protocol.Members;
 import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.Quorum;
 import io.pbft.protocol.Range;
+import io.pbft.protocol.Request;
 
 /**
  * Which client this is, of which cluster, and its limits. Times are in ticks.
@@ -22,6 +23,7 @@ import io.pbft.protocol.Range;
  * @param readTicks how long a read may go without enough equal answers, before it is ordered instead
  * @param smallBytes results that were smaller than this of late are asked of all replicas in full
  * @param heldBytesMax bytes of results that are kept, for each replica, before a digest is agreed on
+ * @param spreadBytes requests with so many bytes of operations, or more, go to all replicas; 0: none do
  */
 public record Config(
         int client,
@@ -36,7 +38,8 @@ public record Config(
         int fetchTicks,
         int readTicks,
         int smallBytes,
-        int heldBytesMax) {
+        int heldBytesMax,
+        int spreadBytes) {
 
     /** Requests in flight: enough to cover the round trip, few enough that each carries more when there is much to do. */
     public static final int REQUESTS_IN_FLIGHT = 4;
@@ -57,11 +60,16 @@ public record Config(
         Range.check("readTicks", readTicks, 1, Integer.MAX_VALUE);
         Range.check("smallBytes", smallBytes, 0, Limits.RESULT_BYTES_MAX);
         Range.check("heldBytesMax", heldBytesMax, 0, Integer.MAX_VALUE);
+        Range.check("spreadBytes", spreadBytes, 0, Limits.REQUEST_BYTES_MAX);
+    }
+
+    boolean spreads(Request request) {
+        return spreadBytes > 0 && request.operationBytes() >= spreadBytes;
     }
 
     /** What fits the parameters of a cluster that is as it began. */
     public static Config of(int client, Quorum quorum, ProtocolParameters parameters) {
-        return of(client, Members.first(quorum.replicas()), 0, parameters);
+        return of(client, Members.first(quorum.replicas()), 0, parameters, 0);
     }
 
     /**
@@ -70,7 +78,7 @@ public record Config(
      * is in force, to start a new member with the answer; where nothing can be ordered without that member, there is no other
      * way to learn it.
      */
-    public static Config of(int client, Members members, long era, ProtocolParameters parameters) {
+    public static Config of(int client, Members members, long era, ProtocolParameters parameters, int spreadBytes) {
         int retransmit = Math.max(2, parameters.requestTimeoutMillis() / 2 / parameters.tickMillis());
         return new Config(
                 client,
@@ -85,6 +93,7 @@ public record Config(
                 Math.max(1, 20 / parameters.tickMillis()),
                 client < Administrators.FIRST_ID ? Math.max(2, retransmit / 2) : 8 * retransmit,
                 SMALL_BYTES,
-                HELD_BYTES);
+                HELD_BYTES,
+                spreadBytes);
     }
 }

@@ -20,6 +20,13 @@ public sealed interface Effect {
         }
     }
 
+    /** The same as a {@link io.pbft.protocol.Spread}, the first time that a request is sent. */
+    record SpreadRequest(List<Integer> to, Request request) implements Effect {
+        public SpreadRequest {
+            to = List.copyOf(to);
+        }
+    }
+
     /** The request whose first number this is will not be sent again: its signed bytes may go. */
     record ForgetRequest(long first) implements Effect {}
 

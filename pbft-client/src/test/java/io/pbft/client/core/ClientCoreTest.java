@@ -56,6 +56,22 @@ class ClientCoreTest {
     }
 
     @Test
+    void aLargeRequestIsSpreadOnceAndThenAskedForAsAnyOther() {
+        core = new ClientCore(Config.of(0, Members.first(4), 0, ProtocolParameters.DEFAULT, OP.size()), EPOCH);
+        step(new Input.Connection(2, false));
+        Request request = new Request(0, EPOCH, 1, 1, -1, List.of(OP));
+        assertThat(submit(1, OP)).containsExactly(new Effect.SpreadRequest(List.of(0, 1, 3), request));
+        assertThat(ticks(60)).containsExactly(new Effect.SendRequest(List.of(0, 1, 3), request));
+
+        assertThat(submit(2, Bytes.utf8("o"))).singleElement().isInstanceOf(Effect.SendRequest.class);
+        step(new Input.Connection(0, false));
+        assertThat(submit(3, OP))
+                .as("the backups are to watch the primary")
+                .singleElement()
+                .isInstanceOf(Effect.SendRequest.class);
+    }
+
+    @Test
     void fewOperationsGoAtOnceAndManyWhenMoreWaitsThanIsInFlightOrAfterAWholeTick() {
         int few = ClientCore.FEW_OPERATIONS;
         assertThat(operations(submit(1, 1))).hasSize(1);
@@ -180,7 +196,7 @@ class ClientCoreTest {
 
     @Test
     void moreThanTheQueueHoldsIsRefusedAsNeverSent() {
-        core = new ClientCore(new Config(0, Members.first(4), 0, 1, 1, 1, 2, 50, 400, 2, 25, 1_024, 1 << 20), EPOCH);
+        core = new ClientCore(new Config(0, Members.first(4), 0, 1, 1, 1, 2, 50, 400, 2, 25, 1_024, 1 << 20, 0), EPOCH);
         submit(1, OP);
         submit(2, OP);
         submit(3, OP);
@@ -562,7 +578,8 @@ class ClientCoreTest {
 
     @Test
     void bytesThatNobodyHasVouchedForYetAreHeldUpToALimitOnly() {
-        core = new ClientCore(new Config(0, Members.first(4), 0, 64, 4, 1, 64, 50, 400, 2, 25, 1_024, 25_000), EPOCH);
+        core = new ClientCore(
+                new Config(0, Members.first(4), 0, 64, 4, 1, 64, 50, 400, 2, 25, 1_024, 25_000, 0), EPOCH);
         List<Input> together = List.of(new Input.Submit(1, OP), new Input.Submit(2, OP), new Input.Submit(3, OP));
         core.step(together, effects);
         Request request = onlyRequest(effects.drain());
@@ -1040,6 +1057,7 @@ class ClientCoreTest {
     }
 
     private Config withWindow(int window) {
-        return new Config(0, Members.first(4), 0, window, Math.min(4, window), 64, 64, 50, 400, 2, 25, 1_024, 1 << 20);
+        return new Config(
+                0, Members.first(4), 0, window, Math.min(4, window), 64, 64, 50, 400, 2, 25, 1_024, 1 << 20, 0);
     }
 }

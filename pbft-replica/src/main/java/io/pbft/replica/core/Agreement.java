@@ -5,7 +5,9 @@ import io.pbft.protocol.Batch;
 import io.pbft.protocol.Codec;
 import io.pbft.protocol.Commit;
 import io.pbft.protocol.CommitCertificate;
+import io.pbft.protocol.Message;
 import io.pbft.protocol.NodeId;
+import io.pbft.protocol.Outline;
 import io.pbft.protocol.PrePrepare;
 import io.pbft.protocol.Prepare;
 import io.pbft.protocol.PreparedCertificate;
@@ -16,7 +18,9 @@ import io.pbft.protocol.Signed;
 import io.pbft.protocol.Vote;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -28,6 +32,7 @@ final class Agreement {
     private final Clocks clocks;
     private final PrimaryPace pace;
     private final Padding padding;
+    private final PassingOn passingOn;
 
     /** The next sequence number that this replica assigns while it is primary. */
     private long nextSeq = 1;
@@ -42,15 +47,17 @@ final class Agreement {
     /** Proposals of this view that a correct primary cannot have made yet, by sequence number: see {@link #isEarly}. */
     private final TreeMap<Long, Proposal> early = new TreeMap<>();
 
-    Agreement(ReplicaState state, Clocks clocks, PrimaryPace pace, Padding padding) {
+    Agreement(ReplicaState state, Clocks clocks, PrimaryPace pace, Padding padding, PassingOn passingOn) {
         this.state = state;
         this.clocks = clocks;
         this.pace = pace;
         this.padding = padding;
+        this.passingOn = passingOn;
         this.pipeline = new Pipeline(
                 state.parameters.pipelineDepth(),
                 state.parameters.batchOperationsMax(),
-                state.parameters.batchBytesMax());
+                state.parameters.batchBytesMax(),
+                state.ticks(state.parameters.requestTimeoutMillis() / 8));
     }
 
     /**
@@ -67,10 +74,8 @@ final class Agreement {
             case CONTRADICTS -> state.contradicts(statement, out);
             case REFUSED -> refuse(from, statement, Refusal.Reason.OVERLOADED, out);
             case TAKEN -> {
-                // Whoever sends to a few replicas only is still served: they tell the primary (TOCS'02, section 2.3.1).
-                if (from.isClient() && state.normal() && !state.isPrimary()) {
-                    pace.told(statement);
-                    out.add(new Effect.Send(ReplicaState.to(state.primary()), request));
+                if (from.isClient()) {
+                    passingOn.taken(request, out);
                 }
             }
         }
@@ -120,7 +125,7 @@ final class Agreement {
         pipeline.proposed(seq, batch, state.tick);
         onTheWay.put(seq, Checkpoints.bytes(batch));
         bytesOnTheWay += Checkpoints.bytes(batch);
-        out.add(new Effect.Bind(new Promise.Propose(prePrepare, batch)));
+        out.add(new Effect.Bind(new Promise.Propose(prePrepare, batch, state.holders.of(batch))));
     }
 
     private boolean isWorthABatch() {
@@ -259,6 +264,7 @@ final class Agreement {
     /** Accepts a PRE-PREPARE of this view, and agrees to it where this replica is a backup. */
     void accept(Slot slot, Proposal proposal, Effects out) {
         slot.accept(proposal);
+        state.held.proposed(proposal.batch());
         if (slot.seq > state.lastExecuted) {
             // What a new view carries over and was executed here is not on its way: a request in it may have come again
             // since, and wait for a batch of its own.
@@ -381,7 +387,7 @@ final class Agreement {
             }
             Signed<PrePrepare> accepted = slot.acceptedIn(state.view());
             if (accepted != null && accepted.statement().replica() == state.self) {
-                broadcast(slot.proposal(accepted), out);
+                broadcast(again(slot.proposal(accepted)), out);
             }
             broadcast(slot.prepares.of(state.self, state.view()), out);
             if (slot.commitView != Slot.NEVER) {
@@ -390,7 +396,23 @@ final class Agreement {
         }
     }
 
-    private static void broadcast(io.pbft.protocol.@Nullable Message message, Effects out) {
+    /**
+     * A large proposal may still be on its way, and a copy would delay all that follows it. Its outline comes behind it, and who
+     * lacks the batch then asks for it (rule: slow links). Replicas of version 1 know no outlines.
+     */
+    private Message again(Proposal proposal) {
+        if (!state.isLarge(Checkpoints.bytes(proposal.batch()))
+                || !state.registry.isInForce(proposal.prePrepare().statement().seq())) {
+            return proposal;
+        }
+        Set<Digest> all = new TreeSet<>();
+        proposal.batch()
+                .requests()
+                .forEach(request -> all.add(request.statement().digest()));
+        return Outline.of(proposal, all);
+    }
+
+    private static void broadcast(@Nullable Message message, Effects out) {
         if (message != null) {
             out.add(new Effect.Broadcast(message));
         }

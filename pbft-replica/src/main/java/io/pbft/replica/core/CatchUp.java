@@ -13,7 +13,6 @@ import io.pbft.protocol.Era;
 import io.pbft.protocol.Link;
 import io.pbft.protocol.NewView;
 import io.pbft.protocol.Prepare;
-import io.pbft.protocol.Request;
 import io.pbft.protocol.Signed;
 import io.pbft.protocol.StableProof;
 import io.pbft.protocol.Status;
@@ -70,7 +69,7 @@ final class CatchUp {
     private final Agreement agreement;
     private final Checkpoints checkpoints;
     private final ViewChanger viewChanger;
-    private final PrimaryPace pace;
+    private final PassingOn passingOn;
     private final Complaints complaints;
     private final Padding padding;
     private final Peer[] peers;
@@ -98,7 +97,7 @@ final class CatchUp {
             Agreement agreement,
             Checkpoints checkpoints,
             ViewChanger viewChanger,
-            PrimaryPace pace,
+            PassingOn passingOn,
             Complaints complaints,
             Padding padding) {
         this.state = state;
@@ -107,7 +106,7 @@ final class CatchUp {
         this.agreement = agreement;
         this.checkpoints = checkpoints;
         this.viewChanger = viewChanger;
-        this.pace = pace;
+        this.passingOn = passingOn;
         this.complaints = complaints;
         this.padding = padding;
         this.intervalTicks = state.ticks(state.parameters.statusIntervalMillis());
@@ -141,12 +140,7 @@ final class CatchUp {
         checkpoints.interval(stuck, said.areAhead(), out);
         padding.awaits(state.self, awaited());
         viewChanger.repeatOpen(out);
-        if (state.normal() && !state.isPrimary()) {
-            for (Signed<Request> request : state.queue.overdue(state.tick, 2L * intervalTicks, REPEATED_REQUESTS_MAX)) {
-                pace.told(request.statement());
-                out.add(new Effect.Send(ReplicaState.to(state.primary()), request));
-            }
-        }
+        passingOn.again(state.queue.overdue(state.tick, 2L * intervalTicks, REPEATED_REQUESTS_MAX), out);
     }
 
     private Status own(boolean answer) {
@@ -198,6 +192,7 @@ final class CatchUp {
         } else if (!state.disconnected[replica]) {
             state.disconnected[replica] = true;
             state.disconnectedTick[replica] = state.tick;
+            state.holders.forget(replica);
         }
     }
 

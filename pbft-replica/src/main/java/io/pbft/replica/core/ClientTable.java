@@ -3,6 +3,7 @@ package io.pbft.replica.core;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
+import io.pbft.protocol.Notice;
 import io.pbft.protocol.Outcome;
 import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.Request;
@@ -135,15 +136,23 @@ final class ClientTable {
 
     /** Whether there is nothing left to do for {@code request}: each of its operations was executed, or never will be. */
     boolean settled(Request request) {
-        Sessions sessions = clients.get(request.client());
+        return settled(request.client(), request.epoch(), request.first(), request.last());
+    }
+
+    boolean settled(Notice notice) {
+        return settled(notice.client(), notice.epoch(), notice.first(), notice.first() + notice.operations() - 1);
+    }
+
+    private boolean settled(int client, long epoch, long first, long last) {
+        Sessions sessions = clients.get(client);
         if (sessions == null) {
             return false;
         }
-        Session session = sessions.byEpoch.get(request.epoch());
+        Session session = sessions.byEpoch.get(epoch);
         if (session == null) {
-            return request.epoch() <= sessions.floor;
+            return epoch <= sessions.floor;
         }
-        for (long number = request.first(); number <= request.last(); number++) {
+        for (long number = first; number <= last; number++) {
             if (number >= session.low && !session.replies.containsKey(number)) {
                 return false;
             }

@@ -8,6 +8,7 @@ import io.pbft.protocol.Link;
 import io.pbft.protocol.Message;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Outcome;
+import io.pbft.protocol.Proposal;
 import io.pbft.protocol.Request;
 import io.pbft.protocol.Rights;
 import io.pbft.protocol.Signed;
@@ -45,6 +46,9 @@ public sealed interface Effect {
             this(client, operation, Rights.ALL);
         }
     }
+
+    /** Has a proposal that was put together here verified and received, as if {@code from} had sent it so. */
+    record Verify(NodeId from, Proposal proposal) implements Effect {}
 
     /** Signs a request of one's own and sends it to all replicas: {@link Learner} has nothing else to say. */
     record Ask(Request request) implements Effect {}

@@ -22,6 +22,10 @@ import java.util.TreeMap;
  * batches would only make each of them take longer, so that the replicas look farther away. So the time counts that a
  * batch takes which has the replicas <em>to itself</em>. Near replicas see many of these; where several batches are
  * always under way, one is run alone now and then.
+ *
+ * <p><em>No more than the network carries</em> (rule: slow links). Beyond one full batch, no more bytes are under way than were
+ * executed of late: in the time of one way, and a part of the request timeout. More would only queue up on the primary's link,
+ * where nobody can tell it from what was lost. Where the link has room, the bound doubles with each round.
  */
 final class Pipeline {
     /** Fewer operations than these are no reason for a second batch. */
@@ -41,11 +45,18 @@ final class Pipeline {
     private final int depth;
     private final int operationsMax;
     private final int bytesMax;
+    private final int queueTicks;
 
-    private record Proposed(int operations, long tick) {}
+    private record Proposed(int operations, long bytes, long tick) {}
 
     private final TreeMap<Long, Proposed> underWay = new TreeMap<>();
     private long operations;
+    private long bytes;
+
+    /** Bytes that were executed of late, by tick, and their sum. */
+    private final TreeMap<Long, Long> carried = new TreeMap<>();
+
+    private long carriedBytes;
     private long lastTick;
 
     /** The batch under way that has been alone so far. */
@@ -59,7 +70,9 @@ final class Pipeline {
     private long quickest = Long.MAX_VALUE;
     private int counted;
 
-    Pipeline(int depth, int operationsMax, int bytesMax) {
+    /** @param queueTicks for how long a batch may wait behind others on its way */
+    Pipeline(int depth, int operationsMax, int bytesMax, int queueTicks) {
+        this.queueTicks = queueTicks;
         this.depth = depth;
         this.operationsMax = operationsMax;
         this.bytesMax = bytesMax;
@@ -68,7 +81,8 @@ final class Pipeline {
     void proposed(long seq, Batch batch, long tick) {
         alone = underWay.isEmpty() ? seq : NONE;
         sinceAlone++;
-        underWay.put(seq, new Proposed(batch.operations(), tick));
+        underWay.put(seq, new Proposed(batch.operations(), Checkpoints.bytes(batch), tick));
+        bytes += Checkpoints.bytes(batch);
         operations += batch.operations();
         lastTick = tick;
     }
@@ -78,9 +92,15 @@ final class Pipeline {
         while (!underWay.isEmpty() && underWay.firstKey() <= seq) {
             var first = underWay.pollFirstEntry();
             operations -= first.getValue().operations();
+            bytes -= first.getValue().bytes();
+            carried.merge(tick, first.getValue().bytes(), Long::sum);
+            carriedBytes += first.getValue().bytes();
             if (first.getKey() == alone) {
                 tookAlone(tick - first.getValue().tick());
             }
+        }
+        while (!carried.isEmpty() && carried.firstKey() < tick - way() - queueTicks) {
+            carriedBytes -= carried.pollFirstEntry().getValue();
         }
     }
 
@@ -98,6 +118,7 @@ final class Pipeline {
     void clear() {
         underWay.clear();
         operations = 0;
+        bytes = 0;
         alone = NONE;
     }
 
@@ -108,13 +129,19 @@ final class Pipeline {
             return true;
         }
         return sinceAlone < ALONE_EVERY
+                && bytes < Math.max(bytesMax, carriedBytes)
                 && (waitingOperations >= Math.min(operationsMax, Math.max(WORTH_OPERATIONS, operations))
                         || waitingBytes >= bytesMax
                         || isNextOnItsWay(tick));
     }
 
     private boolean isNextOnItsWay(long tick) {
+        return way() >= FAR_TICKS && (tick - lastTick) * depth >= way();
+    }
+
+    /** The ticks that a batch takes by itself; 0 until one has. */
+    private long way() {
         long way = Math.min(quickest, quickestBefore);
-        return way != Long.MAX_VALUE && way >= FAR_TICKS && (tick - lastTick) * depth >= way;
+        return way == Long.MAX_VALUE ? 0 : way;
     }
 }

@@ -21,7 +21,8 @@ import org.jspecify.annotations.Nullable;
  *   <li>a replica that fetches a state has the longest view-change timeout.
  * </ul>
  *
- * The last three count from when the others were last seen to go on. Without these ends two replicas that excuse a silent primary
+ * While the log is full and its checkpoint is being written no primary may propose: the timer stands, for as long as for one that
+ * is behind. The last three count from when the others were last seen to go on. Without these ends two replicas that excuse a silent primary
  * would wait for ever, since a third one alone changes no view.
  */
 final class PrimaryWatch {
@@ -70,12 +71,22 @@ final class PrimaryWatch {
             idleSinceTick = state.tick;
             return null;
         }
+        if (awaitsCheckpoint()) {
+            idleSinceTick = state.tick;
+        }
         String reason = judge();
         if (reason != null) {
             // A request that was settled by another one is no reason to accuse anybody.
             state.queue.dropSettled(state.clients);
         }
         return isWaiting() ? reason : null;
+    }
+
+    private boolean awaitsCheckpoint() {
+        return state.logSize.isFull(0)
+                && state.lastExecuted >= state.config.checkpointFrom(state.stable.seq() + 1)
+                && state.tick - state.progressTick
+                        < LATE_PATIENCE * state.patienceTicks(state.parameters.requestTimeoutMillis());
     }
 
     private boolean judgesPrimary() {

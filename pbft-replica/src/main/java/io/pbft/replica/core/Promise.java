@@ -1,5 +1,6 @@
 package io.pbft.replica.core;
 
+import io.pbft.crypto.Digest;
 import io.pbft.protocol.Batch;
 import io.pbft.protocol.Checkpoint;
 import io.pbft.protocol.Commit;
@@ -10,8 +11,11 @@ import io.pbft.protocol.PreparedCertificate;
 import io.pbft.protocol.Proposal;
 import io.pbft.protocol.Signed;
 import io.pbft.protocol.ViewChange;
+import java.util.Collections;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 
 /**
  * What binds a replica once it has left. The driver signs it, makes it durable together with the evidence that justifies it,
@@ -20,8 +24,16 @@ import java.util.Optional;
  * order in which the core made them.
  */
 public sealed interface Promise {
-    /** PRE-PREPARE of a new batch by the primary. Sent, and handed back, as a {@link Proposal}. */
-    record Propose(PrePrepare prePrepare, Batch batch) implements Promise {}
+    /**
+     * PRE-PREPARE of a new batch by the primary. Sent, and handed back, as a {@link Proposal}.
+     *
+     * @param held for some backups, the requests that they need not be sent
+     */
+    record Propose(PrePrepare prePrepare, Batch batch, Map<Integer, Set<Digest>> held) implements Promise {
+        public Propose(PrePrepare prePrepare, Batch batch) {
+            this(prePrepare, batch, Collections.emptySortedMap());
+        }
+    }
 
     /**
      * PREPARE; the evidence is the proposal that it agrees to, batch included. In a new view the PRE-PREPARE is one of the

@@ -2,6 +2,7 @@ package io.pbft.replica.core;
 
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.Administrators;
+import io.pbft.protocol.Batch;
 import io.pbft.protocol.BatchBody;
 import io.pbft.protocol.BatchFetch;
 import io.pbft.protocol.Checkpoint;
@@ -9,9 +10,12 @@ import io.pbft.protocol.Commit;
 import io.pbft.protocol.Decision;
 import io.pbft.protocol.Era;
 import io.pbft.protocol.Follow;
+import io.pbft.protocol.Held;
 import io.pbft.protocol.Link;
 import io.pbft.protocol.MessageType;
 import io.pbft.protocol.NewView;
+import io.pbft.protocol.Notice;
+import io.pbft.protocol.Outline;
 import io.pbft.protocol.PrePrepare;
 import io.pbft.protocol.Prepare;
 import io.pbft.protocol.PreparedCertificate;
@@ -22,6 +26,7 @@ import io.pbft.protocol.ReplyFetch;
 import io.pbft.protocol.Request;
 import io.pbft.protocol.Rights;
 import io.pbft.protocol.Signed;
+import io.pbft.protocol.Spread;
 import io.pbft.protocol.StableProof;
 import io.pbft.protocol.Status;
 import io.pbft.protocol.Verified;
@@ -41,6 +46,7 @@ import java.util.Optional;
  *
  * <ul>
  *   <li>{@link Agreement}: the normal case, PRE-PREPARE, PREPARE, COMMIT;
+ *   <li>{@link Spreading}, {@link Outlines}: requests that go from their clients to all replicas;
  *   <li>{@link Execution}: running what committed, replies, reads, the client table;
  *   <li>{@link Checkpoints}: checkpoints, the window, state transfer;
  *   <li>{@link PrimaryWatch}: when a view is to be left;
@@ -63,6 +69,9 @@ public final class Replica implements Core {
     private final LoneVotes loneVotes;
     private final Complaints complaints;
     private final VainRequests vainRequests;
+    private final Spreading spreading;
+    private final Outlines outlines;
+    private final PassingOn passingOn;
 
     /** What recovery has to say; it leaves with the first step. */
     private final Effects pending = new Effects();
@@ -78,12 +87,16 @@ public final class Replica implements Core {
         clocks = new Clocks(state);
         loneVotes = new LoneVotes(state, peers);
         vainRequests = new VainRequests(state);
-        agreement = new Agreement(state, clocks, pace, padding);
+        passingOn = new PassingOn(state, pace);
+        agreement = new Agreement(state, clocks, pace, padding, passingOn);
+        spreading = new Spreading(state, this::onRequest);
+        outlines = new Outlines(state, agreement);
         execution = new Execution(state);
         followers = new Followers(state);
         checkpoints = new Checkpoints(state, execution);
-        viewChanger = new ViewChanger(state, agreement, checkpoints, watch, loneVotes, pace);
-        catchUp = new CatchUp(state, peers, clocks, agreement, checkpoints, viewChanger, pace, complaints, padding);
+        viewChanger = new ViewChanger(state, agreement, checkpoints, watch, loneVotes, passingOn);
+        catchUp =
+                new CatchUp(state, peers, clocks, agreement, checkpoints, viewChanger, passingOn, complaints, padding);
         recover(recovered);
     }
 
@@ -202,6 +215,9 @@ public final class Replica implements Core {
         checkpoints.tick(out);
         catchUp.tick(out);
         followers.tick();
+        spreading.tick(out);
+        outlines.tick(out);
+        passingOn.tick(out);
     }
 
     private void onReceived(Verified<?> message, Effects out) {
@@ -222,6 +238,10 @@ public final class Replica implements Core {
         switch (type) {
             case REQUEST -> onRequest(message, out);
             case PROPOSAL -> agreement.onProposal(message.message(Proposal.class), out);
+            case SPREAD -> onSpread(message, out);
+            case HELD -> spreading.onHeld(from, message.message(Held.class).request(), out);
+            case OUTLINE -> outlines.onOutline(message.message(Outline.class), out);
+            case NOTICE -> passingOn.onNotice(from, message.message(Notice.class), out);
             case PREPARE -> agreement.onPrepare(message.signed(Prepare.class), out);
             case COMMIT -> agreement.onCommit(message.signed(Commit.class), out);
             case CHECKPOINT -> checkpoints.onCheckpoint(message.signed(Checkpoint.class), out);
@@ -232,8 +252,7 @@ public final class Replica implements Core {
             case STABLE_PROOF ->
                 catchUp.onStableProof(from, message.message(StableProof.class).certificate(), out);
             case BATCH_FETCH -> catchUp.onBatchFetch(from, message.message(BatchFetch.class), out);
-            case BATCH_BODY ->
-                catchUp.onBatchBody(message.message(BatchBody.class).batch(), out);
+            case BATCH_BODY -> onBatch(message.message(BatchBody.class).batch(), out);
             case READ_REQUEST -> execution.onRead(message.from(), message.message(ReadRequest.class), out);
             case REPLY_FETCH -> {
                 ReplyFetch fetch = message.message(ReplyFetch.class);
@@ -258,6 +277,28 @@ public final class Replica implements Core {
         }
     }
 
+    private void onBatch(Batch batch, Effects out) {
+        if (!outlines.onBatch(batch, out)) {
+            catchUp.onBatchBody(batch, out);
+        }
+    }
+
+    private void onSpread(Verified<?> message, Effects out) {
+        Request request = request(message).statement();
+        if (!state.clients.settled(request) && state.held.add(message)) {
+            spreading.holds(request.digest(), out);
+        } else if (state.isPrimary()) {
+            onRequest(message, out);
+        } else {
+            state.ignore("SPREAD that is not held");
+            vainRequests.add(request.client());
+        }
+    }
+
+    private static Signed<Request> request(Verified<?> message) {
+        return message.message() instanceof Spread spread ? spread.request() : message.signed(Request.class);
+    }
+
     private void onRequest(Verified<?> message, Effects out) {
         if (!isNew(message, out) && message.from().isClient()) {
             vainRequests.add(message.from().index());
@@ -266,7 +307,7 @@ public final class Replica implements Core {
 
     /** Takes a request; returns whether it waits from now on. */
     private boolean isNew(Verified<?> message, Effects out) {
-        Signed<Request> request = message.signed(Request.class);
+        Signed<Request> request = request(message);
         if (!state.registry.isCurrent(request.statement().client(), message.key())) {
             state.ignore("REQUEST under a key that its client does not have now");
         } else if (request.statement().client() >= Administrators.FIRST_ID

@@ -46,6 +46,8 @@ final class ReplicaState {
     final ClientTable clients;
     final EventLog events;
     final RequestQueue queue = new RequestQueue();
+    final HeldRequests held = new HeldRequests(this);
+    final Holders holders = new Holders();
     final TreeMap<Long, Slot> slots = new TreeMap<>();
     final LogSize logSize = new LogSize();
 
@@ -314,6 +316,11 @@ final class ReplicaState {
     void contradicts(Request request, Effects out) {
         ignore("REQUEST that contradicts another one of its client");
         out.add(new Effect.Contradicts(request.client()));
+    }
+
+    /** Whether so many bytes take long enough on their way to be sent again only where that is known to be needed. */
+    boolean isLarge(long bytes) {
+        return bytes > parameters.batchBytesMax() / 16;
     }
 
     int ticks(int millis) {

@@ -1,6 +1,7 @@
 package io.pbft.replica.core;
 
 import io.pbft.protocol.Limits;
+import io.pbft.protocol.Notice;
 import io.pbft.protocol.Request;
 import io.pbft.protocol.Signed;
 import java.util.ArrayList;
@@ -298,6 +299,10 @@ final class RequestQueue {
         return byKey.size();
     }
 
+    long bytes() {
+        return bytes;
+    }
+
     boolean hasUnproposed() {
         return unproposed > 0;
     }
@@ -405,6 +410,13 @@ final class RequestQueue {
         }
         propose(pending);
         return pending.toldAt;
+    }
+
+    /** What waits under the number that {@code notice} names. */
+    @Nullable
+    Signed<Request> at(Notice notice) {
+        Pending pending = byKey.get(new Key(notice.client(), notice.epoch(), notice.first()));
+        return pending == null ? null : pending.request;
     }
 
     Stage stage(Request request) {

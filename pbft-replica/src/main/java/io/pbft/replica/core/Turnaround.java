@@ -64,7 +64,8 @@ final class Turnaround {
 
     /** This replica has sent {@code request}, which waits in its queue, to the primary. */
     void told(Request request) {
-        if (followed == null) {
+        // The way of a large one is no measure of the primary: votes are small.
+        if (followed == null && !state.isLarge(request.operationBytes())) {
             followed = request;
             sawProposal = false;
             turnaroundTicks = 0;

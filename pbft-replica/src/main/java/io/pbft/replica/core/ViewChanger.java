@@ -40,7 +40,7 @@ final class ViewChanger {
     private final NewViewTimer newViewTimer;
     private final PrimaryWatch watch;
     private final LoneVotes loneVotes;
-    private final PrimaryPace pace;
+    private final PassingOn passingOn;
     private boolean leading;
 
     ViewChanger(
@@ -49,13 +49,13 @@ final class ViewChanger {
             Checkpoints checkpoints,
             PrimaryWatch watch,
             LoneVotes loneVotes,
-            PrimaryPace pace) {
+            PassingOn passingOn) {
         this.state = state;
         this.agreement = agreement;
         this.checkpoints = checkpoints;
         this.watch = watch;
         this.loneVotes = loneVotes;
-        this.pace = pace;
+        this.passingOn = passingOn;
         this.newViewBatches = new NewViewBatches(state);
         this.newViewTimer = new NewViewTimer(state);
     }
@@ -336,7 +336,7 @@ final class ViewChanger {
         leading = false;
         newViewTimer.stop();
         watch.viewBegins();
-        handOver(out);
+        passingOn.handOver(out);
         followPrimary(out);
     }
 
@@ -357,16 +357,6 @@ final class ViewChanger {
                     // It may outlive the others of its batch by far.
                     state.queue.offer(new Signed<>(request.statement().compact(), request.signature()), state.tick);
                 }
-            }
-        }
-    }
-
-    /** Tells the new primary what waits here: perhaps only the old one knew it. */
-    private void handOver(Effects out) {
-        if (state.normal() && !state.isPrimary()) {
-            for (Signed<Request> request : state.queue.unproposed()) {
-                pace.told(request.statement());
-                out.add(new Effect.Send(ReplicaState.to(state.primary()), request));
             }
         }
     }

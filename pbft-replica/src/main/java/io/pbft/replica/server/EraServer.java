@@ -15,6 +15,7 @@ import io.pbft.protocol.Learners;
 import io.pbft.protocol.Link;
 import io.pbft.protocol.Message;
 import io.pbft.protocol.NodeId;
+import io.pbft.protocol.Proposal;
 import io.pbft.protocol.Quorum;
 import io.pbft.protocol.Request;
 import io.pbft.protocol.Sealer;
@@ -638,6 +639,11 @@ final class EraServer implements AutoCloseable {
         @Override
         public void contradicts(int client) {
             verifiers.contradicts(NodeId.client(client));
+        }
+
+        @Override
+        public void completes(NodeId from, Proposal proposal) {
+            verifiers.completed(from, proposal).map(Input.Received::new).ifPresent(driver::handle);
         }
 
         @Override

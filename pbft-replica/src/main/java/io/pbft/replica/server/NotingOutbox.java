@@ -2,7 +2,10 @@ package io.pbft.replica.server;
 
 import io.pbft.protocol.Message;
 import io.pbft.protocol.NodeId;
+import io.pbft.protocol.Outline;
+import io.pbft.protocol.Proposal;
 import io.pbft.replica.Outbox;
+import java.util.Map;
 import java.util.function.Consumer;
 
 /** Notes what a member says before it leaves: its votes, so that it knows them again, and when each message left. */
@@ -29,5 +32,12 @@ final class NotingOutbox implements Outbox {
         ownVotes.sent(message);
         timer.accept(message);
         out.broadcast(message);
+    }
+
+    @Override
+    public void propose(Proposal proposal, Map<Integer, Outline> outlines) {
+        ownVotes.sent(proposal);
+        timer.accept(proposal);
+        out.propose(proposal, outlines);
     }
 }

@@ -7,6 +7,7 @@ import io.pbft.protocol.Message;
 import io.pbft.protocol.Proposal;
 import io.pbft.protocol.Request;
 import io.pbft.protocol.Signed;
+import io.pbft.protocol.Spread;
 import io.pbft.replica.Stage;
 import java.util.EnumMap;
 import java.util.EnumSet;
@@ -113,6 +114,8 @@ final class StageTimer {
     void arrives(Message message) {
         if (message instanceof Signed<?> signed && signed.statement() instanceof Request request) {
             begin(request, clock.getAsLong());
+        } else if (message instanceof Spread spread) {
+            arrives(spread.request());
         }
     }
 

@@ -7,10 +7,13 @@ import io.pbft.protocol.Members;
 import io.pbft.protocol.Message;
 import io.pbft.protocol.MessageType;
 import io.pbft.protocol.NodeId;
+import io.pbft.protocol.Outline;
+import io.pbft.protocol.Proposal;
 import io.pbft.replica.Outbox;
 import io.pbft.transport.Lane;
 import io.pbft.transport.Transport;
 import java.util.List;
+import java.util.Map;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -80,6 +83,14 @@ final class TransportOutbox implements Outbox {
         }
     }
 
+    @Override
+    public void propose(Proposal proposal, Map<Integer, Outline> outlines) {
+        for (NodeId to : others) {
+            Outline outline = outlines.get(to.index());
+            send(to, outline == null ? proposal : outline);
+        }
+    }
+
     /** Nothing leaves from now on. */
     void stop() {
         stopped = true;
@@ -100,11 +111,10 @@ final class TransportOutbox implements Outbox {
     /** What unsticks a cluster under load overtakes what loads it. */
     static Lane lane(MessageType type) {
         return switch (type) {
-            case CHECKPOINT, VIEW_CHANGE, NEW_VIEW, STATUS, STABLE_PROOF, LINK -> Lane.PRIORITY;
+            case PREPARE, COMMIT, HELD, NOTICE, CHECKPOINT, VIEW_CHANGE, NEW_VIEW, STATUS, STABLE_PROOF, LINK ->
+                Lane.PRIORITY;
             case REQUEST,
                     PRE_PREPARE,
-                    PREPARE,
-                    COMMIT,
                     REPLY_ROOT,
                     PROPOSAL,
                     REPLY,
@@ -115,6 +125,8 @@ final class TransportOutbox implements Outbox {
                     DECISION,
                     BATCH_FETCH,
                     BATCH_BODY,
+                    SPREAD,
+                    OUTLINE,
                     STATE_FETCH,
                     STATE_NODES,
                     FOLLOW,

@@ -21,6 +21,7 @@ import io.pbft.protocol.MessageType;
 import io.pbft.protocol.NewView;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Outcome;
+import io.pbft.protocol.Outline;
 import io.pbft.protocol.Plan;
 import io.pbft.protocol.PrePrepare;
 import io.pbft.protocol.Prepare;
@@ -44,6 +45,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Consumer;
 
@@ -501,6 +503,10 @@ final class CoreWorld {
             }
         } else if (effect instanceof Effect.Broadcast broadcast) {
             post(node.id, broadcast.message());
+        } else if (effect instanceof Effect.Verify verify) {
+            if (verifier.verify(verify.from(), verify.proposal()) instanceof Verdict.Accepted accepted) {
+                node.inputs.add(new Input.Received(accepted.message()));
+            }
         } else if (effect instanceof Effect.Ask ask) {
             post(node.id, sealer(node.id).asLearner().seal(ask.request()).message());
         } else if (effect instanceof Effect.Serve serve) {
@@ -606,11 +612,12 @@ final class CoreWorld {
     }
 
     private void keepOne(Node node) {
-        Verified<?> kept = keep(node, node.unkept.remove());
+        Promise promise = node.unkept.remove();
+        Verified<?> kept = keep(node, promise);
         boolean dies = --node.promisesToLive == 0;
         if (kept != null && (node.lastWords || !dies)) {
             node.signedEver.addAll(statements(kept.message()));
-            post(node.id, kept.message());
+            post(node.id, kept.message(), promise instanceof Promise.Propose propose ? propose.held() : Map.of());
         }
         if (dies) {
             crash(node.id);
@@ -668,9 +675,13 @@ final class CoreWorld {
     }
 
     void post(int from, Message message) {
+        post(from, message, Map.of());
+    }
+
+    private void post(int from, Message message, Map<Integer, Set<Digest>> held) {
         for (int to = 0; to < nodes.size(); to++) {
             if (to != from) {
-                post(from, to, message);
+                post(from, to, held.containsKey(to) ? Outline.of((Proposal) message, held.get(to)) : message);
             }
         }
     }

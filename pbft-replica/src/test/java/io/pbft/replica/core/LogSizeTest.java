@@ -83,6 +83,18 @@ class LogSizeTest {
     }
 
     @Test
+    void thePrimaryIsNotBlamedForACheckpointThatTakesLongButThatEnds() {
+        int timeout = world.ticks(PARAMETERS.requestTimeoutMillis());
+        world.nodes.forEach(node -> node.store = false);
+        submit(1, FILL_THE_LOG);
+        world.submit(1, 1, "waits", world.all());
+        world.tick(PrimaryWatch.LATE_PATIENCE * timeout);
+        assertThat(world.node(2).report().view()).isZero();
+        world.tick(timeout + 1);
+        assertThat(world.node(2).report().view()).isOne();
+    }
+
+    @Test
     void aBackupAcceptsNoMoreThanTwiceAsMuchInAView() {
         world.link = letter -> letter.from().isClient();
         Batch large = world.batch(LARGE, LARGE, LARGE, LARGE);
@@ -232,6 +244,12 @@ class LogSizeTest {
     void whatIsOnTheWayCounts() {
         CoreWorld deep = new CoreWorld(4, parameters(2 * INTERVAL, 2 * INTERVAL));
         CoreWorld.Node primary = deep.node(0);
+        // No more is ever on the way than was executed of late.
+        int before = 3 * FILL_THE_LOG / 4;
+        for (int number = 1; number <= before; number++) {
+            deep.submit(7, number, LARGE, 0);
+            deep.deliver();
+        }
         primary.disk = false;
         int clients = 6;
         int each = 4 * RequestQueue.UNDER_WAY_MAX;
@@ -252,8 +270,8 @@ class LogSizeTest {
             deep.keepNext(primary);
         }
         deep.tick(5);
-        assertThat(primary.executed).hasSize(clients * each);
-        assertThat(deep.node(3).executed).hasSize(clients * each);
+        assertThat(primary.executed).hasSize(before + clients * each);
+        assertThat(deep.node(3).executed).hasSize(before + clients * each);
     }
 
     @Test

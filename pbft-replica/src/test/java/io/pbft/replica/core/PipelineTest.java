@@ -7,6 +7,7 @@ import io.pbft.crypto.Signature;
 import io.pbft.protocol.Batch;
 import io.pbft.protocol.Request;
 import io.pbft.protocol.Signed;
+import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -15,13 +16,18 @@ class PipelineTest {
     private static final int DEPTH = 8;
     private static final int OPERATIONS_MAX = 1_000;
     private static final int BYTES_MAX = 1 << 20;
+    private static final int QUEUE_TICKS = 12;
 
-    private final Pipeline pipeline = new Pipeline(DEPTH, OPERATIONS_MAX, BYTES_MAX);
+    private final Pipeline pipeline = new Pipeline(DEPTH, OPERATIONS_MAX, BYTES_MAX, QUEUE_TICKS);
     private long seq;
     private long tick;
 
     private static Batch batch(int operations) {
-        Request request = new Request(0, 1, 1, 1, -1, Collections.nCopies(operations, Bytes.utf8("x")));
+        return batch(operations, Bytes.utf8("x"));
+    }
+
+    private static Batch batch(int operations, Bytes each) {
+        Request request = new Request(0, 1, 1, 1, -1, Collections.nCopies(operations, each));
         return new Batch(
                 1, List.of(new Signed<>(request, Signature.copyOf(new byte[Signature.SIZE], 0, Signature.SIZE))));
     }
@@ -140,6 +146,34 @@ class PipelineTest {
         oneByOne(1, 1);
         propose(1);
         assertThat(underWayAfter(100)).isZero();
+    }
+
+    /** Full batches for as long as they are worth it. */
+    private int fill() {
+        int proposed = 0;
+        while (pipeline.isWorthABatch(1, BYTES_MAX, tick)) {
+            pipeline.proposed(++seq, batch(1, Bytes.wrap(new byte[BYTES_MAX])), tick);
+            proposed++;
+        }
+        return proposed;
+    }
+
+    @Test
+    void bytesUnderWayDoubleWhileTheLinkCarriesThemAndFallWhenItDoesNot() {
+        List<Integer> rounds = new ArrayList<>();
+        for (int round = 0; round < 5; round++) {
+            rounds.add(fill());
+            pipeline.executed(seq, ++tick);
+        }
+        assertThat(rounds).containsExactly(1, 1, 2, 4, 8);
+
+        assertThat(fill()).isEqualTo(16);
+        for (long done = seq - 15; done <= seq; done++) {
+            tick += 2 * QUEUE_TICKS;
+            pipeline.executed(done, tick);
+            assertThat(pipeline.isWorthABatch(1, BYTES_MAX, tick)).isEqualTo(done == seq);
+        }
+        assertThat(fill()).isEqualTo(1);
     }
 
     @Test

@@ -8,6 +8,7 @@ import io.pbft.protocol.Codec;
 import io.pbft.protocol.Commit;
 import io.pbft.protocol.Members;
 import io.pbft.protocol.Message;
+import io.pbft.protocol.MessageType;
 import io.pbft.protocol.NodeId;
 import io.pbft.replica.DriverBench;
 import io.pbft.transport.Lane;
@@ -32,10 +33,15 @@ class TransportOutboxTest {
     @Test
     void aBroadcastGoesToAllOthersOnItsLane() {
         outbox.broadcast(commit());
-        assertThat(sent).containsExactly("replica-0 BULK COMMIT", "replica-2 BULK COMMIT", "replica-3 BULK COMMIT");
+        assertThat(sent)
+                .containsExactly("replica-0 PRIORITY COMMIT", "replica-2 PRIORITY COMMIT", "replica-3 PRIORITY COMMIT");
         sent.clear();
         outbox.send(NodeId.replica(3), DriverBench.signed(new Checkpoint(128, Digest.ZERO, 1)));
         assertThat(sent).containsExactly("replica-3 " + Lane.PRIORITY + " CHECKPOINT");
+        assertThat(TransportOutbox.lane(MessageType.OUTLINE))
+                .as("an outline that is repeated comes behind its proposal")
+                .isEqualTo(TransportOutbox.lane(MessageType.PROPOSAL))
+                .isEqualTo(Lane.BULK);
     }
 
     @Test

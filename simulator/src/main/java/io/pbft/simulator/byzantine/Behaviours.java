@@ -19,6 +19,7 @@ final class Behaviours {
             case "censor" -> Optional.of(new PrimaryLies.Censor(Integer.parseInt(spec.argument())));
             case "reorder" -> Optional.of(new PrimaryLies.Reorder());
             case "withhold-bodies" -> Optional.of(new PrimaryLies.WithholdBodies());
+            case "false-outlines" -> Optional.of(new FalseOutlines());
             case "sequence-jump" -> Optional.of(new PrimaryLies.SequenceJump());
             case "bad-time" -> Optional.of(new PrimaryLies.BadTime());
             case "stale-view" -> Optional.of(new PrimaryLies.StaleView());

@@ -5,6 +5,7 @@ import io.pbft.protocol.Message;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Request;
 import io.pbft.protocol.Signed;
+import io.pbft.protocol.Spread;
 import io.pbft.simulator.BehaviourSpec;
 import io.pbft.simulator.node.ClientNode;
 import io.pbft.simulator.node.Watch;
@@ -94,13 +95,22 @@ public final class LyingClient {
     }
 
     private void send(int to, Message message) {
+        if (message instanceof Spread spread) {
+            spread(to, spread);
+            return;
+        }
         if (!(message instanceof Signed<?> signed && signed.statement() instanceof Request request)) {
             pass(to, message);
             return;
         }
         keep(message);
         long about = Mix.mix(request.first(), to);
-        if (isOn("partial-send") && to != request.first() % world.options().replicas() && dares(1, about)) {
+        if (isOn("partial-spread") && request.operationBytes() > 0 && dares(0.8, Mix.mix(request.first(), ticks))) {
+            // It does not ask again in time either.
+            world.trace().event("withhold", node.name(), MessageKey.of(message), to, "partial-spread");
+        } else if (isOn("partial-send")
+                && to != request.first() % world.options().replicas()
+                && dares(1, about)) {
             world.trace().event("withhold", node.name(), MessageKey.of(message), to, "partial-send");
         } else if (isOn("conflicting-requests") && canMakeUp(request) && dares(0.5, about)) {
             lie("conflicting-requests", to, changed(request, request.first()), Optional.of(message));
@@ -122,6 +132,20 @@ public final class LyingClient {
             lie("forge", to, new Signed<>(forged, signed.signature()));
         } else {
             pass(to, message);
+        }
+    }
+
+    /** Where it is spread, a request may stay away from some replicas, or be another one at each of them. */
+    private void spread(int to, Spread spread) {
+        Request request = spread.request().statement();
+        keep(spread.request());
+        long about = Mix.mix(request.first(), to);
+        if (isOn("partial-spread") && dares(0.5, about)) {
+            world.trace().event("withhold", node.name(), MessageKey.of(spread), to, "partial-spread");
+        } else if (isOn("conflicting-requests") && canMakeUp(request) && dares(0.5, about)) {
+            lie("conflicting-requests", to, new Spread(changed(request, request.first())), Optional.of(spread));
+        } else {
+            pass(to, spread);
         }
     }
 

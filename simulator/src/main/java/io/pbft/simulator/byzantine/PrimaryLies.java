@@ -12,6 +12,7 @@ import io.pbft.protocol.PrePrepare;
 import io.pbft.protocol.Proposal;
 import io.pbft.protocol.Request;
 import io.pbft.protocol.Signed;
+import io.pbft.protocol.Spread;
 import io.pbft.simulator.world.Mix;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -144,7 +145,7 @@ final class PrimaryLies {
 
         @Override
         boolean hears(NodeId from, Message message, Way way) {
-            if (message instanceof Signed<?> signed
+            if ((message instanceof Spread spread ? spread.request() : message) instanceof Signed<?> signed
                     && signed.statement() instanceof Request request
                     && request.client() == client
                     && way.dares(1, NodeId.client(client), Mix.mix(request.first(), way.nowMicros()))) {

@@ -53,6 +53,7 @@ public final class Checks implements Watch {
     private final Promises promises;
     private final Bonds bonds;
     private final Turns turns;
+    private final LeftOut leftOut;
     private final Depositions depositions;
     private final LostDisks lostDisks;
     private final ModelFollower model;
@@ -102,6 +103,7 @@ public final class Checks implements Watch {
                 (replica, kind, seq, view) -> replicas.apply(replica).disk().bounds(kind, seq, view));
         this.bonds = new Bonds(findings);
         this.turns = new Turns(findings);
+        this.leftOut = new LeftOut(findings, options.faulty());
         this.depositions = new Depositions(
                 findings,
                 options.faulty(),
@@ -138,7 +140,7 @@ public final class Checks implements Watch {
         this.faultFree = isFaultFree(options);
     }
 
-    /** Whether nothing is wrong with the network, the nodes and the clocks, so that nobody has a cause to change the view. */
+    /** Whether nothing is wrong with the network, the nodes and the clocks, so that nobody has a cause to change the view. A client that sends to some only is none. */
     static boolean isFaultFree(SimOptions options) {
         SimOptions.Net net = options.net();
         boolean calmNet = net.drop() == 0
@@ -154,7 +156,9 @@ public final class Checks implements Watch {
         return calmNet
                 && calmClocks
                 && options.byzantine().isEmpty()
-                && options.byzantineClients().isEmpty()
+                && options.byzantineClients().values().stream()
+                        .flatMap(List::stream)
+                        .allMatch(lie -> lie.name().startsWith("partial-"))
                 && options.faults().stream().allMatch(fault -> fault.kind().isAdministered())
                 && options.flip() == 0
                 && options.net().topology() == io.pbft.simulator.world.Topology.LAN;
@@ -295,6 +299,7 @@ public final class Checks implements Watch {
         }
         bonds.wanted(replica, effect);
         turns.wanted(replica, effect);
+        leftOut.wanted(replica, effect);
         depositions.wanted(replica, effect);
         probes.wanted(replica, effect);
         if (effect instanceof Effect.TakeSnapshot snapshot) {

@@ -6,6 +6,7 @@ import io.pbft.protocol.Codec;
 import io.pbft.protocol.Message;
 import io.pbft.protocol.MessageType;
 import io.pbft.protocol.NewView;
+import io.pbft.protocol.Outline;
 import io.pbft.protocol.Proposal;
 import io.pbft.protocol.Signed;
 import io.pbft.protocol.Statement;
@@ -50,6 +51,8 @@ public final class Promises {
     public void sent(int replica, Message message) {
         if (message instanceof Proposal proposal) {
             sent(replica, proposal.prePrepare());
+        } else if (message instanceof Outline outline) {
+            sent(replica, outline.prePrepare());
         } else if (message instanceof Signed<?> signed) {
             Statement statement = signed.statement();
             if (statement instanceof Vote vote && vote.replica() == replica) {

@@ -8,6 +8,7 @@ import io.pbft.protocol.Era;
 import io.pbft.protocol.Message;
 import io.pbft.protocol.NewView;
 import io.pbft.protocol.NodeId;
+import io.pbft.protocol.Outline;
 import io.pbft.protocol.PrePrepare;
 import io.pbft.protocol.Prepare;
 import io.pbft.protocol.PreparedCertificate;
@@ -131,6 +132,12 @@ public final class Tap {
             public void broadcast(Message message) {
                 said(message);
                 outbox.broadcast(message);
+            }
+
+            @Override
+            public void propose(Proposal proposal, Map<Integer, Outline> outlines) {
+                said(proposal);
+                outbox.propose(proposal, outlines);
             }
         };
     }

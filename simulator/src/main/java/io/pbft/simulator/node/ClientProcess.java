@@ -11,6 +11,7 @@ import io.pbft.protocol.Message;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Request;
 import io.pbft.protocol.Signed;
+import io.pbft.protocol.Spread;
 import io.pbft.protocol.Verdict;
 import io.pbft.protocol.Verifier;
 import io.pbft.protocol.VerifierContext;
@@ -75,7 +76,12 @@ final class ClientProcess {
 
     private ClientCore newCore() {
         VerifierContext file = world.eras().told();
-        Config config = Config.of(index, file.era().members(), file.era().number(), file.parameters());
+        Config config = Config.of(
+                index,
+                file.era().members(),
+                file.era().number(),
+                file.parameters(),
+                world.options().spreadBytes());
         return new ClientCore(config, newEpoch());
     }
 
@@ -141,11 +147,18 @@ final class ClientProcess {
         }
     }
 
+    private Signed<Request> signed(Request request) {
+        return signed.computeIfAbsent(
+                request.first(), first -> key.sealer().seal(request).message());
+    }
+
     private void carryOut(Effect effect) {
         if (effect instanceof Effect.SendRequest e) {
-            Signed<Request> request = signed.computeIfAbsent(
-                    e.request().first(), first -> key.sealer().seal(e.request()).message());
+            Signed<Request> request = signed(e.request());
             e.to().forEach(replica -> user.send(replica, request));
+        } else if (effect instanceof Effect.SpreadRequest e) {
+            Spread spread = new Spread(signed(e.request()));
+            e.to().forEach(replica -> user.send(replica, spread));
         } else if (effect instanceof Effect.ForgetRequest e) {
             signed.remove(e.first());
         } else if (effect instanceof Effect.Send e) {

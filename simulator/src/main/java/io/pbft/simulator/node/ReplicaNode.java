@@ -9,6 +9,8 @@ import io.pbft.protocol.Link;
 import io.pbft.protocol.Message;
 import io.pbft.protocol.NewView;
 import io.pbft.protocol.NodeId;
+import io.pbft.protocol.Outline;
+import io.pbft.protocol.Proposal;
 import io.pbft.protocol.Sealer;
 import io.pbft.protocol.Verdict;
 import io.pbft.replica.Outbox;
@@ -19,11 +21,13 @@ import io.pbft.simulator.SimOptions;
 import io.pbft.simulator.check.Probes;
 import io.pbft.simulator.world.DiskHealth;
 import io.pbft.simulator.world.Fault;
+import io.pbft.simulator.world.MessageKey;
 import io.pbft.simulator.world.Parcel;
 import io.pbft.simulator.world.SimJournal;
 import io.pbft.simulator.world.SimNetwork;
 import java.util.ArrayDeque;
 import java.util.Deque;
+import java.util.Map;
 import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -461,15 +465,25 @@ public final class ReplicaNode implements SimNetwork.Endpoint {
         if (p == null || (index % 2 == 1 && p.isSpent(parcel.message()))) {
             return;
         }
-        Verdict verdict = verdict(parcel);
-        if (verdict instanceof Verdict.Accepted accepted) {
+        judged(parcel.from(), parcel.message(), verdict(parcel));
+    }
+
+    /** Takes a message, or refuses it, as the verifier says. */
+    void judged(NodeId from, Message message, @Nullable Verdict verdict) {
+        SimProcess p = process;
+        if (p != null && verdict instanceof Verdict.Accepted accepted) {
             p.receive(new Input.Received(accepted.message()));
         } else if (verdict instanceof Verdict.Rejected rejected) {
             world.probe(Probes.rejected(rejected.reason()));
             world.trace()
-                    .event("reject", name, parcel.key(), 0, rejected.reason().name());
+                    .event(
+                            "reject",
+                            name,
+                            MessageKey.of(message),
+                            0,
+                            rejected.reason().name());
             if (correct) {
-                watch.refused(index, parcel.from(), parcel.message(), rejected);
+                watch.refused(index, from, message, rejected);
             }
         }
     }
@@ -555,6 +569,16 @@ public final class ReplicaNode implements SimNetwork.Endpoint {
             for (int i : files.config().era().members().ids()) {
                 if (i != index) {
                     send(NodeId.replica(i), message);
+                }
+            }
+        }
+
+        @Override
+        public void propose(Proposal proposal, Map<Integer, Outline> outlines) {
+            for (int i : files.config().era().members().ids()) {
+                if (i != index) {
+                    Outline outline = outlines.get(i);
+                    send(NodeId.replica(i), outline == null ? proposal : outline);
                 }
             }
         }

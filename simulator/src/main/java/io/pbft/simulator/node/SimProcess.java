@@ -6,6 +6,8 @@ import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.Link;
 import io.pbft.protocol.Message;
 import io.pbft.protocol.NodeId;
+import io.pbft.protocol.Outline;
+import io.pbft.protocol.Proposal;
 import io.pbft.protocol.Signed;
 import io.pbft.protocol.Succession;
 import io.pbft.protocol.Verifier;
@@ -163,6 +165,14 @@ final class SimProcess {
             }
         }
 
+        @Override
+        public void propose(Proposal proposal, Map<Integer, Outline> outlines) {
+            if (isOpen(proposal)) {
+                ownVotes.sent(proposal);
+                machine.outbox().propose(proposal, outlines);
+            }
+        }
+
         private boolean isOpen(Message message) {
             if (over) {
                 return false;
@@ -196,6 +206,11 @@ final class SimProcess {
                             0,
                             String.valueOf(first.statement().signer()));
             watch.accused(node.index(), first, second);
+        }
+
+        @Override
+        public void completes(NodeId from, Proposal proposal) {
+            node.judged(from, proposal, verifier.verify(from, proposal));
         }
 
         @Override

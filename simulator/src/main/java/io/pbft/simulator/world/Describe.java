@@ -8,9 +8,12 @@ import io.pbft.protocol.Checkpoint;
 import io.pbft.protocol.Decision;
 import io.pbft.protocol.Events;
 import io.pbft.protocol.Follow;
+import io.pbft.protocol.Held;
 import io.pbft.protocol.Link;
 import io.pbft.protocol.Message;
 import io.pbft.protocol.NewView;
+import io.pbft.protocol.Notice;
+import io.pbft.protocol.Outline;
 import io.pbft.protocol.PreparedCertificate;
 import io.pbft.protocol.Proposal;
 import io.pbft.protocol.ReadReply;
@@ -19,6 +22,7 @@ import io.pbft.protocol.Refusal;
 import io.pbft.protocol.Reply;
 import io.pbft.protocol.Request;
 import io.pbft.protocol.Signed;
+import io.pbft.protocol.Spread;
 import io.pbft.protocol.StableProof;
 import io.pbft.protocol.StateFetch;
 import io.pbft.protocol.StateNodes;
@@ -37,6 +41,17 @@ final class Describe {
         } else if (message instanceof Proposal m) {
             statement(m.prePrepare(), out);
             batch(m.batch(), out);
+        } else if (message instanceof Spread m) {
+            statement(m.request(), out);
+        } else if (message instanceof Held m) {
+            digest(out, m.request());
+        } else if (message instanceof Notice m) {
+            number(out, "client", m.client());
+            number(out, "number", m.first());
+            out.append(m.wanted() ? ",\"wanted\":true" : "");
+        } else if (message instanceof Outline m) {
+            statement(m.prePrepare(), out);
+            number(out, "count", m.leftOut().size());
         } else if (message instanceof Reply m) {
             number(out, "view", m.root().statement().view());
             number(out, "by", m.root().statement().replica());

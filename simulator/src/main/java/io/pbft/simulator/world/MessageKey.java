@@ -9,9 +9,12 @@ import io.pbft.protocol.Commit;
 import io.pbft.protocol.Decision;
 import io.pbft.protocol.Events;
 import io.pbft.protocol.Follow;
+import io.pbft.protocol.Held;
 import io.pbft.protocol.Link;
 import io.pbft.protocol.Message;
 import io.pbft.protocol.NewView;
+import io.pbft.protocol.Notice;
+import io.pbft.protocol.Outline;
 import io.pbft.protocol.PrePrepare;
 import io.pbft.protocol.Prepare;
 import io.pbft.protocol.PreparedCertificate;
@@ -24,6 +27,7 @@ import io.pbft.protocol.ReplyFetch;
 import io.pbft.protocol.ReplyRoot;
 import io.pbft.protocol.Request;
 import io.pbft.protocol.Signed;
+import io.pbft.protocol.Spread;
 import io.pbft.protocol.StableProof;
 import io.pbft.protocol.StateFetch;
 import io.pbft.protocol.StateNodes;
@@ -93,7 +97,23 @@ public final class MessageKey {
                     m.border().seq(),
                     m.border().state().prefix());
         }
-        if (message instanceof Follow m) {
+        return sinceVersion2(type, message);
+    }
+
+    private static long sinceVersion2(long type, Message message) {
+        if (message instanceof Spread m) {
+            return Mix.mix(type, of(m.request().statement()));
+        } else if (message instanceof Held m) {
+            return Mix.mix(type, m.request().prefix());
+        } else if (message instanceof Notice m) {
+            return Mix.mix(Mix.mix(type, m.wanted() ? 1 : 0), m.client(), m.epoch(), m.first());
+        } else if (message instanceof Outline m) {
+            long key = Mix.mix(type, of(m.prePrepare().statement()), of(m.rest()));
+            for (var digest : m.leftOut()) {
+                key = Mix.mix(key, digest.prefix());
+            }
+            return key;
+        } else if (message instanceof Follow m) {
             long head = Mix.mix(m.id(), m.nonce(), m.until(), (m.upToDate() ? 1L : 0L) + (m.full() ? 2L : 0L));
             return Mix.mix(Mix.mix(type, head), m.after().seq(), m.after().index(), of(m.prefix()));
         } else if (message instanceof Events m) {

@@ -54,6 +54,7 @@ class BehavioursTest {
         "withhold-bodies, lie",
         "sequence-jump, lie",
         "bad-time, lie",
+        "false-outlines, lie",
         "stale-view, lie",
         "mute, withhold",
         "lie-reply, lie",

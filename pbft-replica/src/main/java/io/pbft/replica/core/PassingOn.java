@@ -1,0 +1,136 @@
+package io.pbft.replica.core;
+
+import io.pbft.crypto.Digest;
+import io.pbft.protocol.Notice;
+import io.pbft.protocol.Request;
+import io.pbft.protocol.Signed;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.List;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * How backups tell the primary of requests that wait, so that whoever sends to a few replicas only is served (TOCS'02, section
+ * 2.3.1). NOT thread-safe.
+ *
+ * <p>Clients turn to all replicas when answers are late, and answers are late when the primary's link is full. So of a large
+ * request the primary gets a {@link Notice}, and asks for what it lacks (rule: slow links). That takes a round trip more. So that
+ * no timer ends for it, a request that nothing waits before goes whole: its execution starts the timer anew.
+ */
+final class PassingOn {
+    /** For this part of the request timeout the client's own copy may still be on its way to the primary. */
+    static final int NOTICE_DIVISOR = 8;
+
+    private final ReplicaState state;
+    private final PrimaryPace pace;
+    private final AnswerQuota quota;
+
+    private record Due(Notice notice, long tick) {}
+
+    private final Deque<Due> due = new ArrayDeque<>();
+
+    /** When large requests were sent, within the last half of a request timeout. */
+    private final TreeMap<Digest, Long> sent = new TreeMap<>();
+
+    PassingOn(ReplicaState state, PrimaryPace pace) {
+        this.state = state;
+        this.pace = pace;
+        this.quota = new AnswerQuota(state);
+    }
+
+    private boolean isBackup() {
+        return state.normal() && !state.isPrimary();
+    }
+
+    /** Its client has brought it just now. */
+    void taken(Signed<Request> request, Effects out) {
+        if (!isBackup()) {
+            return;
+        }
+        if (state.queue.size() == 1 || !isLarge(request)) {
+            send(request, out);
+        } else {
+            long ticks = state.ticks(state.parameters.requestTimeoutMillis() / NOTICE_DIVISOR);
+            due.add(new Due(Notice.of(request.statement()), state.tick + ticks));
+        }
+    }
+
+    /** A view has begun: perhaps only the old primary knew what waits here. */
+    void handOver(Effects out) {
+        sent.clear();
+        List<Signed<Request>> waiting = isBackup() ? state.queue.unproposed() : List.of();
+        waiting.stream().limit(1).forEach(request -> send(request, out));
+        waiting.stream().skip(1).forEach(request -> tell(request, out));
+    }
+
+    /** These have waited for long. */
+    void again(List<Signed<Request>> requests, Effects out) {
+        if (isBackup()) {
+            requests.forEach(request -> tell(request, out));
+        }
+    }
+
+    void tick(Effects out) {
+        long oldest = state.tick - state.ticks(state.parameters.requestTimeoutMillis() / 2);
+        sent.values().removeIf(tick -> tick <= oldest);
+        while (!due.isEmpty() && due.element().tick() <= state.tick) {
+            Signed<Request> request = unproposed(due.remove().notice());
+            if (request != null && isBackup()) {
+                tell(request, out);
+            }
+        }
+    }
+
+    void onNotice(int from, Notice notice, Effects out) {
+        if (notice.wanted()) {
+            onWanted(from, notice, out);
+        } else if (state.queue.at(notice) == null && !state.clients.settled(notice)) {
+            // Also before its view has begun here: it will lead that view with what it has.
+            out.add(new Effect.Send(ReplicaState.to(from), notice.asWanted()));
+        }
+    }
+
+    private void onWanted(int from, Notice notice, Effects out) {
+        Signed<Request> request = unproposed(notice);
+        if (request == null
+                || !isBackup()
+                || from != state.primary()
+                || sent.containsKey(request.statement().digest())
+                || !quota.isLeft(from)) {
+            state.ignore("NOTICE that asks in vain");
+            return;
+        }
+        quota.draw(from, request.statement().operationBytes());
+        send(request, out);
+    }
+
+    private @Nullable Signed<Request> unproposed(Notice notice) {
+        Signed<Request> request = state.queue.at(notice);
+        return request != null && state.queue.stage(request.statement()) == RequestQueue.Stage.UNPROPOSED
+                ? request
+                : null;
+    }
+
+    private void tell(Signed<Request> request, Effects out) {
+        if (isLarge(request)) {
+            pace.told(request.statement());
+            out.add(new Effect.Send(ReplicaState.to(state.primary()), Notice.of(request.statement())));
+        } else {
+            send(request, out);
+        }
+    }
+
+    private void send(Signed<Request> request, Effects out) {
+        if (isLarge(request)) {
+            sent.put(request.statement().digest(), state.tick);
+        }
+        pace.told(request.statement());
+        out.add(new Effect.Send(ReplicaState.to(state.primary()), request));
+    }
+
+    /** Replicas of version 1 know no notices. */
+    private boolean isLarge(Signed<Request> request) {
+        return state.isLarge(request.statement().operationBytes()) && state.registry.isInForce(state.lastExecuted + 1);
+    }
+}

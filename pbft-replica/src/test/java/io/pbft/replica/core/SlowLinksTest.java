@@ -1,0 +1,129 @@
+package io.pbft.replica.core;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.pbft.protocol.BatchBody;
+import io.pbft.protocol.Message;
+import io.pbft.protocol.MessageType;
+import io.pbft.protocol.Notice;
+import io.pbft.protocol.Outline;
+import io.pbft.protocol.Proposal;
+import io.pbft.protocol.Request;
+import io.pbft.protocol.Signed;
+import org.junit.jupiter.api.Test;
+
+/** What is large is sent once, unless its receiver says that it lacks it. */
+class SlowLinksTest {
+    private static final String LARGE = "x".repeat(CoreWorld.PARAMETERS.batchBytesMax() / 16 + 1);
+    private static final int TIMEOUT = CoreWorld.PARAMETERS.requestTimeoutMillis() / CoreWorld.PARAMETERS.tickMillis();
+
+    private CoreWorld world = new CoreWorld(4, CoreWorld.PARAMETERS, ChangingCluster.founders());
+
+    private long sent(MessageType type) {
+        return world.sent.stream()
+                .filter(letter -> letter.message().type() == type)
+                .count();
+    }
+
+    private static boolean isBulk(Message message) {
+        return message instanceof Proposal || message instanceof Outline;
+    }
+
+    private void allHaveExecuted(int operations) {
+        world.nodes.forEach(node -> {
+            assertThat(node.executed).hasSize(operations);
+            assertThat(node.report().view()).isZero();
+        });
+    }
+
+    @Test
+    void aProposalThatIsOnItsWayIsNotSentAgain() {
+        world.delay = letter -> isBulk(letter.message()) ? TIMEOUT / 2 : 0;
+        world.submit(1, 1, LARGE, 0);
+        world.tick(2 * TIMEOUT);
+        allHaveExecuted(1);
+        assertThat(sent(MessageType.PROPOSAL)).isEqualTo(3);
+        assertThat(sent(MessageType.OUTLINE)).isPositive();
+        assertThat(sent(MessageType.BATCH_BODY)).isZero();
+    }
+
+    @Test
+    void oneThatWasLostIsAskedFor() {
+        world.link = letter -> !(letter.message() instanceof Proposal);
+        world.submit(1, 1, LARGE, 0);
+        world.tick(TIMEOUT / 2);
+        allHaveExecuted(1);
+        assertThat(world.sent)
+                .filteredOn(letter -> letter.message() instanceof BatchBody)
+                .hasSize(3);
+    }
+
+    @Test
+    void backupsPassOnOneRequestAndNameTheOthers() {
+        world.delay = letter -> isBulk(letter.message()) ? TIMEOUT / 2 : 0;
+        for (int client = 0; client < 5; client++) {
+            world.submit(client, 1, LARGE, world.all());
+        }
+        world.tick(2 * TIMEOUT);
+        allHaveExecuted(5);
+        assertThat(sent(MessageType.REQUEST)).isEqualTo(3);
+        assertThat(sent(MessageType.NOTICE)).isPositive();
+    }
+
+    @Test
+    void thePrimaryAsksForWhatItLacks() {
+        for (int client = 0; client < 5; client++) {
+            world.submit(client, 1, LARGE, 2);
+        }
+        world.deliver();
+        world.tick(1 + TIMEOUT / PassingOn.NOTICE_DIVISOR);
+        allHaveExecuted(5);
+        assertThat(sent(MessageType.REQUEST)).isEqualTo(5);
+    }
+
+    @Test
+    void itDoesNotAskForWhatWasExecuted() {
+        Signed<Request> request = world.submit(1, 1, LARGE, 0);
+        world.deliver();
+        world.receive(0, 2, Notice.of(request.statement()));
+        assertThat(sent(MessageType.NOTICE)).isZero();
+    }
+
+    @Test
+    void onlyThePrimaryIsAnsweredAndSeldom() {
+        world.link = letter -> letter.from().isClient();
+        world.submit(1, 1, "first", 2);
+        Notice wanted = Notice.of(world.submit(2, 1, LARGE, 2).statement()).asWanted();
+        world.deliver();
+        world.sent.clear();
+        world.receive(2, 3, wanted);
+        assertThat(sent(MessageType.REQUEST)).isZero();
+        world.receive(2, 0, wanted);
+        world.receive(2, 0, wanted);
+        assertThat(sent(MessageType.REQUEST)).isOne();
+    }
+
+    @Test
+    void aNewPrimaryGetsWhatOnlyOneBackupHas() {
+        world.link = letter -> letter.to() != 0;
+        for (int client = 0; client < 5; client++) {
+            world.submit(client, 1, LARGE, 2);
+        }
+        world.deliver();
+        world.link = letter -> true;
+        world.step(0, new Input.Stopping());
+        world.deliver();
+        assertThat(world.node(1).executed).hasSize(5);
+    }
+
+    @Test
+    void whereReplicasMayBeOfVersion1AllGoesWhole() {
+        world = new CoreWorld(4);
+        world.link = letter -> letter.from().isClient();
+        world.submit(1, 1, LARGE, world.all());
+        world.submit(2, 1, LARGE, world.all());
+        world.tick(TIMEOUT / 2);
+        assertThat(sent(MessageType.OUTLINE) + sent(MessageType.NOTICE)).isZero();
+        assertThat(sent(MessageType.PROPOSAL)).isGreaterThan(3);
+    }
+}

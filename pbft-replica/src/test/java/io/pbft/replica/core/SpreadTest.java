@@ -1,0 +1,241 @@
+package io.pbft.replica.core;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.protocol.Batch;
+import io.pbft.protocol.BatchBody;
+import io.pbft.protocol.BatchFetch;
+import io.pbft.protocol.Held;
+import io.pbft.protocol.Limits;
+import io.pbft.protocol.Message;
+import io.pbft.protocol.NodeId;
+import io.pbft.protocol.Outline;
+import io.pbft.protocol.Proposal;
+import io.pbft.protocol.Request;
+import io.pbft.protocol.Signed;
+import io.pbft.protocol.Spread;
+import io.pbft.replica.core.CoreWorld.Letter;
+import java.util.Collections;
+import java.util.List;
+import java.util.Set;
+import org.junit.jupiter.api.Test;
+
+/** Requests that go from their clients to all replicas. */
+class SpreadTest {
+    private final CoreWorld world = new CoreWorld(4);
+    private final int patience = world.ticks(world.parameters.requestTimeoutMillis()) / Spreading.PATIENCE_DIVISOR;
+
+    private Signed<Request> spread(int client, long number, int... to) {
+        return spread(world.request(client, number, "op " + client + "/" + number), to);
+    }
+
+    private Signed<Request> spread(Signed<Request> request, int... to) {
+        for (int replica : to) {
+            world.mail.add(new Letter(request.statement().signer(), replica, new Spread(request)));
+        }
+        world.deliver();
+        return request;
+    }
+
+    private List<Integer> got(Class<? extends Message> kind) {
+        return world.sent.stream()
+                .filter(letter -> kind.isInstance(letter.message()))
+                .map(Letter::to)
+                .toList();
+    }
+
+    private long heldBy(int backup) {
+        return world.sent.stream()
+                .filter(letter ->
+                        letter.message() instanceof Held && letter.from().equals(NodeId.replica(backup)))
+                .count();
+    }
+
+    private void allHaveExecuted(String... operations) {
+        world.nodes.forEach(node -> {
+            assertThat(node.executed).containsExactly(operations);
+            assertThat(node.report().view()).isZero();
+        });
+    }
+
+    private Outline outline(Batch batch) {
+        return Outline.of(
+                world.proposal(0, 1, batch),
+                Set.of(batch.requests().get(0).statement().digest()));
+    }
+
+    @Test
+    void noReplicaSendsWhatAllHold() {
+        spread(1, 1, 0, 1, 2, 3);
+        allHaveExecuted("op 1/1");
+        assertThat(got(Outline.class)).containsExactly(1, 2, 3);
+        assertThat(got(Proposal.class)).isEmpty();
+        assertThat(world.sent)
+                .noneMatch(letter -> letter.message() instanceof Signed<?> s && s.statement() instanceof Request);
+    }
+
+    @Test
+    void backupsMayHaveItBeforeThePrimary() {
+        spread(spread(1, 1, 1, 2, 3), 0);
+        allHaveExecuted("op 1/1");
+        assertThat(got(Outline.class)).containsExactly(1, 2, 3);
+    }
+
+    @Test
+    void aSilentBackupCostsATickAndIsSentTheWhole() {
+        spread(1, 1, 0, 1, 2);
+        allHaveExecuted();
+        world.tick(1);
+        allHaveExecuted("op 1/1");
+        assertThat(got(Outline.class)).containsExactly(1, 2);
+        assertThat(got(Proposal.class)).containsExactly(3);
+    }
+
+    @Test
+    void theLastBackupGetsAsLongAgainAsTheOthersTook() {
+        Signed<Request> request = spread(1, 1, 0);
+        world.tick(3);
+        spread(request, 1, 2);
+        world.tick(3);
+        allHaveExecuted();
+        world.tick(1);
+        allHaveExecuted("op 1/1");
+    }
+
+    @Test
+    void nobodyWaitsForABackupWithoutAConnection() {
+        world.step(0, new Input.Connection(3, false));
+        spread(1, 1, 0, 1, 2);
+        assertThat(world.node(0).executed).containsExactly("op 1/1");
+    }
+
+    @Test
+    void whoSpreadsToThePrimaryAloneDelaysOnlyItself() {
+        spread(1, 1, 0);
+        world.submit(2, 1, "other", 0);
+        world.tick(patience - 1);
+        allHaveExecuted("other");
+        world.tick(1);
+        allHaveExecuted("other", "op 1/1");
+    }
+
+    @Test
+    void whoSpreadsToBackupsAloneEndsNoView() {
+        Signed<Request> request = spread(1, 1, 1, 2, 3);
+        world.tick(3 * world.ticks(world.parameters.fairnessTimeoutMillis()));
+        allHaveExecuted();
+
+        // They have said that they hold it, and have forgotten it since.
+        spread(request, 0);
+        allHaveExecuted("op 1/1");
+        assertThat(got(BatchBody.class)).containsExactly(1, 2, 3);
+    }
+
+    @Test
+    void aPrimaryThatLeavesOutWhatIsSpreadIsReplacedOnceItsClientAsksAgain() {
+        world.link = letter -> letter.to() != 0;
+        spread(1, 1, 0, 1, 2, 3);
+        world.submit(1, 1, "op 1/1", 0, 1, 2, 3);
+        world.tick(2 * world.ticks(world.parameters.requestTimeoutMillis()));
+        assertThat(world.node(2).executed).containsExactly("op 1/1");
+    }
+
+    @Test
+    void whatWaitedAtAPrimaryThatHandsOverGoesToTheNext() {
+        spread(1, 1, 0);
+        world.step(0, new Input.Stopping());
+        world.tick(1);
+        assertThat(world.node(2).executed).containsExactly("op 1/1");
+    }
+
+    @Test
+    void whatABackupSaidBeforeItsConnectionClosedCountsNoMore() {
+        Signed<Request> request = spread(1, 1, 1, 2, 3);
+        world.step(0, new Input.Connection(3, false));
+        spread(request, 0);
+        assertThat(got(Proposal.class)).containsExactly(3);
+    }
+
+    @Test
+    void nobodyVotesWithoutTheBatchAndTheQuestionForItIsRepeated() {
+        Batch batch = world.batch("a");
+        world.receive(1, 0, outline(batch));
+        world.tick(2);
+        assertThat(world.node(1).promises(Promise.AgreeTo.class)).isEmpty();
+        assertThat(got(BatchFetch.class)).containsExactly(0, 0, 0);
+
+        world.receive(1, 0, new BatchBody(world.batch("b")));
+        assertThat(world.node(1).promises(Promise.AgreeTo.class)).isEmpty();
+        world.receive(1, 2, new BatchBody(batch));
+        assertThat(world.node(1).promises(Promise.AgreeTo.class)).hasSize(1);
+        world.tick(2);
+        assertThat(got(BatchFetch.class)).hasSize(3);
+    }
+
+    @Test
+    void anOutlineThatNamesAnotherRequestGetsNoVoteAndIsCompletedOnce() {
+        Outline right = outline(world.batch("a"));
+        Request other = spread(1, 1, 1).statement();
+        Outline wrong = new Outline(right.prePrepare(), right.rest(), List.of(other.digest()));
+        world.receive(1, 0, wrong);
+        world.receive(1, 0, wrong);
+        assertThat(world.node(1).effects(Effect.Verify.class)).hasSize(1);
+        assertThat(world.node(1).promises(Promise.AgreeTo.class)).isEmpty();
+    }
+
+    @Test
+    void anOutlineOfAnotherBatchIsEvidence() {
+        world.receive(1, 0, world.proposal(0, 1, world.batch("a")));
+        world.receive(1, 0, outline(world.batch("b")));
+        assertThat(world.node(1).effects(Effect.Accuse.class)).hasSize(1);
+    }
+
+    @Test
+    void whatAClientSpreadsBeyondItsShareIsNotHeldAndCountsAgainstIt() {
+        for (int number = 1; number <= HeldRequests.CLIENT_REQUESTS_MAX + 5; number++) {
+            spread(1, number, 1);
+        }
+        assertThat(heldBy(1)).isEqualTo(HeldRequests.CLIENT_REQUESTS_MAX);
+        assertThat(world.node(1).core.waitingOf(1)).isEqualTo(5);
+    }
+
+    @Test
+    void whatWasProposedOrExecutedTakesNoRoom() {
+        world.link = letter -> !(letter.message() instanceof Held);
+        int count = HeldRequests.CLIENT_REQUESTS_MAX + 5;
+        for (int number = 1; number <= count; number++) {
+            Signed<Request> request =
+                    world.request(new Request(1, CoreWorld.EPOCH, number, number, -1, List.of(Bytes.EMPTY)));
+            spread(request, 1);
+            world.mail.add(new Letter(NodeId.client(1), 0, request));
+            world.deliver();
+        }
+        assertThat(heldBy(1)).isEqualTo(count);
+    }
+
+    @Test
+    void whereRoomIsShortWhoHasMostGivesWay() {
+        List<Bytes> megabyte = Collections.nCopies(4, Bytes.wrap(new byte[Limits.OPERATION_BYTES_MAX]));
+        for (int client = 0; client < 7; client++) {
+            for (int i = 0; i < 17; i++) {
+                spread(world.request(new Request(client, CoreWorld.EPOCH, 1, 1 + 4L * i, -1, megabyte)), 1);
+            }
+        }
+        long before = heldBy(1);
+        assertThat(before).as("15 of each fill its share, and 95 all room").isBetween(95L, 7 * 15L - 1);
+        spread(world.request(new Request(7, CoreWorld.EPOCH, 1, 1, -1, megabyte)), 1);
+        assertThat(heldBy(1)).isEqualTo(before + 1);
+    }
+
+    @Test
+    void whatABackupSaysIsRememberedWithinBounds() {
+        Holders holders = new Holders();
+        for (int i = 0; i <= Holders.REMEMBERED_MAX; i++) {
+            holders.add(1, Digest.of(Bytes.utf8("" + i)));
+        }
+        assertThat(holders.holds(1, Digest.of(Bytes.utf8("0")))).isFalse();
+        assertThat(holders.holds(1, Digest.of(Bytes.utf8("1")))).isTrue();
+    }
+}

@@ -1,0 +1,12 @@
+package io.pbft.protocol;
+
+/**
+ * A request that its client sends to all replicas, so that the primary need not (TOCS'02, section 5.1.5). The primary orders it;
+ * a backup holds it, says {@link Held}, and does not wait for it.
+ */
+public record Spread(Signed<Request> request) implements Message {
+    @Override
+    public MessageType type() {
+        return MessageType.SPREAD;
+    }
+}

@@ -1,0 +1,62 @@
+package io.pbft.simulator.byzantine;
+
+import io.pbft.crypto.Digest;
+import io.pbft.protocol.Held;
+import io.pbft.protocol.Message;
+import io.pbft.protocol.NodeId;
+import io.pbft.protocol.Outline;
+import io.pbft.protocol.Proposal;
+import io.pbft.protocol.Spread;
+import io.pbft.simulator.world.MessageKey;
+import io.pbft.simulator.world.Mix;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Lies about requests that are spread. As a primary it leaves a request out whether or not the backup holds it, and may name
+ * another one in its place. As a backup it hides what it holds, or says that it holds what it has thrown away.
+ */
+final class FalseOutlines extends Behaviour {
+    /** The request that was spread last. */
+    private @Nullable Digest last;
+
+    @Override
+    boolean hears(NodeId from, Message message, Way way) {
+        if (!(message instanceof Spread spread)) {
+            return true;
+        }
+        last = spread.request().statement().digest();
+        NodeId primary = NodeId.replica((int) (way.view() % way.replicas()));
+        if (primary.index() == way.self() || !way.dares(0.3, primary, MessageKey.of(message))) {
+            return true;
+        }
+        way.lie(primary, new Held(last));
+        return false;
+    }
+
+    @Override
+    void outgoing(NodeId to, Message message, Way way) {
+        Optional<Proposal> own = PrimaryLies.ownProposal(message, way)
+                .filter(proposal -> !proposal.batch().requests().isEmpty());
+        long about = MessageKey.of(message);
+        if (message instanceof Held && way.dares(0.5, to, about)) {
+            way.withhold(to, message);
+        } else if (own.isPresent() && way.dares(0.7, to, about)) {
+            way.lie(to, outline(own.get(), way.chance(Mix.mix(about, to.index()), 0)));
+        } else {
+            way.pass(to, message);
+        }
+    }
+
+    private Outline outline(Proposal proposal, long chance) {
+        Digest first = proposal.batch().requests().get(0).statement().digest();
+        Outline right = Outline.of(proposal, Set.of(first));
+        return switch ((int) (chance & 3)) {
+            case 0 -> new Outline(right.prePrepare(), right.rest(), List.of(last == null ? Digest.ZERO : last));
+            case 1 -> new Outline(right.prePrepare(), PrimaryLies.altered(right.rest(), chance >>> 2), right.leftOut());
+            default -> right;
+        };
+    }
+}

@@ -1,0 +1,54 @@
+package io.pbft.simulator.check;
+
+import io.pbft.crypto.Digest;
+import io.pbft.protocol.Held;
+import io.pbft.protocol.Proposal;
+import io.pbft.replica.core.Effect;
+import io.pbft.replica.core.Promise;
+import java.util.HashSet;
+import java.util.Set;
+
+/**
+ * Watches requests that are spread: a correct primary leaves out for a correct backup only what that one has said it holds, and
+ * no correct backup agrees to a PRE-PREPARE without having its very batch. NOT thread-safe.
+ */
+final class LeftOut {
+    private record Holding(int backup, Digest request) {}
+
+    private final Findings findings;
+    private final Set<Integer> faulty;
+
+    /** Looked up, never iterated over. */
+    private final Set<Holding> said = new HashSet<>();
+
+    LeftOut(Findings findings, Set<Integer> faulty) {
+        this.findings = findings;
+        this.faulty = faulty;
+    }
+
+    void wanted(int replica, Effect effect) {
+        if (effect instanceof Effect.Send send && send.message() instanceof Held held) {
+            said.add(new Holding(replica, held.request()));
+        } else if (effect instanceof Effect.Bind bind && bind.promise() instanceof Promise.Propose propose) {
+            propose.held().forEach((backup, requests) -> requests.forEach(one -> leaves(replica, backup, one)));
+        } else if (effect instanceof Effect.Bind bind && bind.promise() instanceof Promise.AgreeTo agree) {
+            agrees(replica, agree.proposal());
+        }
+    }
+
+    private void leaves(int primary, int backup, Digest request) {
+        if (!faulty.contains(backup) && !said.contains(new Holding(backup, request))) {
+            findings.report(
+                    Check.ROBUSTNESS,
+                    "replica " + primary + " leaves out a request that replica " + backup + " never said it holds");
+        }
+    }
+
+    private void agrees(int replica, Proposal proposal) {
+        if (!proposal.batch().digest().equals(proposal.prePrepare().statement().digest())) {
+            findings.report(
+                    Check.VALIDITY,
+                    "replica " + replica + " agrees to " + proposal.prePrepare().statement() + " with another batch");
+        }
+    }
+}
