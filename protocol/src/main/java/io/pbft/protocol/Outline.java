@@ -48,13 +48,15 @@ public record Outline(Signed<PrePrepare> prePrepare, Batch rest, List<Digest> le
         return request.statement().operations().isEmpty();
     }
 
-    /** The proposal that this stands for, NOT verified; empty where {@code held} lacks one of its requests. */
+    /** The proposal that this stands for, NOT verified; empty where {@code held} lacks a request, or no batch is so large. */
     public Optional<Proposal> complete(Function<Digest, Optional<Request>> held) {
         List<Signed<Request>> requests = new ArrayList<>();
         Iterator<Digest> digests = leftOut.iterator();
+        long bytes = 0;
         for (Signed<Request> signed : rest.requests()) {
             Optional<Request> whole = isGap(signed) ? held.apply(digests.next()) : Optional.of(signed.statement());
-            if (whole.isEmpty()) {
+            bytes += whole.map(Request::operationBytes).orElse(0);
+            if (whole.isEmpty() || bytes > Limits.BATCH_BYTES_MAX) {
                 return Optional.empty();
             }
             requests.add(new Signed<>(whole.get(), signed.signature()));

@@ -248,6 +248,14 @@ class VerifierTest {
             Outline outline = (Outline) Codec.decode(Codec.encode(Outline.of(proposal, Set.of(first.digest()))));
             assertThat(outline.complete(digest -> Optional.of(first))).contains(proposal);
             assertThat(outline.complete(digest -> Optional.empty())).isEmpty();
+
+            Bytes large = Bytes.wrap(new byte[Limits.OPERATION_BYTES_MAX]);
+            Signed<Request> one = cluster.request(1, 1, large);
+            Proposal huge = new Proposal(proposal.prePrepare(), new Batch(1, Collections.nCopies(17, one)));
+            assertThat(Outline.of(huge, Set.of(one.statement().digest()))
+                            .complete(digest -> Optional.of(one.statement())))
+                    .as("a few bytes do not stand for any number of them")
+                    .isEmpty();
         }
 
         @Test

@@ -142,7 +142,7 @@ public record SimOptions(
         return faults.stream()
                 .filter(fault -> fault.kind().isAdministered())
                 .mapToInt(fault -> fault.kind() == NodeFault.Kind.ROTATE_ADMINISTRATOR ? fault.replica() + 1 : 1)
-                .reduce(atLeastAdministrators, Math::max);
+                .reduce(Math.max(atLeastAdministrators, spreadBytes > 0 ? 1 : 0), Math::max);
     }
 
     /** Clients that are there from the beginning on. */

@@ -200,21 +200,24 @@ public final class Swarm {
         return options.build();
     }
 
-    /** Clients that send their requests to all replicas, all or the larger ones; and those who lie about that. */
+    /** Where there are administrators: clients that send requests to all replicas, and those who lie about that. */
     private void spreading(boolean toSomeOnly) {
-        if (base.administrators() > 0 && chance(30)) {
+        if (base.administrators() == 0) {
+            return;
+        }
+        if (chance(30)) {
             // So that requests of some bytes are large ones, which are named and not sent again.
             options.parameters =
                     ParameterFields.with(options.parameters, Map.of("batchBytesMax", (int) between(64, 1_000)));
         }
-        if (!chance(20)) {
+        if (!chance(35)) {
             return;
         }
         options.spreadBytes = chance(70) ? 1 : (int) between(10, 60);
         if (!options.byzantine.isEmpty() && chance(60)) {
             alsoLies(FALSE_OUTLINES);
         }
-        if (toSomeOnly && base.administrators() == 0 && options.clients > 1) {
+        if (toSomeOnly && options.clients > 1) {
             aClientAlso("partial-spread");
         }
     }

@@ -219,16 +219,16 @@ class OnceFailedTest {
     private static final String INSTALLED_ON_THE_WAY =
             "--seed 810 --clients 1 --workload bulk --think 25576us --read-share 0.32 --byzantine"
                     + " 1=flood-clients,twin --latency 50ms..332698us --drop 0.08 --reorder 0.07 --partition"
-                    + " 139411us..359399us:{0,1,2}|{3} --partition 106797us..144545us:{0}|{1,2,3} --gst 468501us"
-                    + " --crash 1@1167569us --restart 1@1300811us --crash 2@852451us --restart 2@875455us --crash 2@982543us"
-                    + " --restart 2@1730664us --stop 3@281225us --restart 3@459563us --stop 2@471305us --restart 2@647409us"
-                    + " --stop 1@706827us --restart 1@745153us --stop 0@773727us --restart 0@970539us --step-clock"
-                    + " 0@1134054us=1854s --step-clock 0@1435637us=-1854s --step-clock 1@1134054us=1854s --step-clock"
-                    + " 1@1454617us=-1854s --step-clock 2@1134054us=1854s --step-clock 2@1434891us=-1854s --step-clock"
-                    + " 3@1134054us=1854s --step-clock 3@1418949us=-1854s --parameters batchOperationsMax=1,"
-                    + "checkpointInterval=4,fairnessTimeoutMillis=1600,requestTimeoutMillis=400,"
-                    + "statusIntervalMillis=140,viewChangeTimeoutMaxMillis=2000,viewChangeTimeoutMillis=170,"
-                    + "window=13";
+                    + " 139411us..359399us:{0,1,2}|{3} --partition 106797us..144545us:{0}|{1,2,3} --gst"
+                    + " 468501us --crash 1@1167569us --restart 1@1300811us --crash 2@852451us --restart 2@875455us"
+                    + " --crash 2@982543us --restart 2@1730664us --stop 3@281225us --restart 3@459563us --stop"
+                    + " 2@471305us --restart 2@647409us --stop 1@706827us --restart 1@745153us --stop 0@773727us"
+                    + " --restart 0@970539us --step-clock 0@1134054us=1854s --step-clock 0@1435637us=-1854s"
+                    + " --step-clock 1@1134054us=1854s --step-clock 1@1454617us=-1854s --step-clock"
+                    + " 2@1134054us=1854s --step-clock 2@1434891us=-1854s --step-clock 3@1134054us=1854s"
+                    + " --step-clock 3@1418949us=-1854s --parameters batchOperationsMax=1,checkpointInterval=4,"
+                    + "fairnessTimeoutMillis=1600,requestTimeoutMillis=400,statusIntervalMillis=140,"
+                    + "viewChangeTimeoutMaxMillis=2000,viewChangeTimeoutMillis=170,window=13";
 
     @ParameterizedTest
     @ValueSource(

@@ -17,7 +17,12 @@ class SpreadRequestsTest {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"--replicas 4", "--replicas 7", "--replicas 5 --topology wan5"})
+    @ValueSource(
+            strings = {
+                "--replicas 4",
+                "--replicas 7",
+                "--replicas 5 --topology wan5 --parameters requestTimeoutMillis=1000,fairnessTimeoutMillis=4000"
+            })
     void aClientThatSpreadsToSomeOnlyEndsNoView(String world) {
         SimResult result = run("--seed 1 --clients 2 --ops 60 --byzantine-client 1=partial-spread " + world);
         assertThat(result.trace()).contains("partial-spread", "\"m\":\"OUTLINE\"");

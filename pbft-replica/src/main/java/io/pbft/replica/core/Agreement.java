@@ -398,11 +398,10 @@ final class Agreement {
 
     /**
      * A large proposal may still be on its way, and a copy would delay all that follows it. Its outline comes behind it, and who
-     * lacks the batch then asks for it (rule: slow links). Replicas of version 1 know no outlines.
+     * lacks the batch then asks for it (rule: slow links).
      */
     private Message again(Proposal proposal) {
-        if (!state.isLarge(Checkpoints.bytes(proposal.batch()))
-                || !state.registry.isInForce(proposal.prePrepare().statement().seq())) {
+        if (!state.isLarge(Checkpoints.bytes(proposal.batch())) || !state.isPastVersion1()) {
             return proposal;
         }
         Set<Digest> all = new TreeSet<>();

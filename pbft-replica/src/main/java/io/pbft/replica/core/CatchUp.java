@@ -53,7 +53,7 @@ final class CatchUp {
 
         long answeredSeqTick = Long.MIN_VALUE / 2;
 
-        /** Batches that it was sent by their digest, and when. */
+        /** Batches that it was sent by their digest, and the tick from which on it may have them again. */
         final TreeMap<Digest, Long> batchesSent = new TreeMap<>();
 
         /** The sequence number that its stable checkpoint was last proven to have, for one that rejoins. */
@@ -140,7 +140,8 @@ final class CatchUp {
         checkpoints.interval(stuck, said.areAhead(), out);
         padding.awaits(state.self, awaited());
         viewChanger.repeatOpen(out);
-        passingOn.again(state.queue.overdue(state.tick, 2L * intervalTicks, REPEATED_REQUESTS_MAX), out);
+        long overdueTicks = 2L * intervalTicks;
+        passingOn.again(state.queue.overdue(state.tick, overdueTicks, REPEATED_REQUESTS_MAX), overdueTicks, out);
     }
 
     private Status own(boolean answer) {
@@ -406,8 +407,8 @@ final class CatchUp {
             return;
         }
         // A replica that did not get a batch asks another one for it first, and this one after an interval at the
-        // earliest.
-        peer.batchesSent.values().removeIf(sentTick -> state.tick - sentTick >= intervalTicks / 2);
+        // earliest. A large one may be on its way for longer (rule: slow links).
+        peer.batchesSent.values().removeIf(againTick -> state.tick >= againTick);
         for (Digest digest : fetch.digests()) {
             if (peer.batchesSent.containsKey(digest)) {
                 state.ignore("BATCH-FETCH asks for the same again");
@@ -415,7 +416,10 @@ final class CatchUp {
             }
             Batch batch = quota.isLeft(from) ? batch(digest) : null;
             if (batch != null) {
-                peer.batchesSent.put(digest, state.tick);
+                int largeTicks = state.isLarge(Checkpoints.bytes(batch))
+                        ? state.ticks(state.parameters.requestTimeoutMillis())
+                        : 0;
+                peer.batchesSent.put(digest, state.tick + Math.max(intervalTicks / 2, largeTicks));
                 quota.draw(from, Checkpoints.bytes(batch));
                 out.add(new Effect.Send(ReplicaState.to(from), new BatchBody(batch)));
             }

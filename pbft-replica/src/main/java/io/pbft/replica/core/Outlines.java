@@ -57,7 +57,7 @@ final class Outlines {
                 && (slot == null || slot.acceptedIn(state.view()) == null);
     }
 
-    /** The primary answers a few questions in a tick, and the same one seldom. */
+    /** The primary answers a few questions in a tick, and sends a large batch once in a request timeout. */
     void tick(Effects out) {
         taken.headMap(state.stable.seq(), true).clear();
         if (!lacking.isEmpty()) {

@@ -24,7 +24,6 @@ final class PassingOn {
 
     private final ReplicaState state;
     private final PrimaryPace pace;
-    private final AnswerQuota quota;
 
     private record Due(Notice notice, long tick) {}
 
@@ -33,10 +32,12 @@ final class PassingOn {
     /** When large requests were sent, within the last half of a request timeout. */
     private final TreeMap<Digest, Long> sent = new TreeMap<>();
 
+    /** When notices were sent, within the last request timeout. Each lets the primary ask once. */
+    private final TreeMap<Digest, Long> noticed = new TreeMap<>();
+
     PassingOn(ReplicaState state, PrimaryPace pace) {
         this.state = state;
         this.pace = pace;
-        this.quota = new AnswerQuota(state);
     }
 
     private boolean isBackup() {
@@ -59,21 +60,28 @@ final class PassingOn {
     /** A view has begun: perhaps only the old primary knew what waits here. */
     void handOver(Effects out) {
         sent.clear();
-        List<Signed<Request>> waiting = isBackup() ? state.queue.unproposed() : List.of();
-        waiting.stream().limit(1).forEach(request -> send(request, out));
-        waiting.stream().skip(1).forEach(request -> tell(request, out));
-    }
-
-    /** These have waited for long. */
-    void again(List<Signed<Request>> requests, Effects out) {
         if (isBackup()) {
-            requests.forEach(request -> tell(request, out));
+            tell(state.queue.unproposed(), 1, out);
         }
     }
 
+    /** These have waited for {@code ticks} or longer. Where nothing at all has happened meanwhile, the first one goes whole. */
+    void again(List<Signed<Request>> requests, long ticks, Effects out) {
+        if (isBackup()) {
+            boolean isQuiet = sent.isEmpty() && noticed.isEmpty() && state.tick - state.progressTick >= ticks;
+            tell(requests, isQuiet ? 1 : 0, out);
+        }
+    }
+
+    private void tell(List<Signed<Request>> requests, int whole, Effects out) {
+        requests.stream().limit(whole).forEach(request -> send(request, out));
+        requests.stream().skip(whole).forEach(request -> tell(request, out));
+    }
+
     void tick(Effects out) {
-        long oldest = state.tick - state.ticks(state.parameters.requestTimeoutMillis() / 2);
-        sent.values().removeIf(tick -> tick <= oldest);
+        long timeoutTicks = state.ticks(state.parameters.requestTimeoutMillis());
+        sent.values().removeIf(tick -> state.tick - tick >= timeoutTicks / 2);
+        noticed.values().removeIf(tick -> state.tick - tick >= timeoutTicks);
         while (!due.isEmpty() && due.element().tick() <= state.tick) {
             Signed<Request> request = unproposed(due.remove().notice());
             if (request != null && isBackup()) {
@@ -97,11 +105,10 @@ final class PassingOn {
                 || !isBackup()
                 || from != state.primary()
                 || sent.containsKey(request.statement().digest())
-                || !quota.isLeft(from)) {
+                || noticed.remove(request.statement().digest()) == null) {
             state.ignore("NOTICE that asks in vain");
             return;
         }
-        quota.draw(from, request.statement().operationBytes());
         send(request, out);
     }
 
@@ -114,6 +121,7 @@ final class PassingOn {
 
     private void tell(Signed<Request> request, Effects out) {
         if (isLarge(request)) {
+            noticed.put(request.statement().digest(), state.tick);
             pace.told(request.statement());
             out.add(new Effect.Send(ReplicaState.to(state.primary()), Notice.of(request.statement())));
         } else {
@@ -129,8 +137,7 @@ final class PassingOn {
         out.add(new Effect.Send(ReplicaState.to(state.primary()), request));
     }
 
-    /** Replicas of version 1 know no notices. */
     private boolean isLarge(Signed<Request> request) {
-        return state.isLarge(request.statement().operationBytes()) && state.registry.isInForce(state.lastExecuted + 1);
+        return state.isLarge(request.statement().operationBytes()) && state.isPastVersion1();
     }
 }

@@ -21,8 +21,7 @@ import org.jspecify.annotations.Nullable;
  *   <li>a replica that fetches a state has the longest view-change timeout.
  * </ul>
  *
- * While the log is full and its checkpoint is being written no primary may propose: the timer stands, for as long as for one that
- * is behind. The last three count from when the others were last seen to go on. Without these ends two replicas that excuse a silent primary
+ * The last three count from when the others were last seen to go on. Without these ends two replicas that excuse a silent primary
  * would wait for ever, since a third one alone changes no view.
  */
 final class PrimaryWatch {
@@ -67,6 +66,8 @@ final class PrimaryWatch {
             complaints.leaves();
             return Complaints.REASON;
         }
+        // A request that was settled by another one runs no timer: the next one would find little of it left.
+        state.queue.dropSettledFirsts(state.clients);
         if (!isWaiting()) {
             idleSinceTick = state.tick;
             return null;
@@ -74,14 +75,10 @@ final class PrimaryWatch {
         if (awaitsCheckpoint()) {
             idleSinceTick = state.tick;
         }
-        String reason = judge();
-        if (reason != null) {
-            // A request that was settled by another one is no reason to accuse anybody.
-            state.queue.dropSettled(state.clients);
-        }
-        return isWaiting() ? reason : null;
+        return judge();
     }
 
+    /** No primary may propose while the checkpoint of a full log is being written (rule: slow links). */
     private boolean awaitsCheckpoint() {
         return state.logSize.isFull(0)
                 && state.lastExecuted >= state.config.checkpointFrom(state.stable.seq() + 1)

@@ -285,7 +285,7 @@ public final class Replica implements Core {
 
     private void onSpread(Verified<?> message, Effects out) {
         Request request = request(message).statement();
-        if (!state.clients.settled(request) && state.held.add(message)) {
+        if (state.isPastVersion1() && !state.clients.settled(request) && state.held.add(message)) {
             spreading.holds(request.digest(), out);
         } else if (state.isPrimary()) {
             onRequest(message, out);

@@ -323,6 +323,11 @@ final class ReplicaState {
         return bytes > parameters.batchBytesMax() / 16;
     }
 
+    /** Whether all correct replicas know the messages that version 1 has not. */
+    boolean isPastVersion1() {
+        return registry.isInForce(lastExecuted + 1);
+    }
+
     int ticks(int millis) {
         return Math.max(1, (millis + parameters.tickMillis() - 1) / parameters.tickMillis());
     }

@@ -527,6 +527,19 @@ final class RequestQueue {
         }
     }
 
+    /** Of each client, forgets what has nothing left to be done, up to the first request that has. */
+    void dropSettledFirsts(ClientTable table) {
+        for (ClientQueue queue : List.copyOf(clients.values())) {
+            while (!queue.byArrival.isEmpty()) {
+                Request first = queue.byArrival.firstEntry().getValue().request.statement();
+                if (!table.settled(first)) {
+                    break;
+                }
+                remove(first);
+            }
+        }
+    }
+
     /** Forgets what has nothing left to be done: after a state transfer, say. */
     void dropSettled(ClientTable table) {
         List<Request> settled = new ArrayList<>();

@@ -17,7 +17,7 @@ import java.util.function.Function;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/** What replicas hold against others and clients: that they run by something else, lie, stall, forge or flood. NOT thread-safe. */
+/** What replicas hold against others: that they run by something else, lie, stall, forge or flood. NOT thread-safe. */
 final class Accusations {
     /** Why messages are refused that no correct replica sends, whatever its version and era. */
     private static final Set<String> NEVER_SENT = Stream.of(

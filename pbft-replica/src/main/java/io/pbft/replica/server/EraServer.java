@@ -643,7 +643,7 @@ final class EraServer implements AutoCloseable {
 
         @Override
         public void completes(NodeId from, Proposal proposal) {
-            verifiers.completed(from, proposal).map(Input.Received::new).ifPresent(driver::handle);
+            verifiers.submit(from, Codec.frame(proposal), ConnectionFlow.NONE);
         }
 
         @Override

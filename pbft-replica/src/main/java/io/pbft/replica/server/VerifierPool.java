@@ -5,7 +5,6 @@ import io.pbft.protocol.Codec;
 import io.pbft.protocol.MalformedMessage;
 import io.pbft.protocol.Message;
 import io.pbft.protocol.NodeId;
-import io.pbft.protocol.Proposal;
 import io.pbft.protocol.Rejection;
 import io.pbft.protocol.Signed;
 import io.pbft.protocol.Verdict;
@@ -13,7 +12,6 @@ import io.pbft.protocol.Verified;
 import io.pbft.protocol.Verifier;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Optional;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.function.BiConsumer;
@@ -180,16 +178,6 @@ final class VerifierPool implements AutoCloseable {
     void contradicts(NodeId client) {
         refuse(client, Counters.CONTRADICTION, "it signed two requests for one number");
         admission.shutOutAndWatch(client);
-    }
-
-    /** Verifies, on the caller's thread, what the core has made of an outline of {@code from}. */
-    Optional<Verified<?>> completed(NodeId from, Proposal proposal) {
-        Verdict verdict = verifier.verify(from, proposal);
-        if (verdict instanceof Verdict.Rejected rejected) {
-            refuse(from, rejected.reason().name(), rejected.detail());
-            return Optional.empty();
-        }
-        return Optional.of(((Verdict.Accepted) verdict).message());
     }
 
     private void take(Frame frame) {

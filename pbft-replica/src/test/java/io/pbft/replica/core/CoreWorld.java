@@ -32,6 +32,7 @@ import io.pbft.protocol.Quorum;
 import io.pbft.protocol.Request;
 import io.pbft.protocol.Sealer;
 import io.pbft.protocol.Signed;
+import io.pbft.protocol.Spread;
 import io.pbft.protocol.Statement;
 import io.pbft.protocol.Verdict;
 import io.pbft.protocol.Verified;
@@ -405,7 +406,10 @@ final class CoreWorld {
             if (node(letter.to()).up && link.delivers(letter)) {
                 boolean learns = letter.from().isReplica()
                         && !node(letter.to()).era.members().has(letter.from().index());
-                if (founders.exist() && (learns || letter.message().type() == MessageType.REQUEST)) {
+                if (founders.exist()
+                        && (learns
+                                || letter.message() instanceof Spread
+                                || letter.message().type() == MessageType.REQUEST)) {
                     request(letter);
                 } else {
                     receive(letter);

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.pbft.protocol.BatchBody;
 import io.pbft.protocol.Message;
 import io.pbft.protocol.MessageType;
+import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Notice;
 import io.pbft.protocol.Outline;
 import io.pbft.protocol.Proposal;
@@ -17,7 +18,7 @@ class SlowLinksTest {
     private static final String LARGE = "x".repeat(CoreWorld.PARAMETERS.batchBytesMax() / 16 + 1);
     private static final int TIMEOUT = CoreWorld.PARAMETERS.requestTimeoutMillis() / CoreWorld.PARAMETERS.tickMillis();
 
-    private CoreWorld world = new CoreWorld(4, CoreWorld.PARAMETERS, ChangingCluster.founders());
+    private CoreWorld world = new CoreWorld(4, CoreWorld.keeping(1 << 30), ChangingCluster.founders());
 
     private long sent(MessageType type) {
         return world.sent.stream()
@@ -59,6 +60,50 @@ class SlowLinksTest {
     }
 
     @Test
+    void aBatchThatWasAskedForIsNotSentAgainWhileItIsOnItsWay() {
+        world.link = letter -> !(letter.message() instanceof Proposal);
+        world.delay = letter -> letter.message() instanceof BatchBody ? TIMEOUT / 2 : 0;
+        world.submit(1, 1, LARGE, 0);
+        world.tick(TIMEOUT);
+        allHaveExecuted(1);
+        assertThat(sent(MessageType.BATCH_BODY)).isEqualTo(3);
+    }
+
+    /** The backups are left with a request that another one has settled. */
+    private void settleBehindTheBackups() {
+        world.mail.add(new CoreWorld.Letter(NodeId.client(1), 0, world.request(1, 1, "a", "b")));
+        world.submit(1, 2, "b", 1, 2, 3);
+        world.deliver();
+    }
+
+    @Test
+    void aRequestThatIsSettledRunsNoTimerForTheNext() {
+        settleBehindTheBackups();
+        world.tick(TIMEOUT - 2);
+        world.submit(1, 3, LARGE, 1, 2, 3);
+        world.tick(TIMEOUT);
+        allHaveExecuted(3);
+    }
+
+    @Test
+    void megabytesThatOnlyBackupsHaveAllReachThePrimary() {
+        for (int number = 1; number <= 60; number++) {
+            world.submit(1, number, LARGE + LARGE, 1, 2, 3);
+        }
+        world.deliver();
+        world.tick(1 + TIMEOUT / PassingOn.NOTICE_DIVISOR);
+        assertThat(sent(MessageType.REQUEST)).isEqualTo(3 * 60);
+    }
+
+    @Test
+    void whatAnotherReplicaBroughtGoesWholeWhereNothingElseHappens() {
+        world.mail.add(new CoreWorld.Letter(NodeId.replica(3), 2, world.request(1, 1, LARGE)));
+        world.tick(TIMEOUT);
+        allHaveExecuted(1);
+        assertThat(sent(MessageType.NOTICE)).isZero();
+    }
+
+    @Test
     void backupsPassOnOneRequestAndNameTheOthers() {
         world.delay = letter -> isBulk(letter.message()) ? TIMEOUT / 2 : 0;
         for (int client = 0; client < 5; client++) {
@@ -90,12 +135,14 @@ class SlowLinksTest {
     }
 
     @Test
-    void onlyThePrimaryIsAnsweredAndSeldom() {
+    void onlyThePrimaryIsAnsweredAndOnceForANotice() {
         world.link = letter -> letter.from().isClient();
         world.submit(1, 1, "first", 2);
         Notice wanted = Notice.of(world.submit(2, 1, LARGE, 2).statement()).asWanted();
         world.deliver();
         world.sent.clear();
+        world.receive(2, 0, wanted);
+        world.tick(1 + TIMEOUT / PassingOn.NOTICE_DIVISOR);
         world.receive(2, 3, wanted);
         assertThat(sent(MessageType.REQUEST)).isZero();
         world.receive(2, 0, wanted);

@@ -24,7 +24,7 @@ import org.junit.jupiter.api.Test;
 
 /** Requests that go from their clients to all replicas. */
 class SpreadTest {
-    private final CoreWorld world = new CoreWorld(4);
+    private CoreWorld world = new CoreWorld(4, CoreWorld.PARAMETERS, ChangingCluster.founders());
     private final int patience = world.ticks(world.parameters.requestTimeoutMillis()) / Spreading.PATIENCE_DIVISOR;
 
     private Signed<Request> spread(int client, long number, int... to) {
@@ -60,6 +60,16 @@ class SpreadTest {
         });
     }
 
+    /** As a primary makes it where batches name keys. */
+    private Batch batch(String operation) {
+        Batch unnamed = world.batch(operation);
+        int client = unnamed.requests().get(0).statement().client();
+        return new Batch(
+                unnamed.timeMillis(),
+                unnamed.requests(),
+                List.of(world.node(1).served.get(client)));
+    }
+
     private Outline outline(Batch batch) {
         return Outline.of(
                 world.proposal(0, 1, batch),
@@ -74,6 +84,15 @@ class SpreadTest {
         assertThat(got(Proposal.class)).isEmpty();
         assertThat(world.sent)
                 .noneMatch(letter -> letter.message() instanceof Signed<?> s && s.statement() instanceof Request);
+    }
+
+    @Test
+    void whereReplicasMayBeOfVersion1ItIsARequestToThePrimary() {
+        world = new CoreWorld(4);
+        spread(1, 1, 0, 1, 2, 3);
+        allHaveExecuted("op 1/1");
+        assertThat(got(Held.class)).isEmpty();
+        assertThat(got(Outline.class)).isEmpty();
     }
 
     @Test
@@ -160,13 +179,13 @@ class SpreadTest {
 
     @Test
     void nobodyVotesWithoutTheBatchAndTheQuestionForItIsRepeated() {
-        Batch batch = world.batch("a");
+        Batch batch = batch("a");
         world.receive(1, 0, outline(batch));
         world.tick(2);
         assertThat(world.node(1).promises(Promise.AgreeTo.class)).isEmpty();
         assertThat(got(BatchFetch.class)).containsExactly(0, 0, 0);
 
-        world.receive(1, 0, new BatchBody(world.batch("b")));
+        world.receive(1, 0, new BatchBody(batch("b")));
         assertThat(world.node(1).promises(Promise.AgreeTo.class)).isEmpty();
         world.receive(1, 2, new BatchBody(batch));
         assertThat(world.node(1).promises(Promise.AgreeTo.class)).hasSize(1);
@@ -176,7 +195,7 @@ class SpreadTest {
 
     @Test
     void anOutlineThatNamesAnotherRequestGetsNoVoteAndIsCompletedOnce() {
-        Outline right = outline(world.batch("a"));
+        Outline right = outline(batch("a"));
         Request other = spread(1, 1, 1).statement();
         Outline wrong = new Outline(right.prePrepare(), right.rest(), List.of(other.digest()));
         world.receive(1, 0, wrong);
@@ -187,8 +206,8 @@ class SpreadTest {
 
     @Test
     void anOutlineOfAnotherBatchIsEvidence() {
-        world.receive(1, 0, world.proposal(0, 1, world.batch("a")));
-        world.receive(1, 0, outline(world.batch("b")));
+        world.receive(1, 0, world.proposal(0, 1, batch("a")));
+        world.receive(1, 0, outline(batch("b")));
         assertThat(world.node(1).effects(Effect.Accuse.class)).hasSize(1);
     }
 

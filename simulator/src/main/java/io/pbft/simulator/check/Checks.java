@@ -140,7 +140,10 @@ public final class Checks implements Watch {
         this.faultFree = isFaultFree(options);
     }
 
-    /** Whether nothing is wrong with the network, the nodes and the clocks, so that nobody has a cause to change the view. A client that sends to some only is none. */
+    /**
+     * Whether nothing is wrong with the network, the nodes and the clocks, so that nobody has a cause to change the view. A
+     * client that sends to some only is none.
+     */
     static boolean isFaultFree(SimOptions options) {
         SimOptions.Net net = options.net();
         boolean calmNet = net.drop() == 0

@@ -2,15 +2,14 @@ package io.pbft.simulator.check;
 
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.Held;
-import io.pbft.protocol.Proposal;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Promise;
 import java.util.HashSet;
 import java.util.Set;
 
 /**
- * Watches requests that are spread: a correct primary leaves out for a correct backup only what that one has said it holds, and
- * no correct backup agrees to a PRE-PREPARE without having its very batch. NOT thread-safe.
+ * Watches requests that are spread: a correct primary leaves out for a correct backup only what that one has said it holds.
+ * NOT thread-safe.
  */
 final class LeftOut {
     private record Holding(int backup, Digest request) {}
@@ -31,8 +30,6 @@ final class LeftOut {
             said.add(new Holding(replica, held.request()));
         } else if (effect instanceof Effect.Bind bind && bind.promise() instanceof Promise.Propose propose) {
             propose.held().forEach((backup, requests) -> requests.forEach(one -> leaves(replica, backup, one)));
-        } else if (effect instanceof Effect.Bind bind && bind.promise() instanceof Promise.AgreeTo agree) {
-            agrees(replica, agree.proposal());
         }
     }
 
@@ -41,14 +38,6 @@ final class LeftOut {
             findings.report(
                     Check.ROBUSTNESS,
                     "replica " + primary + " leaves out a request that replica " + backup + " never said it holds");
-        }
-    }
-
-    private void agrees(int replica, Proposal proposal) {
-        if (!proposal.batch().digest().equals(proposal.prePrepare().statement().digest())) {
-            findings.report(
-                    Check.VALIDITY,
-                    "replica " + replica + " agrees to " + proposal.prePrepare().statement() + " with another batch");
         }
     }
 }

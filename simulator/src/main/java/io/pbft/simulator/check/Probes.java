@@ -45,8 +45,6 @@ public final class Probes {
 
     static final String CAUGHT = "a correct replica catches a client that signed two requests for one number";
 
-    static final String COMPLETED = "a backup makes a proposal of an outline and the requests that it holds";
-
     private static final List<String> PATHS = List.of(
             NULL_SLOT,
             CHOICE,
@@ -61,8 +59,7 @@ public final class Probes {
             SPLIT,
             SHOWN,
             NAMED,
-            CAUGHT,
-            COMPLETED);
+            CAUGHT);
 
     /** Where one replica stands, as far as its effects tell. */
     private static final class Stand {
@@ -134,8 +131,6 @@ public final class Probes {
             stand.installing = true;
         } else if (effect instanceof Effect.TakeSnapshot) {
             stand.installing = false;
-        } else if (effect instanceof Effect.Verify) {
-            hitIf(true, COMPLETED);
         } else if (effect instanceof Effect.Send send) {
             hitIf(send.message().type() == MessageType.PRE_PREPARE, SHOWN);
         } else if (effect instanceof Effect.Note note && note.event() == CoreEvent.STATE_TRANSFER_FINISHED) {

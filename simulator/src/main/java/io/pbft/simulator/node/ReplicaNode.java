@@ -468,8 +468,18 @@ public final class ReplicaNode implements SimNetwork.Endpoint {
         judged(parcel.from(), parcel.message(), verdict(parcel));
     }
 
-    /** Takes a message, or refuses it, as the verifier says. */
-    void judged(NodeId from, Message message, @Nullable Verdict verdict) {
+    /** As in a server it waits for the verifier, and other messages may overtake it. */
+    void completes(NodeId from, Proposal proposal) {
+        long start = starts;
+        world.events().after(world.keyed().between(Fault.LATENCY, endpoint, MessageKey.of(proposal), 0, 2_000), () -> {
+            SimProcess p = process;
+            if (p != null && start == starts && !paused) {
+                judged(from, proposal, p.verifier().verify(from, proposal));
+            }
+        });
+    }
+
+    private void judged(NodeId from, Message message, @Nullable Verdict verdict) {
         SimProcess p = process;
         if (p != null && verdict instanceof Verdict.Accepted accepted) {
             p.receive(new Input.Received(accepted.message()));

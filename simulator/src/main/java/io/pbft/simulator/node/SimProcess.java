@@ -210,7 +210,7 @@ final class SimProcess {
 
         @Override
         public void completes(NodeId from, Proposal proposal) {
-            node.judged(from, proposal, verifier.verify(from, proposal));
+            node.completes(from, proposal);
         }
 
         @Override

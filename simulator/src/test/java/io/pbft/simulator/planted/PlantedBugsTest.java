@@ -37,7 +37,7 @@ class PlantedBugsTest {
         "reserves-too-late, persistence",
         "founders-after-a-restart, access",
         "one-complaint-is-enough, calm",
-        "outline-not-verified, validity",
+        "left-out-for-all, robustness",
     })
     void bugsOfOtherKindsAreCaught(String name, String check) {
         assertThat(firstViolation(name, 200, check)).startsWith(check);
