@@ -23,7 +23,7 @@ import java.util.TreeMap;
  * batch takes which has the replicas <em>to itself</em>. Near replicas see many of these; where several batches are
  * always under way, one is run alone now and then.
  *
- * <p><em>No more than the network carries</em> (rule: slow links). Beyond one full batch, no more bytes are under way than were
+ * <p><em>No more than the network carries</em> (rule: slow links). Beyond two full batches, no more bytes are under way than were
  * executed of late: in the time of one way, and a part of the request timeout. More would only queue up on the primary's link,
  * where nobody can tell it from what was lost. Where the link has room, the bound doubles with each round.
  */
@@ -129,10 +129,15 @@ final class Pipeline {
             return true;
         }
         return sinceAlone < ALONE_EVERY
-                && bytes < Math.max(bytesMax, carriedBytes)
+                && bytes < Math.max(fullBatchBytes(), carriedBytes)
                 && (waitingOperations >= Math.min(operationsMax, Math.max(WORTH_OPERATIONS, operations))
                         || waitingBytes >= bytesMax
                         || isNextOnItsWay(tick));
+    }
+
+    /** With what its requests take besides their operations. Another one goes beside it, so that links and processors overlap. */
+    private long fullBatchBytes() {
+        return bytesMax + bytesMax / 8;
     }
 
     private boolean isNextOnItsWay(long tick) {

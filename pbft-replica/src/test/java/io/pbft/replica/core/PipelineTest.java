@@ -161,19 +161,19 @@ class PipelineTest {
     @Test
     void bytesUnderWayDoubleWhileTheLinkCarriesThemAndFallWhenItDoesNot() {
         List<Integer> rounds = new ArrayList<>();
-        for (int round = 0; round < 5; round++) {
+        for (int round = 0; round < 4; round++) {
             rounds.add(fill());
             pipeline.executed(seq, ++tick);
         }
-        assertThat(rounds).containsExactly(1, 1, 2, 4, 8);
+        assertThat(rounds).containsExactly(2, 2, 4, 8);
 
         assertThat(fill()).isEqualTo(16);
         for (long done = seq - 15; done <= seq; done++) {
             tick += 2 * QUEUE_TICKS;
             pipeline.executed(done, tick);
-            assertThat(pipeline.isWorthABatch(1, BYTES_MAX, tick)).isEqualTo(done == seq);
+            assertThat(pipeline.isWorthABatch(1, BYTES_MAX, tick)).isEqualTo(done >= seq - 1);
         }
-        assertThat(fill()).isEqualTo(1);
+        assertThat(fill()).isEqualTo(2);
     }
 
     @Test
