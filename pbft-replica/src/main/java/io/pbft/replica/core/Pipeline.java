@@ -136,7 +136,7 @@ final class Pipeline {
     }
 
     /** With what its requests take besides their operations. Another one goes beside it, so that links and processors overlap. */
-    private long fullBatchBytes() {
+    private int fullBatchBytes() {
         return bytesMax + bytesMax / 8;
     }
 
