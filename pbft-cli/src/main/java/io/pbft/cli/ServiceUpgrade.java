@@ -38,16 +38,14 @@ final class ServiceUpgrade {
      */
     int run(ClusterFolder folder, List<Path> admins, UpgradeSight sight, boolean dryRun) {
         try (AdminSession session = AdminOptions.connect(folder, admins)) {
+            // Replicas that do not know the service would answer differently, and the answer is replicated state.
+            require(sight, List.of());
             int before = session.serviceInForce(service);
             if (version <= before) {
                 throw CliException.usage("version " + before + " of " + service + " is in force, and none before it"
                         + " comes back: what was executed since may need it");
             }
-            List<String> missing = missing(sight, before + 1);
-            if (!missing.isEmpty()) {
-                throw CliException.failed("version " + version + " of " + service + " cannot be activated: "
-                        + String.join("; ", missing) + ". Nothing was changed");
-            }
+            require(sight, IntStream.rangeClosed(before + 1, version).boxed().toList());
             if (!dryRun) {
                 session.serve(service, before, version);
             }
@@ -55,26 +53,27 @@ final class ServiceUpgrade {
         }
     }
 
-    /** Who lacks one of the versions on the way. */
-    private List<String> missing(UpgradeSight sight, int from) {
-        List<Integer> way = IntStream.rangeClosed(from, version).boxed().toList();
+    /** Fails unless every replica reports the service with all of these versions. */
+    private void require(UpgradeSight sight, List<Integer> versions) {
         List<String> missing = new ArrayList<>();
         for (Sighting seen : sight.replicas()) {
             ReplicaNews news = seen.news();
             if (news == null) {
                 missing.add("replica " + seen.id() + ": " + seen.problem());
-            } else if (!news.versions().service().equals(service)
-                    || !news.versions().releases().containsAll(way)) {
-                missing.add("replica " + seen.id() + " has " + release(news) + ", it takes " + way);
+                continue;
+            }
+            List<Integer> installed = news.versions().services().get(service);
+            if (installed == null) {
+                String others = news.versions().describeServices();
+                missing.add("replica " + seen.id() + " has " + (others.isEmpty() ? "no versioned service" : others));
+            } else if (!installed.containsAll(versions)) {
+                missing.add("replica " + seen.id() + " has " + service + " " + installed + " but needs " + versions);
             }
         }
-        return missing;
-    }
-
-    private static String release(ReplicaNews news) {
-        return news.versions().service().isEmpty()
-                ? "a service without versions"
-                : news.versions().service() + " " + news.versions().releases();
+        if (!missing.isEmpty()) {
+            throw CliException.failed("version " + version + " of " + service + " cannot be activated: "
+                    + String.join("; ", missing) + ". Nothing was changed");
+        }
     }
 
     String done(int before, boolean dryRun) {

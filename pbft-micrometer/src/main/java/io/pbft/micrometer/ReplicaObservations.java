@@ -10,6 +10,8 @@ import io.pbft.crypto.Bytes;
 import io.pbft.protocol.service.Traced;
 import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
+import io.pbft.replica.VersionedService;
+import java.util.List;
 import java.util.Map;
 import java.util.function.Function;
 import org.slf4j.Logger;
@@ -55,6 +57,11 @@ public final class ReplicaObservations implements StateMachine {
     @Override
     public Bytes query(Operation operation, StateView state) {
         return observed(operation, "read", unwrapped -> inner.query(unwrapped, state));
+    }
+
+    @Override
+    public List<VersionedService> versionedServices() {
+        return inner.versionedServices();
     }
 
     private Bytes observed(Operation operation, String mode, Function<Operation, Bytes> run) {

@@ -7,7 +7,6 @@ import io.pbft.protocol.AdminOperation;
 import io.pbft.protocol.AdminResult;
 import io.pbft.protocol.Administrators;
 import io.pbft.protocol.ConfigException;
-import io.pbft.protocol.Limits;
 import io.pbft.protocol.Outcome;
 import io.pbft.protocol.ServiceChange;
 import io.pbft.replica.core.Effect;
@@ -25,6 +24,7 @@ import java.util.function.Supplier;
  */
 final class OperationRunner {
     private static final Input.Result NO_ROOM = new Input.Result(Outcome.RESULTS_FULL, Bytes.EMPTY);
+    private static final Bytes ELLIPSIS = Bytes.utf8("...");
 
     private final StateMachine stateMachine;
     private final StateStore store;
@@ -41,7 +41,7 @@ final class OperationRunner {
         OperationView.EventRoom events = new OperationView.EventRoom();
         for (Effect.Call call : batch.calls()) {
             if (call.client() >= Administrators.FIRST_ID) {
-                results.add(activate(call, events));
+                results.add(activate(call, room, events));
                 continue;
             }
             Operation operation = new Operation(
@@ -51,19 +51,35 @@ final class OperationRunner {
         return results;
     }
 
-    /** An administrator wants another version of the state machine. */
-    private Input.Result activate(Effect.Call call, OperationView.EventRoom events) {
+    /** Activates a version of a service for an administrator, or reads the active version. */
+    private Input.Result activate(Effect.Call call, ResultRoom.Meter room, OperationView.EventRoom events) {
         OperationView view = new OperationView(store, true, events);
         Input.Result result = outcome(() -> {
             AdminOperation.Serve asked = (AdminOperation.Serve) AdminOperation.decode(call.operation());
             ServiceChange change = asked.change().change();
-            if (!(stateMachine instanceof Releases releases)) {
-                throw new IllegalStateException("the replicas run a service without versions");
+            if (change.from() == 0 && !(stateMachine instanceof Releases)) {
+                // Clients of 0.2.0 may send this during a rolling upgrade; see ServiceChange.query.
+                throw VersionedService.unversioned();
             }
-            int inForce = releases.activate(change.service(), change.from(), change.to(), view);
+            int inForce = VersionedService.find(stateMachine, change.service())
+                    .activation()
+                    .activate(change.from(), change.to(), view);
             return new AdminResult.Made(AdminResult.Verdict.DONE, inForce).encode();
         });
+        if (!room.take(call.client(), result.content().size())) {
+            // Only an error message can be this long. Its beginning is more useful than RESULTS_FULL.
+            result = new Input.Result(result.outcome(), shortened(result.content()));
+        }
         return ended(view, result);
+    }
+
+    /** Cuts a message at a character boundary, to a length that always fits into the result budget. */
+    private static Bytes shortened(Bytes message) {
+        int end = ResultRoom.FREE_BYTES - ELLIPSIS.size();
+        while ((message.get(end) & 0xC0) == 0x80) {
+            end--;
+        }
+        return message.slice(0, end).concat(ELLIPSIS);
     }
 
     private Input.Result apply(Operation operation, ResultRoom.Meter room, OperationView.EventRoom events) {
@@ -96,21 +112,14 @@ final class OperationRunner {
 
     private static Input.Result outcome(Supplier<Bytes> application) {
         try {
-            return new Input.Result(Outcome.EXECUTED, requireWithinLimit(application.get()));
+            Bytes result = OperationView.requireResultWithinLimit(application.get());
+            // It is kept until the client has it, which may be long after the batch has gone.
+            return new Input.Result(Outcome.EXECUTED, result.compact());
         } catch (Releases.MissingReleaseError e) {
             // No answer, as other replicas have another one: this one halts, and its operator reads what it lacks.
             throw new ConfigException("this build", "", String.valueOf(e.getMessage()));
         } catch (Exception e) {
             return new Input.Result(Outcome.FAILED, Bytes.utf8(FailureText.describe(e)));
         }
-    }
-
-    private static Bytes requireWithinLimit(Bytes result) {
-        if (result.size() > Limits.RESULT_BYTES_MAX) {
-            throw new IllegalStateException("a result has at most " + Limits.RESULT_BYTES_MAX
-                    + " bytes, this operation's has " + result.size());
-        }
-        // It is kept until the client has it, which may be long after the batch has gone.
-        return result.compact();
     }
 }

@@ -19,9 +19,9 @@ import org.jspecify.annotations.Nullable;
  * store itself throws is this replica's own trouble: it is remembered here, so that an application that catches everything
  * cannot turn a broken disk into a result.
  *
- * <p>NOT thread-safe.
+ * <p>NOT thread-safe. Not part of the API; it is public so that the testing module can enforce the same limits.
  */
-final class OperationView implements State {
+public final class OperationView implements State {
     private final StateStore store;
     private final State state;
     private final boolean writable;
@@ -32,11 +32,13 @@ final class OperationView implements State {
     private boolean ended;
 
     /** What the operations of a batch may still emit: replicas hold it in memory, whatever an application makes of a request. */
-    static final class EventRoom {
+    public static final class EventRoom {
         private int left = Limits.EMITTED_BYTES_MAX;
+
+        public EventRoom() {}
     }
 
-    OperationView(StateStore store, boolean writable, EventRoom room) {
+    public OperationView(StateStore store, boolean writable, EventRoom room) {
         this.store = store;
         this.state = store.state();
         this.writable = writable;
@@ -120,7 +122,7 @@ final class OperationView implements State {
     }
 
     /** What was emitted, in order. */
-    List<Input.Event> events() {
+    public List<Input.Event> events() {
         return events;
     }
 
@@ -129,7 +131,7 @@ final class OperationView implements State {
      *
      * @throws RuntimeException what the store threw during the operation, whatever became of it since
      */
-    void end(boolean keep) {
+    public void end(boolean keep) {
         ended = true;
         if (storeFailure != null) {
             throw storeFailure;
@@ -141,6 +143,15 @@ final class OperationView implements State {
         if (writable) {
             store.undo();
         }
+    }
+
+    /** Fails an operation or query whose result is too large. */
+    public static Bytes requireResultWithinLimit(Bytes result) {
+        if (result.size() > Limits.RESULT_BYTES_MAX) {
+            throw new IllegalStateException("a result has at most " + Limits.RESULT_BYTES_MAX
+                    + " bytes, this operation's has " + result.size());
+        }
+        return result;
     }
 
     private <T> T ask(Supplier<T> store) {

@@ -22,15 +22,18 @@ import org.jspecify.annotations.Nullable;
  *           .with(2, new BankWithInterest(), state -> state.put(RATE, ZERO));
  * }</pre>
  *
- * <p>A cluster begins with version 1, also one that ran a state machine without versions before. Once no replica can need a
- * version any more, a build may begin with a later one. A replica that is to run a version that its build lacks halts, and
- * says which.
+ * <p>A {@code Releases} may wrap layers or be wrapped in them, and each named service may have its own. A migration sees
+ * the same keys as the state machines that the {@code Releases} contains. If these are
+ * {@link io.pbft.replica.service.Services}, use {@link io.pbft.replica.service.Services#migration} to migrate one of them.
+ *
+ * <p>A service with an empty state starts at the earliest version in the build. Existing state that was written without
+ * versions counts as version 1. A build may drop a version once no replica can need it. A replica whose build lacks the
+ * active version halts and reports the missing version.
  *
  * <p>The version in force is a part of the state, under a key that the state machines do not see.
  */
 public final class Releases implements StateMachine {
-    /** No service with a name has an empty one. */
-    private static final Bytes IN_FORCE = Bytes.wrap(new byte[] {(byte) 0xFF, 0});
+    private static final Bytes IN_FORCE = VersionedService.ACTIVE_VERSION_KEY;
 
     private static final int FIRST = 1;
 
@@ -101,12 +104,34 @@ public final class Releases implements StateMachine {
 
     @Override
     public Bytes apply(Operation operation, State state) {
+        if (startsAtLaterVersion(state)) {
+            store(releases.firstKey(), state);
+        }
         return release(inForce(state)).machine().apply(operation, new Own(state, state));
     }
 
     @Override
     public Bytes query(Operation operation, StateView state) {
-        return release(inForce(state)).machine().query(operation, new Own(state, null));
+        int version = startsAtLaterVersion(state) ? releases.firstKey() : inForce(state);
+        return release(version).machine().query(operation, new Own(state, null));
+    }
+
+    @Override
+    public List<VersionedService> versionedServices() {
+        return List.of(new VersionedService(name, List.copyOf(releases.keySet()), this::activate));
+    }
+
+    /** Whether this build lacks version 1 and the service is new, so that there is nothing to migrate. */
+    private boolean startsAtLaterVersion(StateView state) {
+        return releases.firstKey() > FIRST
+                && state.get(IN_FORCE).isEmpty()
+                && state.scan(Bytes.EMPTY, Bytes.EMPTY, 1).isEmpty();
+    }
+
+    private static void store(int version, State state) {
+        state.put(
+                IN_FORCE,
+                Bytes.wrap(ByteBuffer.allocate(Integer.BYTES).putInt(version).array()));
     }
 
     private static int inForce(StateView state) {
@@ -125,17 +150,8 @@ public final class Releases implements StateMachine {
         return found;
     }
 
-    /**
-     * Activates a version; the state is left as it is where that fails.
-     *
-     * @return the version in force
-     * @throws IllegalStateException when another one than {@code from} is in force, or it is another service
-     */
-    int activate(String service, int from, int to, State state) {
+    private int activate(int from, int to, State state) {
         int now = inForce(state);
-        if (!service.equals(name)) {
-            throw new IllegalStateException("the replicas run the service \"" + name + "\", not \"" + service + "\"");
-        }
         if (to == 0) {
             return now;
         }
@@ -146,9 +162,7 @@ public final class Releases implements StateMachine {
         for (int next = from + 1; next <= to; next++) {
             release(next).migration().accept(new Own(state, state));
         }
-        state.put(
-                IN_FORCE,
-                Bytes.wrap(ByteBuffer.allocate(Integer.BYTES).putInt(to).array()));
+        store(to, state);
         return to;
     }
 

@@ -3,6 +3,7 @@ package io.pbft.replica;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
+import java.util.List;
 
 /**
  * The application: what is replicated. Every replica runs the same operations in the same order on the same state, so both
@@ -26,4 +27,13 @@ public interface StateMachine {
 
     /** Answers a read that changes nothing. {@link Operation#seed()} is zero: reads are not ordered. */
     Bytes query(Operation operation, StateView state);
+
+    /**
+     * Returns the {@link Releases} in this state machine, so that administrators can activate their versions. Only layers
+     * override this method. A layer returns the services of the state machine that it wraps, mapped with
+     * {@link VersionedService#within} if it passes on a different view of the state.
+     */
+    default List<VersionedService> versionedServices() {
+        return List.of();
+    }
 }

@@ -43,6 +43,10 @@ class ReleasesTest {
         return first().with(2, new Counter(10), ReleasesTest::tenfold);
     }
 
+    private int activate(Releases build, String service, int from, int to) {
+        return VersionedService.find(build, service).activation().activate(from, to, state);
+    }
+
     private String count(Releases build) {
         build.apply(Operation.of(Bytes.EMPTY), state);
         return store.state.entries.get(COUNT).toUtf8();
@@ -52,10 +56,10 @@ class ReleasesTest {
     void aNewVersionIsInstalledFirstAndComesIntoForceLater() {
         assertThat(count(first())).isEqualTo("1");
         assertThat(count(both())).as("an upgraded machine among others").isEqualTo("2");
-        assertThat(both().activate("counter", 1, 2, state)).isEqualTo(2);
+        assertThat(activate(both(), "counter", 1, 2)).isEqualTo(2);
         assertThat(store.state.entries.get(COUNT)).isEqualTo(Bytes.utf8("20"));
         assertThat(count(both())).isEqualTo("30");
-        assertThat(both().activate("counter", 0, 0, state)).as("a question").isEqualTo(2);
+        assertThat(activate(both(), "counter", 0, 0)).as("a question").isEqualTo(2);
         assertThat(both().query(Operation.of(Bytes.EMPTY), state).toUtf8())
                 .as("what the machine sees")
                 .isEqualTo(List.of(new StateView.Entry(COUNT, Bytes.utf8("30"))).toString());
@@ -64,11 +68,11 @@ class ReleasesTest {
     @Test
     void whoLacksTheVersionInForceHalts() {
         count(both());
-        assertThatThrownBy(() -> first().activate("counter", 1, 2, state))
+        assertThatThrownBy(() -> activate(first(), "counter", 1, 2))
                 .isInstanceOf(Releases.MissingReleaseError.class)
                 .hasMessageContaining("version 2 of the service \"counter\"")
                 .hasMessageContaining("[1]");
-        both().activate("counter", 1, 2, state);
+        activate(both(), "counter", 1, 2);
         assertThatThrownBy(() -> count(first())).isInstanceOf(Releases.MissingReleaseError.class);
         assertThat(count(Releases.of("counter", 2, new Counter(10)))).isEqualTo("20");
     }
@@ -76,10 +80,9 @@ class ReleasesTest {
     @Test
     void anOldCommandDoesNothing() {
         count(both());
-        both().activate("counter", 1, 2, state);
-        assertThatThrownBy(() -> both().activate("counter", 1, 2, state)).hasMessageContaining("version 2 is in force");
-        assertThatThrownBy(() -> both().activate("shop", 2, 3, state))
-                .hasMessageContaining("\"counter\", not \"shop\"");
+        activate(both(), "counter", 1, 2);
+        assertThatThrownBy(() -> activate(both(), "counter", 1, 2)).hasMessageContaining("version 2 is in force");
+        assertThatThrownBy(() -> activate(both(), "shop", 2, 3)).hasMessageContaining("\"counter\", not \"shop\"");
     }
 
     @Test

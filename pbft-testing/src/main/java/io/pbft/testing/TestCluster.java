@@ -2,9 +2,18 @@ package io.pbft.testing;
 
 import io.pbft.client.ClientConfig;
 import io.pbft.client.PbftClient;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Ed25519;
+import io.pbft.crypto.KeyFiles;
+import io.pbft.crypto.Signer;
+import io.pbft.protocol.AdminOperation;
+import io.pbft.protocol.AdminResult;
+import io.pbft.protocol.Administrators;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ProtocolParameters;
+import io.pbft.protocol.ServiceChange;
 import io.pbft.replica.StateMachine;
+import io.pbft.replica.VersionedService;
 import io.pbft.replica.server.Corruption;
 import io.pbft.replica.server.NewCluster;
 import io.pbft.replica.server.ReplicaServer;
@@ -105,6 +114,7 @@ public final class TestCluster implements AutoCloseable {
     private final List<Wire> wires = new ArrayList<>();
     private final List<@Nullable ReplicaServer> servers = new ArrayList<>();
     private final Map<Integer, PbftClient> clients = new TreeMap<>();
+    private final Map<Integer, StateMachine> machines = new TreeMap<>();
 
     private TestCluster(Plan plan) {
         this.plan = plan;
@@ -192,7 +202,43 @@ public final class TestCluster implements AutoCloseable {
             corruption = (core, sealer, honest) -> liar.corrupt(core, sealer, wire.corrupt(core, sealer, honest));
         }
         ServerOptions options = ServerOptions.DEFAULT.withScrub(Duration.ZERO).withCorruption(corruption);
-        servers.set(id, ReplicaServer.fromDirectory(directory, id, plan.machines.get(), options));
+        StateMachine machine = plan.machines.get();
+        machines.put(id, machine);
+        servers.set(id, ReplicaServer.fromDirectory(directory, id, machine, options));
+    }
+
+    /**
+     * Activates a version of a service, as {@code pbft upgrade activate --service} does, and waits for its migrations.
+     *
+     * @param service the name that was passed to {@link io.pbft.replica.Releases#of}
+     * @throws IllegalStateException if the state machine of a replica lacks the service or the version
+     * @throws io.pbft.client.OperationFailedException if a migration throws, or this or a later version is already active
+     */
+    public void activate(String service, int version) {
+        machines.forEach((id, machine) -> {
+            List<Integer> installed = VersionedService.find(machine, service).versions();
+            if (!installed.contains(version)) {
+                throw new IllegalStateException("Cannot activate version " + version + " of \"" + service
+                        + "\", because replica " + id + " has only versions " + installed);
+            }
+        });
+        Bytes key = KeyFiles.readPrivate(directory.resolve("admin-0").resolve("key.pem"));
+        Signer signer = new Ed25519().signer(key);
+        try (PbftClient admin = PbftClient.connect(ClientConfig.of(config, Administrators.FIRST_ID, key))) {
+            int active = serve(admin, signer, ServiceChange.query(service, Long.MAX_VALUE));
+            serve(admin, signer, new ServiceChange(service, active, version, Long.MAX_VALUE));
+        }
+    }
+
+    /** Returns the active version. */
+    private int serve(PbftClient admin, Signer signer, ServiceChange change) {
+        AdminOperation operation = new AdminOperation.Serve(change.approve(config.clusterId(), List.of(signer)));
+        AdminResult.Made made = (AdminResult.Made)
+                AdminResult.decode(admin.call(operation.encode()).result());
+        if (made.verdict() != AdminResult.Verdict.DONE) {
+            throw new IllegalStateException("The replicas rejected the activation: " + made.verdict());
+        }
+        return Math.toIntExact(made.number());
     }
 
     /**

@@ -30,6 +30,17 @@ public record ServiceChange(String service, int from, int to, long validUntilMil
         }
     }
 
+    /**
+     * Returns a request that only reads the active version.
+     *
+     * <p>Clients of 0.2.0 send {@code from = 0} instead, and replicas answer that form only for an outermost service, as
+     * 0.2.0 does. Replicas of 0.2.0 reject this form too if the service is wrapped in a layer, and the answer is replicated
+     * state. So send it only after every replica has reported the service.
+     */
+    public static ServiceChange query(String service, long validUntilMillis) {
+        return new ServiceChange(service, 1, 0, validUntilMillis);
+    }
+
     private byte[] payload(Digest clusterId) {
         WireWriter content = new WireWriter();
         put(content);

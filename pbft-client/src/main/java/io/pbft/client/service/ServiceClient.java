@@ -1,13 +1,18 @@
 package io.pbft.client.service;
 
+import io.pbft.client.Follower;
+import io.pbft.client.Following;
 import io.pbft.client.PbftClient;
 import io.pbft.client.PbftException;
 import io.pbft.client.ReadMode;
 import io.pbft.client.Reply;
 import io.pbft.client.WrongServiceException;
 import io.pbft.crypto.Bytes;
+import io.pbft.protocol.Emitted;
+import io.pbft.protocol.Place;
 import io.pbft.protocol.service.Bundle;
 import io.pbft.protocol.service.Service;
+import java.time.Instant;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 
@@ -59,6 +64,39 @@ public final class ServiceClient<Q, R> {
     /** Asks several questions of one state with a fast read, and waits for the answers. As {@link #callAll} otherwise. */
     public List<R> queryAll(List<Q> questions) {
         return results(client.query(bundle(questions), ReadMode.FAST));
+    }
+
+    /**
+     * Follows the events that this service emits; see {@link PbftClient#follow(Bytes, Place, Follower)}. The prefix and the
+     * keys of the delivered events are the service's own keys, without its name.
+     */
+    public Following follow(Bytes prefix, Place after, Follower<Emitted> follower) {
+        Bytes name = service.name().isEmpty() ? Bytes.EMPTY : Service.prefix(service.name());
+        Bytes wanted = name.concat(prefix);
+        // The keys of all named services sort after those of the unnamed service.
+        Bytes below = wanted.isEmpty() ? Bytes.wrap(new byte[] {Service.NAMED}) : Bytes.EMPTY;
+        return client.follow(wanted, below, after, new Follower<>() {
+            @Override
+            public void onEvents(List<Emitted> events) {
+                follower.onEvents(
+                        events.stream().map(event -> without(name, event)).toList());
+            }
+
+            @Override
+            public void onQuiet(Place place, Instant asOf) {
+                follower.onQuiet(place, asOf);
+            }
+
+            @Override
+            public void onEnd(PbftException why) {
+                follower.onEnd(why);
+            }
+        });
+    }
+
+    private static Emitted without(Bytes name, Emitted event) {
+        Bytes key = event.key().slice(name.size(), event.key().size());
+        return new Emitted(event.place(), event.timeMillis(), event.client(), key, event.body());
     }
 
     private Bytes bundle(List<Q> operations) {

@@ -7,8 +7,11 @@ import io.pbft.replica.StateMachine;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
-import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Collections;
 import java.util.List;
+import java.util.SortedMap;
+import java.util.TreeMap;
 
 /**
  * Which service a replica runs, and which versions of it its build has: the file {@code service} of its folder. What one service
@@ -18,19 +21,31 @@ import java.util.List;
  *   bank 1 2
  * </pre>
  *
- * @param name empty: the state machine says nothing of it, as any that is no {@link Releases}
+ * <p>If the state machine contains several {@link Releases}, commas separate them.
+ *
+ * @param services the versions of each {@link Releases} in the state machine, by name
  */
-record KeptService(String name, List<Integer> versions) {
-    static final KeptService UNNAMED = new KeptService("", List.of());
+record KeptService(SortedMap<String, List<Integer>> services) {
+    static final KeptService UNNAMED = new KeptService(new TreeMap<>());
 
     KeptService {
-        versions = List.copyOf(versions);
+        services = Collections.unmodifiableSortedMap(new TreeMap<>(services));
     }
 
     static KeptService of(StateMachine machine) {
-        return machine instanceof Releases releases
-                ? new KeptService(releases.name(), List.copyOf(releases.versions()))
-                : UNNAMED;
+        SortedMap<String, List<Integer>> services = new TreeMap<>();
+        machine.versionedServices().forEach(service -> services.put(service.name(), service.versions()));
+        return new KeptService(services);
+    }
+
+    /** The name that identifies the application; empty unless it has exactly one versioned service. */
+    String name() {
+        return services.size() == 1 ? services.firstKey() : "";
+    }
+
+    /** The versions of the service {@link #name()}. */
+    List<Integer> versions() {
+        return services.getOrDefault(name(), List.of());
     }
 
     /**
@@ -44,7 +59,7 @@ record KeptService(String name, List<Integer> versions) {
             throw new ConfigException(
                     folder.service().toString(),
                     "",
-                    "this replica ran the service \"" + before.name() + "\", and \"" + name
+                    "this replica ran the service \"" + before.name() + "\", and \"" + name()
                             + "\" cannot use its state. Start it with the program that it ran with. If only the name"
                             + " has changed, stop all replicas and delete this file in each folder");
         }
@@ -55,23 +70,30 @@ record KeptService(String name, List<Integer> versions) {
 
     /** Both have a name, and not the same. */
     boolean isOtherThan(KeptService other) {
-        return !name.isEmpty() && !other.name().isEmpty() && !name.equals(other.name());
+        return !name().isEmpty() && !other.name().isEmpty() && !name().equals(other.name());
     }
 
     String text() {
-        StringBuilder text = new StringBuilder(name);
-        versions.forEach(version -> text.append(' ').append(version));
+        StringBuilder text = new StringBuilder();
+        services.forEach((name, versions) -> {
+            text.append(text.isEmpty() ? "" : ",").append(name);
+            versions.forEach(version -> text.append(' ').append(version));
+        });
         return text.toString();
     }
 
     /** @throws NumberFormatException when it is no such text */
     static KeptService parse(String text) {
-        String[] words = text.strip().split(" ");
-        List<Integer> versions = new ArrayList<>();
-        for (int i = 1; i < words.length; i++) {
-            versions.add(Integer.parseInt(words[i]));
+        SortedMap<String, List<Integer>> services = new TreeMap<>();
+        for (String service : text.split(",", -1)) {
+            String[] words = service.strip().split(" ", -1);
+            if (!words[0].isEmpty()) {
+                services.put(
+                        words[0],
+                        Arrays.stream(words).skip(1).map(Integer::valueOf).toList());
+            }
         }
-        return new KeptService(words[0], versions);
+        return new KeptService(services);
     }
 
     /** What ran in the folder last. */
@@ -90,6 +112,8 @@ record KeptService(String name, List<Integer> versions) {
     /** Its name and versions, for a message. */
     @Override
     public String toString() {
-        return name.isEmpty() ? "a service without a name" : "the service \"" + name + "\" in versions " + versions;
+        return name().isEmpty()
+                ? "a service without a name"
+                : "the service \"" + name() + "\" in versions " + versions();
     }
 }

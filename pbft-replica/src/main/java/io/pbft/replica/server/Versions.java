@@ -3,8 +3,12 @@ package io.pbft.replica.server;
 import com.fasterxml.jackson.annotation.JsonIgnoreProperties;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.replica.core.CoreEvent;
+import java.util.Collections;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
+import java.util.TreeMap;
+import java.util.stream.Collectors;
 
 /**
  * Which versions of the protocol a replica can speak. Version 1 is that of the builds up to 0.1.0. With version 2 a cluster has
@@ -15,19 +19,36 @@ import java.util.Objects;
  * @param inForce what it executes under
  * @param service the name of the service that it runs; empty where the state machine has none
  * @param releases the versions of the service that its build has
+ * @param services the versions of every versioned service in its build, by name; {@code service} is empty if there are several
  */
 @JsonIgnoreProperties(ignoreUnknown = true)
-public record Versions(int protocol, int prepared, int inForce, String service, List<Integer> releases) {
+public record Versions(
+        int protocol,
+        int prepared,
+        int inForce,
+        String service,
+        List<Integer> releases,
+        Map<String, List<Integer>> services) {
     /** The newest version of this build. */
     public static final int PROTOCOL = 2;
 
     /** Of a build that says nothing of it. */
-    static final Versions FIRST = new Versions(1, 1, 1, "", List.of());
+    static final Versions FIRST = new Versions(1, 1, 1, "", List.of(), Map.of());
 
     /** What was read may lack a part. */
     public Versions {
         service = Objects.requireNonNullElse(service, "");
         releases = List.copyOf(Objects.requireNonNullElse(releases, List.of()));
+        // Replicas of 0.2.0 report at most one service, and only in the older fields.
+        Map<String, List<Integer>> single = service.isEmpty() ? Map.of() : Map.of(service, releases);
+        services = Collections.unmodifiableMap(new TreeMap<>(Objects.requireNonNullElse(services, single)));
+    }
+
+    /** Returns a text such as {@code bank [1, 2], shop [1]}, which is empty if there is no versioned service. */
+    public String describeServices() {
+        return services.entrySet().stream()
+                .map(entry -> entry.getKey() + " " + entry.getValue())
+                .collect(Collectors.joining(", "));
     }
 
     /**
@@ -44,6 +65,7 @@ public record Versions(int protocol, int prepared, int inForce, String service, 
                 prepared ? PROTOCOL : 1,
                 prepared && begun ? PROTOCOL : 1,
                 service.name(),
-                service.versions());
+                service.versions(),
+                service.services());
     }
 }

@@ -7,6 +7,7 @@ import io.pbft.protocol.Limits;
 import io.pbft.protocol.service.Bundle;
 import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
+import io.pbft.replica.VersionedService;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Function;
@@ -39,6 +40,11 @@ public final class Bundles implements StateMachine {
     @Override
     public Bytes query(Operation operation, StateView state) {
         return each(operation, one -> inner.query(one, state));
+    }
+
+    @Override
+    public List<VersionedService> versionedServices() {
+        return inner.versionedServices();
     }
 
     private static Bytes each(Operation operation, Function<Operation, Bytes> run) {

@@ -5,6 +5,7 @@ import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
 import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
+import io.pbft.replica.VersionedService;
 import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
@@ -15,7 +16,8 @@ import org.jspecify.annotations.Nullable;
  * limited to some keys reads and writes no others: an operation that touches one fails, and is undone.
  *
  * <p>The keys are those of the service behind it, as it names them. So it stands right around a service, inside of {@link
- * Timers} and {@link Services}, whose own keys no client was granted.
+ * Timers} and {@link Services}, whose own keys no client was granted. For the same reason it belongs inside each version of
+ * a {@link io.pbft.replica.Releases}.
  */
 public final class Guard implements StateMachine {
     private final StateMachine inner;
@@ -39,6 +41,11 @@ public final class Guard implements StateMachine {
     @Override
     public Bytes query(Operation operation, StateView state) {
         return inner.query(operation, new Covered(operation, state, null));
+    }
+
+    @Override
+    public List<VersionedService> versionedServices() {
+        return inner.versionedServices();
     }
 
     /** The state, as far as a client's rights go. */

@@ -4,6 +4,7 @@ import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.service.Service;
+import io.pbft.replica.VersionedService;
 import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
@@ -21,7 +22,11 @@ final class OwnState implements State {
     private final Bytes prefix;
     private final Bytes foreign;
 
-    private OwnState(StateView state, @Nullable State writable, Bytes prefix, Bytes foreign) {
+    /** Whether the service is versioned, and therefore owns the key of its active version even if it has no name. */
+    private final boolean versioned;
+
+    private OwnState(StateView state, @Nullable State writable, Bytes prefix, Bytes foreign, boolean versioned) {
+        this.versioned = versioned;
         this.state = state;
         this.writable = writable;
         this.prefix = prefix;
@@ -29,21 +34,21 @@ final class OwnState implements State {
     }
 
     /** For reading. */
-    static OwnState ofService(StateView state, Bytes prefix) {
-        return new OwnState(state, null, prefix, NAMED);
+    static OwnState ofService(StateView state, Bytes prefix, boolean versioned) {
+        return new OwnState(state, null, prefix, NAMED, versioned);
     }
 
-    static OwnState ofService(State state, Bytes prefix) {
-        return new OwnState(state, state, prefix, NAMED);
+    static OwnState ofService(State state, Bytes prefix, boolean versioned) {
+        return new OwnState(state, state, prefix, NAMED, versioned);
     }
 
     /** All but what begins with {@code foreign}; for reading. */
     static OwnState without(StateView state, Bytes foreign) {
-        return new OwnState(state, null, Bytes.EMPTY, foreign);
+        return new OwnState(state, null, Bytes.EMPTY, foreign, false);
     }
 
     static OwnState without(State state, Bytes foreign) {
-        return new OwnState(state, state, Bytes.EMPTY, foreign);
+        return new OwnState(state, state, Bytes.EMPTY, foreign, false);
     }
 
     @Override
@@ -92,6 +97,8 @@ final class OwnState implements State {
     }
 
     private boolean isForeign(Bytes key) {
-        return prefix.isEmpty() && key.startsWith(foreign);
+        return prefix.isEmpty()
+                && key.startsWith(foreign)
+                && !(versioned && key.equals(VersionedService.ACTIVE_VERSION_KEY));
     }
 }

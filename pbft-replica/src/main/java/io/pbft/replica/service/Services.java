@@ -6,8 +6,12 @@ import io.pbft.crypto.Bytes;
 import io.pbft.protocol.service.Service;
 import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
+import io.pbft.replica.VersionedService;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.function.Consumer;
 
 /**
  * Several services on one cluster: one without a name, and others by name. Each has its own keys and sees nobody else's.
@@ -22,10 +26,12 @@ import java.util.TreeMap;
 public final class Services implements StateMachine {
     private final StateMachine unnamed;
     private final Map<Bytes, StateMachine> named;
+    private final boolean unnamedIsVersioned;
 
     private Services(StateMachine unnamed, Map<Bytes, StateMachine> named) {
         this.unnamed = unnamed;
         this.named = named;
+        this.unnamedIsVersioned = !unnamed.versionedServices().isEmpty();
     }
 
     /** @param unnamed gets every operation that has no name in front */
@@ -47,16 +53,46 @@ public final class Services implements StateMachine {
         return new Services(unnamed, more);
     }
 
+    /**
+     * Adapts the migration of one service for a {@link io.pbft.replica.Releases} that wraps all services. Such a {@code
+     * Releases} passes the whole state to its migrations, where the keys of a named service carry a prefix.
+     *
+     * <pre>{@code
+     *   Releases.of("shop", 1, Services.of(kv).with("bank", new Bank()))
+     *           .with(2, Services.of(kv).with("bank", new Bank2()), Services.migration("bank", Bank2::migrate));
+     * }</pre>
+     *
+     * @param name the name of the service, or the empty string for the unnamed service
+     * @param migration sees only that service's keys, exactly as the service does
+     */
+    public static Consumer<State> migration(String name, Consumer<State> migration) {
+        Bytes prefix = name.isEmpty() ? Bytes.EMPTY : Service.prefix(name);
+        return state -> migration.accept(OwnState.ofService(state, prefix, false));
+    }
+
+    @Override
+    public List<VersionedService> versionedServices() {
+        List<VersionedService> all = new ArrayList<>(versionedServices(Bytes.EMPTY));
+        named.keySet().forEach(prefix -> all.addAll(versionedServices(prefix)));
+        return all;
+    }
+
+    private List<VersionedService> versionedServices(Bytes prefix) {
+        return machine(prefix).versionedServices().stream()
+                .map(service -> service.within(state -> OwnState.ofService(state, prefix, unnamedIsVersioned)))
+                .toList();
+    }
+
     @Override
     public Bytes apply(Operation operation, State state) {
         Bytes prefix = prefix(operation.payloadView());
-        return machine(prefix).apply(without(prefix, operation), OwnState.ofService(state, prefix));
+        return machine(prefix).apply(without(prefix, operation), OwnState.ofService(state, prefix, unnamedIsVersioned));
     }
 
     @Override
     public Bytes query(Operation operation, StateView state) {
         Bytes prefix = prefix(operation.payloadView());
-        return machine(prefix).query(without(prefix, operation), OwnState.ofService(state, prefix));
+        return machine(prefix).query(without(prefix, operation), OwnState.ofService(state, prefix, unnamedIsVersioned));
     }
 
     /** Empty where there is no name. */

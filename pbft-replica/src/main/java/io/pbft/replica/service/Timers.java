@@ -9,6 +9,7 @@ import io.pbft.protocol.service.Timer.Standing;
 import io.pbft.replica.FailureText;
 import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
+import io.pbft.replica.VersionedService;
 import java.util.List;
 import java.util.Optional;
 
@@ -61,6 +62,13 @@ public final class Timers implements StateMachine {
             table.emitted(operation.seq(), emitted);
         }
         return run(operation, state);
+    }
+
+    @Override
+    public List<VersionedService> versionedServices() {
+        return inner.versionedServices().stream()
+                .map(service -> service.within(state -> OwnState.without(state, TimerTable.OWN)))
+                .toList();
     }
 
     /** Returns the bytes that it emitted. */

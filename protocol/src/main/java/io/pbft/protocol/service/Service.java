@@ -1,6 +1,7 @@
 package io.pbft.protocol.service;
 
 import io.pbft.crypto.Bytes;
+import java.util.regex.Pattern;
 
 /**
  * A service as its state machine and its clients both know it.
@@ -17,6 +18,7 @@ public final class Service<Q, R> {
     public static final byte NAMED = (byte) 0xFF;
 
     private static final int NAME_CHARS_MAX = 32;
+    private static final Pattern NAME = Pattern.compile("[a-z0-9-]{1," + NAME_CHARS_MAX + "}");
 
     private final String name;
     private final Bytes prefix;
@@ -62,13 +64,24 @@ public final class Service<Q, R> {
         return results;
     }
 
+    /** Removes the {@link #prefix} of a named service from a key. Returns any other key unchanged. */
+    public static Bytes withoutPrefix(Bytes key) {
+        if (key.size() < 2 || key.get(0) != NAMED) {
+            return key;
+        }
+        int end = 2 + Byte.toUnsignedInt(key.get(1));
+        boolean named =
+                end <= key.size() && NAME.matcher(key.slice(2, end).toUtf8()).matches();
+        return named ? key.slice(end, key.size()) : key;
+    }
+
     /**
      * What stands in front of everything that belongs to the service of a name.
      *
      * @throws IllegalArgumentException when it is no name
      */
     public static Bytes prefix(String name) {
-        if (!name.matches("[a-z0-9-]{1," + NAME_CHARS_MAX + "}")) {
+        if (!NAME.matcher(name).matches()) {
             throw new IllegalArgumentException("a service is named by 1 to " + NAME_CHARS_MAX
                     + " letters from a to z, digits and hyphens, not by \"" + name + "\"");
         }

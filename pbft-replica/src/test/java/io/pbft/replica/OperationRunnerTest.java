@@ -1,0 +1,84 @@
+package io.pbft.replica;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.protocol.AdminOperation;
+import io.pbft.protocol.AdminResult;
+import io.pbft.protocol.Administrators;
+import io.pbft.protocol.NodeId;
+import io.pbft.protocol.Outcome;
+import io.pbft.protocol.Rights;
+import io.pbft.protocol.ServiceChange;
+import io.pbft.replica.core.Effect;
+import io.pbft.replica.core.Input;
+import io.pbft.replica.core.ResultRoom;
+import io.pbft.replica.service.Bundles;
+import java.util.List;
+import java.util.TreeMap;
+import org.junit.jupiter.api.Test;
+
+class OperationRunnerTest {
+    /** Each client has a share of 100 bytes, and all clients together may use another 300. */
+    private static final ResultRoom ROOM = new ResultRoom(100, 400, 300, 0, new TreeMap<>());
+
+    private static final StateMachine ECHO = DriverBench.machine((operation, state) -> operation.payload());
+    private static final Effect.Call ACTIVATE = serve(new ServiceChange("bank", 1, 2, 0));
+
+    private final FakeStore store = new FakeStore();
+
+    private static Effect.Call serve(ServiceChange change) {
+        ServiceChange.Approved approved =
+                change.approve(DriverBench.CLUSTER, List.of(DriverBench.signer(NodeId.client(0))));
+        return new Effect.Call(Administrators.FIRST_ID, new AdminOperation.Serve(approved).encode(), Rights.ALL);
+    }
+
+    private static Releases failingWith(String message) {
+        return Releases.of("bank", 1, ECHO).with(2, ECHO, state -> {
+            state.put(Bytes.utf8("half"), Bytes.utf8("migrated"));
+            throw new IllegalStateException(message);
+        });
+    }
+
+    private List<Input.Result> run(StateMachine machine, Effect.Call... calls) {
+        return new OperationRunner(machine, store).run(new Effect.Execute(1, 0, Digest.ZERO, List.of(calls), ROOM));
+    }
+
+    private static Input.Result failed(String message) {
+        return new Input.Result(Outcome.FAILED, Bytes.utf8(message));
+    }
+
+    @Test
+    void migrationErrorThatExceedsTheBudgetIsShortenedAtACharacterBoundary() {
+        assertThat(run(failingWith("\u20ac".repeat(200)), ACTIVATE))
+                .containsExactly(failed("\u20ac".repeat(20) + "..."));
+        assertThat(store.state.entries).isEmpty();
+    }
+
+    @Test
+    void migrationErrorThatFitsIsKeptWholeAndCountsAgainstLaterResults() {
+        String message = "x".repeat(400);
+        Effect.Call large = new Effect.Call(0, Bytes.wrap(new byte[101]), Rights.ALL);
+        assertThat(run(ECHO, large).get(0).outcome()).isEqualTo(Outcome.EXECUTED);
+        assertThat(run(failingWith(message), ACTIVATE, large))
+                .containsExactly(failed(message), new Input.Result(Outcome.RESULTS_FULL, Bytes.EMPTY));
+    }
+
+    /** These answers are replicated state, so they must equal those of 0.2.0 during a rolling upgrade. */
+    @Test
+    void requestsOfReleasedClientsKeepTheirAnswers() {
+        Releases bank = failingWith("unused");
+        Effect.Call released = serve(new ServiceChange("bank", 0, 0, 0));
+        Effect.Call current = serve(ServiceChange.query("bank", 0));
+        Input.Result first =
+                new Input.Result(Outcome.EXECUTED, new AdminResult.Made(AdminResult.Verdict.DONE, 1).encode());
+        Input.Result unversioned = failed("the replicas run a service without versions");
+
+        assertThat(run(bank, released, current)).containsExactly(first, first);
+        assertThat(run(ECHO, released, current)).containsExactly(unversioned, unversioned);
+        assertThat(run(Bundles.over(bank), released, current)).containsExactly(unversioned, first);
+        assertThat(run(bank, serve(new ServiceChange("shop", 0, 0, 0))))
+                .containsExactly(failed("the replicas run the service \"bank\", not \"shop\""));
+    }
+}
