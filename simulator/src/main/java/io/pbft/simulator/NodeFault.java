@@ -135,7 +135,7 @@ public record NodeFault(Kind kind, int replica, long atMicros, long untilMicros,
                 case REPLICA -> replicas;
                 case CLIENT -> clients;
                 case ADMINISTRATOR -> SimOptionsParser.ADMINISTRATORS_MAX;
-                case VERSION -> Versions.LAST + 1;
+                case VERSION -> Versions.MAX + 1;
                 case CLUSTER -> 1;
             };
         }

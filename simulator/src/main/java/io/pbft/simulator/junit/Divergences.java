@@ -2,10 +2,12 @@ package io.pbft.simulator.junit;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.replica.Operation;
+import io.pbft.replica.StateMachine;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.function.Function;
 
 /** Compares what became of one operation in different places, and collects what a machine must not do. NOT thread-safe. */
 final class Divergences {
@@ -39,6 +41,29 @@ final class Divergences {
                 .ifPresent(why -> add("the question " + Outcome.show(question.payload()) + " of client "
                         + question.client() + " is answered by query, and refused by apply: " + why
                         + "; a read without enough equal answers is ordered, and then apply has to answer it"));
+    }
+
+    /** A migration threw an exception, so the rest of the run does not test the new version. */
+    void notActivated(Operation activation, String why) {
+        add("the operation " + Outcome.show(activation.payload()) + " failed: " + why);
+    }
+
+    /** Runs an operation on copies of the state machine from different class loaders, and compares the copies. */
+    void compareCopies(Operation operation, List<StateMachine> copies, Function<StateMachine, Outcome> run) {
+        try {
+            List<Outcome> outcomes = copies.stream().map(run).distinct().toList();
+            if (outcomes.size() > 1) {
+                compare(
+                        operation,
+                        outcomes.get(0),
+                        "one copy of the classes",
+                        outcomes.get(1),
+                        "a second copy, whose enum constants have different hash codes as in a second JVM,");
+            }
+        } catch (Outcome.Halting e) {
+            // The original classes ran this operation without an error, so the reloading caused it. For example, only
+            // one class loader can load a native library.
+        }
     }
 
     private void add(String finding) {

@@ -1,22 +1,32 @@
 package io.pbft.simulator.junit;
 
 import io.pbft.checkpoint.State;
+import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Limits;
 import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
+import io.pbft.replica.VersionedService;
+import java.util.List;
 import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.function.Function;
 
 /**
  * What one run of an operation came to: all that replicas must have in common.
  *
  * @param failure the exception as a client is told of it; empty where there was none
  * @param writes what each changed key holds afterwards; nothing for a failure, which leaves no trace
+ * @param events the key and body of each emitted event, in order; none for a failure
  * @param tooLong it failed because its result has more bytes than a result may have
  */
-record Outcome(Bytes result, Optional<String> failure, SortedMap<Bytes, Optional<Bytes>> writes, boolean tooLong) {
+record Outcome(
+        Bytes result,
+        Optional<String> failure,
+        SortedMap<Bytes, Optional<Bytes>> writes,
+        List<StateView.Entry> events,
+        boolean tooLong) {
     /** Short enough not to be cut on its way to the client. */
     private static final int FAILURE_CHARS_MAX = 200;
 
@@ -45,10 +55,27 @@ record Outcome(Bytes result, Optional<String> failure, SortedMap<Bytes, Optional
     }
 
     static Outcome ofApply(StateMachine machine, Operation operation, State state) {
+        return of(operation, state, overlay -> machine.apply(operation, overlay));
+    }
+
+    /**
+     * Activates a version. The result is the active version as text.
+     *
+     * @param operation describes the activation in messages
+     */
+    static Outcome ofActivation(
+            StateMachine machine, String service, int from, int to, Operation operation, State state) {
+        return of(operation, state, overlay -> {
+            int active = VersionedService.find(machine, service).activation().activate(from, to, overlay);
+            return Bytes.utf8(Integer.toString(active));
+        });
+    }
+
+    private static Outcome of(Operation operation, State state, Function<State, Bytes> call) {
         Overlay overlay = new Overlay(state);
         try {
-            Bytes result = withinLimit(machine.apply(operation, overlay));
-            return new Outcome(result, Optional.empty(), overlay.changes(), false);
+            Bytes result = withinLimit(call.apply(overlay));
+            return new Outcome(result, Optional.empty(), overlay.changes(), overlay.events(), false);
         } catch (Exception e) {
             return failed(e);
         } catch (Error e) {
@@ -56,9 +83,10 @@ record Outcome(Bytes result, Optional<String> failure, SortedMap<Bytes, Optional
         }
     }
 
-    static Outcome ofQuery(StateMachine machine, Operation operation, io.pbft.checkpoint.StateView state) {
+    static Outcome ofQuery(StateMachine machine, Operation operation, StateView state) {
         try {
-            return new Outcome(withinLimit(machine.query(operation, state)), Optional.empty(), new TreeMap<>(), false);
+            return new Outcome(
+                    withinLimit(machine.query(operation, state)), Optional.empty(), new TreeMap<>(), List.of(), false);
         } catch (Exception e) {
             return failed(e);
         } catch (Error e) {
@@ -67,7 +95,7 @@ record Outcome(Bytes result, Optional<String> failure, SortedMap<Bytes, Optional
     }
 
     private static Outcome failed(Exception e) {
-        return new Outcome(Bytes.EMPTY, Optional.of(text(e)), new TreeMap<>(), e instanceof TooLong);
+        return new Outcome(Bytes.EMPTY, Optional.of(text(e)), new TreeMap<>(), List.of(), e instanceof TooLong);
     }
 
     /** A result that is too long is a failure, here as on a replica: nothing of the operation is left. */
@@ -97,6 +125,10 @@ record Outcome(Bytes result, Optional<String> failure, SortedMap<Bytes, Optional
                 .toString();
     }
 
+    void writeTo(State state) {
+        writes.forEach((key, value) -> value.ifPresentOrElse(bytes -> state.put(key, bytes), () -> state.delete(key)));
+    }
+
     /** The result, or the exception that makes the replica answer with the failure. */
     Bytes answer() {
         if (failure.isPresent()) {
@@ -113,6 +145,8 @@ record Outcome(Bytes result, Optional<String> failure, SortedMap<Bytes, Optional
                 .append(show(key))
                 .append(" = ")
                 .append(value.map(Outcome::show).orElse("deleted")));
+        events.forEach(event ->
+                text.append(", emitted ").append(show(event.key())).append(": ").append(show(event.value())));
         return text.toString();
     }
 

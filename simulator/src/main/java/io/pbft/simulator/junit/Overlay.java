@@ -14,6 +14,7 @@ import java.util.TreeMap;
 final class Overlay implements State {
     private final StateView base;
     private final SortedMap<Bytes, Optional<Bytes>> changes = new TreeMap<>();
+    private final List<Entry> events = new ArrayList<>();
 
     Overlay(StateView base) {
         this.base = base;
@@ -68,6 +69,24 @@ final class Overlay implements State {
             changes.put(key, Optional.empty());
         }
         return there;
+    }
+
+    @Override
+    public void emit(Bytes key, Bytes body) {
+        if (key.size() > Limits.KEY_BYTES_MAX) {
+            throw new IllegalArgumentException(
+                    "an event's key has at most " + Limits.KEY_BYTES_MAX + " bytes, this one has " + key.size());
+        }
+        if (body.size() > Limits.VALUE_BYTES_MAX) {
+            throw new IllegalArgumentException(
+                    "an event has at most " + Limits.VALUE_BYTES_MAX + " bytes, this one has " + body.size());
+        }
+        events.add(new Entry(key, body));
+    }
+
+    /** Returns the key and body of each emitted event, in order. */
+    List<Entry> events() {
+        return List.copyOf(events);
     }
 
     private static void requireKey(Bytes key) {

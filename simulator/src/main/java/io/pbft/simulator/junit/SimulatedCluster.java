@@ -2,7 +2,9 @@ package io.pbft.simulator.junit;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.replica.StateMachine;
+import io.pbft.replica.VersionedService;
 import io.pbft.simulator.CampaignOptions;
+import io.pbft.simulator.NodeFault;
 import io.pbft.simulator.SimOptions;
 import io.pbft.simulator.SimResult;
 import io.pbft.simulator.Simulation;
@@ -10,6 +12,7 @@ import io.pbft.simulator.check.Findings;
 import io.pbft.simulator.minimize.Minimized;
 import io.pbft.simulator.minimize.Minimizer;
 import io.pbft.simulator.world.Mix;
+import java.io.Serializable;
 import java.util.List;
 import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
@@ -29,13 +32,16 @@ import org.jspecify.annotations.Nullable;
  * }</pre>
  *
  * <p>All checks of a simulated run apply. On top of them every operation runs twice on every replica: on the replica's
- * instance, and, on the same state, on a new one, with another default locale and time zone. Results, exceptions and writes
- * must be equal; they must be equal on all correct replicas; and the whole agreed order runs once more at the end, some
+ * instance, and, on the same state, on a new one, with another default locale and time zone. Results, exceptions, writes and
+ * events must be equal; they must be equal on all correct replicas; and the whole agreed order runs once more at the end, some
  * milliseconds later. That finds clocks, randomness, identity hash codes, locale, time zone, and state that is kept in fields
  * (also static ones) instead of in the state. What one JVM cannot show: the order of {@code Set.of} and {@code Map.of}, whose
  * salt is drawn when a JVM starts; the environment, files and network of another machine; a clock that is read with a step of
  * a second or more; races between threads. For the first of these compare {@link Summary#fingerprint} between two starts of
  * the JVM.
+ *
+ * <p>The final replay also runs on several copies of the application's classes, each in its own class loader. This detects
+ * iteration over a hash table whose keys are the application's enum constants; see {@link Factory}.
  *
  * <p>A run fails in which every operation fails, since it tests nothing; and one in which an operation ends in an error, such
  * as a stack overflow, for which a replica halts. The message names the operation.
@@ -54,6 +60,13 @@ public final class SimulatedCluster {
     }
 
     /**
+     * Creates a new state machine on each call. The simulator serializes the factory to reload the application's classes,
+     * so use a constructor reference or a lambda that captures only serializable values.
+     */
+    @FunctionalInterface
+    public interface Factory extends Supplier<StateMachine>, Serializable {}
+
+    /**
      * What was run.
      *
      * @param operations operations in the agreed orders
@@ -69,12 +82,20 @@ public final class SimulatedCluster {
     private int replicas = 4;
     private int operationsPerSeed = 48;
     private boolean travels = true;
+    private @Nullable List<StateMachine> reloadedMachines;
+    private String service = "";
+    private int version;
 
     private SimulatedCluster(Supplier<? extends StateMachine> machines) {
         this.machines = machines;
     }
 
-    /** @param machines makes a new instance each time */
+    /** Simulates the state machine that {@code machines} creates. */
+    public static SimulatedCluster of(Factory machines) {
+        return new SimulatedCluster(machines);
+    }
+
+    /** Like {@link #of(Factory)}, but cannot detect hash tables with enum keys unless the supplier is serializable. */
     public static SimulatedCluster of(Supplier<? extends StateMachine> machines) {
         return new SimulatedCluster(machines);
     }
@@ -114,6 +135,34 @@ public final class SimulatedCluster {
     }
 
     /**
+     * Skips the check that reloads the application's classes. Use it if their static initializers, or those of the class
+     * that contains the factory, must not run more than once.
+     */
+    public SimulatedCluster sameClassLoader() {
+        reloadedMachines = List.of();
+        return this;
+    }
+
+    /**
+     * Lets an administrator activate a version of a service during each run, at a time that depends on the seed. The
+     * migrations are checked like operations, and a run fails if one of them throws.
+     *
+     * @param name the name that was passed to {@link io.pbft.replica.Releases#of}
+     * @throws IllegalStateException if the state machine has no such service
+     * @throws IllegalArgumentException unless the service contains both this version and an earlier one
+     */
+    public SimulatedCluster activates(String name, int target) {
+        List<Integer> versions = VersionedService.find(machine(), name).versions();
+        if (versions.indexOf(target) < 1) {
+            throw new IllegalArgumentException("Cannot simulate the activation of version " + target + " of \"" + name
+                    + "\". The state machine needs this version and an earlier one, but has " + versions);
+        }
+        service = name;
+        version = target;
+        return this;
+    }
+
+    /**
      * Runs the seeds from {@code first} to {@code last}, each with the faults that it draws, of at most f replicas.
      *
      * @throws AssertionError at the first seed that fails: it says what was violated, and the smallest run that shows it
@@ -125,7 +174,7 @@ public final class SimulatedCluster {
         long viewChanges = 0;
         long fingerprint = 0;
         for (long i = 0; i < campaign.count(); i++) {
-            SimResult result = runSeed(campaign.run(campaign.seed(i)));
+            SimResult result = runSeed(withActivation(campaign.run(campaign.seed(i))));
             if (result.verdict() != SimResult.Verdict.OK) {
                 throw failure(result);
             }
@@ -134,6 +183,18 @@ public final class SimulatedCluster {
             fingerprint = Mix.mix(fingerprint, result.traceHash());
         }
         return new Summary(campaign.count(), operations, viewChanges, fingerprint);
+    }
+
+    private SimOptions withActivation(SimOptions drawn) {
+        if (version == 0) {
+            return drawn;
+        }
+        // Clients think between operations, so most are still active at this time.
+        long span = drawn.thinkMicros() * drawn.ops() / drawn.clients() + drawn.latencyMaxMicros();
+        long at = Long.remainderUnsigned(Mix.mix(drawn.seed(), version), span + 1);
+        return drawn.toBuilder()
+                .fault(NodeFault.Kind.ACTIVATE_VERSION, version, at)
+                .build();
     }
 
     /** Whatever is thrown, also by what makes the operations, says at which seed. */
@@ -192,6 +253,20 @@ public final class SimulatedCluster {
 
     StateMachine machine() {
         return machines.get();
+    }
+
+    List<StateMachine> reloadedMachines() {
+        if (reloadedMachines == null) {
+            reloadedMachines = ReloadedMachines.of(machines);
+        }
+        return reloadedMachines;
+    }
+
+    String service() {
+        if (service.isEmpty()) {
+            throw new IllegalStateException("This run activates a version. Call activates(...) to name the service");
+        }
+        return service;
     }
 
     boolean travels() {

@@ -3,8 +3,12 @@ package io.pbft.simulator.junit;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
+import io.pbft.protocol.AdminOperation;
+import io.pbft.protocol.Administrators;
+import io.pbft.protocol.ServiceChange;
 import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
+import io.pbft.replica.VersionedService;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.ResultRoom;
 import io.pbft.simulator.workload.Application;
@@ -16,6 +20,7 @@ import io.pbft.simulator.world.Keyed;
 import java.util.List;
 import java.util.Optional;
 import java.util.SplittableRandom;
+import java.util.function.Function;
 import java.util.function.Supplier;
 
 /**
@@ -57,6 +62,17 @@ final class UserApplication implements Application {
     @Override
     public Optional<Specification> specification() {
         return Optional.of(new Replay());
+    }
+
+    @Override
+    public String versionedService() {
+        return cluster.service();
+    }
+
+    /** Describes an activation as an operation, for messages. */
+    private static Operation activation(String service, int from, int to) {
+        return Operation.of(Bytes.utf8("activate " + service + " " + from + " to " + to))
+                .withClient(Administrators.FIRST_ID);
     }
 
     private static Bytes unwrap(Bytes wrapped) {
@@ -109,14 +125,28 @@ final class UserApplication implements Application {
                 divergences.agree(wrapped.payload(), operation, outcome, node);
             }
             requireFits(wrapped, operation, outcome);
-            outcome.writes().forEach((key, value) -> {
-                if (value.isPresent()) {
-                    state.put(key, value.get());
-                } else {
-                    state.delete(key);
-                }
-            });
+            outcome.writeTo(state);
             return outcome.answer();
+        }
+
+        @Override
+        public List<VersionedService> versionedServices() {
+            return machine.versionedServices().stream()
+                    .map(service -> new VersionedService(
+                            service.name(),
+                            service.versions(),
+                            (from, to, state) -> activate(service.name(), from, to, state)))
+                    .toList();
+        }
+
+        private int activate(String service, int from, int to, State state) {
+            Operation operation = activation(service, from, to);
+            Outcome trial =
+                    elsewhere(() -> Outcome.ofActivation(cluster.machine(), service, from, to, operation, state));
+            Outcome outcome = Outcome.ofActivation(machine, service, from, to, operation, state);
+            divergences.compare(operation, outcome, node, trial, "a new instance elsewhere");
+            outcome.writeTo(state);
+            return Integer.parseInt(outcome.answer().toUtf8());
         }
 
         @Override
@@ -159,6 +189,11 @@ final class UserApplication implements Application {
         public Optional<KeyModel.Answer> apply(Effect.Execute batch, Effect.Call call, ResultRoom.Meter room) {
             seq = batch.seq();
             timeMillis = batch.timeMillis();
+            if (call.client() >= Administrators.FIRST_ID) {
+                AdminOperation.Serve serve = (AdminOperation.Serve) AdminOperation.decode(call.operation());
+                activate(serve.change().change(), call.client(), room);
+                return Optional.empty();
+            }
             Operation operation = new Operation(
                     unwrap(call.operation()),
                     call.client(),
@@ -168,7 +203,7 @@ final class UserApplication implements Application {
                     call.rights());
             Outcome outcome;
             try {
-                outcome = Outcome.ofApply(machine, operation, state);
+                outcome = run(operation, one -> Outcome.ofApply(one, operation, state));
             } catch (Outcome.Halting e) {
                 divergences.halts(e);
                 return Optional.empty();
@@ -183,10 +218,34 @@ final class UserApplication implements Application {
             if (!room.take(call.client(), outcome.size())) {
                 return Optional.empty();
             }
-            outcome.writes()
-                    .forEach((key, value) ->
-                            value.ifPresentOrElse(content -> state.put(key, content), () -> state.delete(key)));
+            outcome.writeTo(state);
             return Optional.of(answer(outcome));
+        }
+
+        private void activate(ServiceChange change, int client, ResultRoom.Meter room) {
+            String service = change.service();
+            Operation operation =
+                    activation(service, change.from(), change.to()).withSeq(seq);
+            try {
+                int active = VersionedService.find(machine, service).activeVersion(state);
+                Outcome outcome = run(
+                        operation,
+                        one -> Outcome.ofActivation(one, service, change.from(), change.to(), operation, state));
+                // An administrator that lost a reply repeats its request, which then fails harmlessly.
+                if (active == change.from()) {
+                    outcome.failure().ifPresent(why -> divergences.notActivated(operation, why));
+                }
+                room.take(client, outcome.size());
+                outcome.writeTo(state);
+            } catch (Outcome.Halting e) {
+                divergences.halts(e);
+            }
+        }
+
+        private Outcome run(Operation operation, Function<StateMachine, Outcome> call) {
+            Outcome outcome = call.apply(machine);
+            divergences.compareCopies(operation, cluster.reloadedMachines(), call);
+            return outcome;
         }
 
         @Override
@@ -196,7 +255,7 @@ final class UserApplication implements Application {
                     .withSeq(seq)
                     .withTimeMillis(timeMillis);
             try {
-                return answer(Outcome.ofQuery(machine, operation, state));
+                return answer(run(operation, one -> Outcome.ofQuery(one, operation, state)));
             } catch (Outcome.Halting e) {
                 divergences.halts(e);
                 return new KeyModel.Answer(true, String.valueOf(e.getMessage()));

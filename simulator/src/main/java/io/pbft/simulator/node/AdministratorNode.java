@@ -18,11 +18,11 @@ import io.pbft.protocol.Plan;
 import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.Registration;
 import io.pbft.protocol.Rights;
+import io.pbft.protocol.ServiceChange;
 import io.pbft.replica.core.Config;
 import io.pbft.replica.core.Founders;
 import io.pbft.simulator.NodeFault;
 import io.pbft.simulator.SimOptions;
-import io.pbft.simulator.workload.Versions;
 import io.pbft.simulator.world.Fault;
 import io.pbft.simulator.world.Mix;
 import io.pbft.simulator.world.Parcel;
@@ -233,8 +233,11 @@ public final class AdministratorNode implements SimNetwork.Endpoint {
     /** Another version of the application; 0: they only ask which one is in force. */
     private void activate(int from, int to) {
         long until = World.WALL_MILLIS + world.now() / 1_000 + VALID_MILLIS;
-        ask(new AdminOperation.Serve(Versions.change(from, to, until)
-                .approve(world.clusterId(), signers(world.founders().needed(), to))));
+        String service = world.application().versionedService();
+        ServiceChange change =
+                to == 0 ? ServiceChange.query(service, until) : new ServiceChange(service, from, to, until);
+        ask(new AdminOperation.Serve(
+                change.approve(world.clusterId(), signers(world.founders().needed(), to))));
     }
 
     private void versionInForce(int version) {
@@ -448,6 +451,9 @@ public final class AdministratorNode implements SimNetwork.Endpoint {
             asks = false;
             if (answer.leaf().outcome() == Outcome.EXECUTED) {
                 heard(AdminResult.decode(answer.result()));
+            } else if (answer.leaf().outcome() == Outcome.FAILED) {
+                // Only activations fail. Either an earlier attempt succeeded, or a migration threw and would again.
+                done(tasks.element());
             }
             look();
         }

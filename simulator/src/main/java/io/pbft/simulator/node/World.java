@@ -90,7 +90,11 @@ public final class World {
                         options.workload(),
                         options.readShare(),
                         keyed,
-                        options.faults().stream().anyMatch(fault -> fault.kind() == NodeFault.Kind.ACTIVATE_VERSION)));
+                        options.faults().stream()
+                                .filter(fault -> fault.kind() == NodeFault.Kind.ACTIVATE_VERSION)
+                                .mapToInt(fault -> Math.max(1, fault.replica()))
+                                .max()
+                                .orElse(0)));
     }
 
     /** @param applications makes what is replicated from the chance of the run */

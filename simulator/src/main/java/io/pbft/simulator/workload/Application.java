@@ -19,6 +19,11 @@ public interface Application {
     /** Whether a read is asked for outside of the order. */
     boolean fast(long number);
 
+    /** The name of the service whose versions administrators activate. */
+    default String versionedService() {
+        return Versions.SERVICE;
+    }
+
     /** Empty where answers are held against {@link KeyModel}. */
     Optional<Specification> specification();
 }

@@ -17,15 +17,15 @@ public final class Generator implements Application {
     private final Workload workload;
     private final double readShare;
     private final Keyed keyed;
-    private final boolean versions;
+    private final int lastVersion;
 
     public Generator(Workload workload, double readShare, Keyed keyed) {
-        this(workload, readShare, keyed, false);
+        this(workload, readShare, keyed, 0);
     }
 
-    /** @param versions whether the application comes in {@link Versions} */
-    public Generator(Workload workload, double readShare, Keyed keyed, boolean versions) {
-        this.versions = versions;
+    /** @param lastVersion the highest of the application's {@link Versions}, or 0 if it has none */
+    public Generator(Workload workload, double readShare, Keyed keyed, int lastVersion) {
+        this.lastVersion = lastVersion;
         this.workload = workload;
         this.readShare = readShare;
         this.keyed = keyed;
@@ -33,7 +33,7 @@ public final class Generator implements Application {
 
     @Override
     public StateMachine machine(String node, boolean correct) {
-        return versions ? Versions.machine() : new Machine();
+        return lastVersion > 0 ? Versions.machine(lastVersion) : new Machine();
     }
 
     @Override

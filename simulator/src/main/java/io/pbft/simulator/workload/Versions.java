@@ -14,22 +14,21 @@ import java.nio.ByteBuffer;
  * that changes over somewhere else than the others, or leaves out a migration, has another state and refuses operations.
  */
 public final class Versions {
+    /** The highest version that random runs activate. */
     public static final int LAST = 3;
 
-    private static final String SERVICE = "simulated";
+    /** The highest version that an option may name. */
+    public static final int MAX = 1_000;
+
+    static final String SERVICE = "simulated";
     private static final Bytes MIGRATED_TO = Bytes.utf8("version");
     private static final Bytes IN_FORCE = Bytes.wrap(new byte[] {(byte) 0xFF, 0});
 
     private Versions() {}
 
-    /** What administrators ask for: version {@code to} in the place of {@code from}; 0: only which one is in force. */
-    public static ServiceChange change(int from, int to, long validUntilMillis) {
-        return new ServiceChange(SERVICE, from, to, validUntilMillis);
-    }
-
-    static StateMachine machine() {
+    static StateMachine machine(int last) {
         Releases releases = Releases.of(SERVICE, 1, new Versioned(1));
-        for (int version = 2; version <= LAST; version++) {
+        for (int version = 2; version <= last; version++) {
             int to = version;
             releases = releases.with(version, new Versioned(version), state -> migrate(state, to));
         }
