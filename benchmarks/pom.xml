@@ -4,7 +4,7 @@
   <parent>
     <groupId>io.pbft</groupId>
     <artifactId>pbft-parent</artifactId>
-    <version>0.1.0</version>
+    <version>${revision}</version>
   </parent>
   <artifactId>pbft-benchmarks</artifactId>
   <name>pbft-benchmarks</name>
@@ -54,12 +54,14 @@
   </dependencies>
 
   <build>
+    <!-- benchmarks/run refers to the jar by this name. -->
+    <finalName>benchmarks</finalName>
     <plugins>
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-compiler-plugin</artifactId>
         <configuration>
-          <annotationProcessorPaths combine.children="append">
+          <annotationProcessorPaths>
             <path><groupId>org.openjdk.jmh</groupId><artifactId>jmh-generator-annprocess</artifactId><version>${jmh.version}</version></path>
           </annotationProcessorPaths>
         </configuration>

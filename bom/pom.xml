@@ -1,24 +1,15 @@
 <?xml version="1.0" encoding="UTF-8"?>
 <project xmlns="http://maven.apache.org/POM/4.0.0" xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance" xsi:schemaLocation="http://maven.apache.org/POM/4.0.0 http://maven.apache.org/xsd/maven-4.0.0.xsd">
   <modelVersion>4.0.0</modelVersion>
-  <!-- Without the parent: who imports this gets the versions of these jars, and of nothing else. -->
-  <groupId>io.pbft</groupId>
+  <parent>
+    <groupId>io.pbft</groupId>
+    <artifactId>pbft-parent</artifactId>
+    <version>${revision}</version>
+  </parent>
   <artifactId>pbft-bom</artifactId>
-  <version>0.1.0</version>
   <packaging>pom</packaging>
   <name>pbft-bom</name>
-  <description>The versions of the libraries of pbft that go together</description>
-
-  <licenses>
-    <license>
-      <name>Apache-2.0</name>
-      <url>https://www.apache.org/licenses/LICENSE-2.0.txt</url>
-      <distribution>repo</distribution>
-    </license>
-  </licenses>
-  <developers>
-    <developer><name>the pbft authors</name></developer>
-  </developers>
+  <description>Bill of materials for the pbft libraries</description>
 
   <dependencyManagement>
     <dependencies>
@@ -35,4 +26,22 @@
       <dependency><groupId>io.pbft</groupId><artifactId>pbft-spring-boot-starter</artifactId><version>${project.version}</version></dependency>
     </dependencies>
   </dependencyManagement>
+
+  <build>
+    <plugins>
+      <!-- The published BOM has no parent, so importing it manages the versions of these jars and of no other library. -->
+      <plugin>
+        <groupId>org.codehaus.mojo</groupId>
+        <artifactId>flatten-maven-plugin</artifactId>
+        <configuration>
+          <flattenMode>ossrh</flattenMode>
+          <pomElements>
+            <dependencyManagement>interpolate</dependencyManagement>
+            <dependencies>remove</dependencies>
+            <profiles>remove</profiles>
+          </pomElements>
+        </configuration>
+      </plugin>
+    </plugins>
+  </build>
 </project>

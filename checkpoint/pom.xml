@@ -4,7 +4,7 @@
   <parent>
     <groupId>io.pbft</groupId>
     <artifactId>pbft-parent</artifactId>
-    <version>0.1.0</version>
+    <version>${revision}</version>
   </parent>
   <artifactId>pbft-checkpoint</artifactId>
   <name>pbft-checkpoint</name>
@@ -39,6 +39,8 @@
             <phase>generate-resources</phase>
             <goals><goal>unpack</goal></goals>
             <configuration>
+              <!-- Checked and unchecked builds each unpack into their own output directory. -->
+              <markersDirectory>${project.build.directory}/${classes.directory}-markers</markersDirectory>
               <artifactItems>
                 <artifactItem>
                   <groupId>org.lmdbjava</groupId><artifactId>native</artifactId><version>${lmdb.version}</version>

@@ -4,7 +4,7 @@
   <parent>
     <groupId>io.pbft</groupId>
     <artifactId>pbft-parent</artifactId>
-    <version>0.1.0</version>
+    <version>${revision}</version>
   </parent>
   <artifactId>pbft-dist</artifactId>
   <packaging>pom</packaging>
@@ -111,7 +111,6 @@
         <executions>
           <execution>
             <id>default-testCompile</id>
-            <phase>test-compile</phase>
             <goals><goal>testCompile</goal></goals>
           </execution>
         </executions>
@@ -121,7 +120,6 @@
         <artifactId>maven-failsafe-plugin</artifactId>
         <version>${surefire.version}</version>
         <configuration>
-          <skipTests>${skipTests}</skipTests>
           <argLine>@{test.jvm.coverage} ${test.jvm.flags}</argLine>
           <trimStackTrace>false</trimStackTrace>
           <systemPropertyVariables>

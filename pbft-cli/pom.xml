@@ -4,7 +4,7 @@
   <parent>
     <groupId>io.pbft</groupId>
     <artifactId>pbft-parent</artifactId>
-    <version>0.1.0</version>
+    <version>${revision}</version>
   </parent>
   <artifactId>pbft-cli</artifactId>
   <name>pbft-cli</name>
@@ -33,7 +33,6 @@
         <artifactId>maven-failsafe-plugin</artifactId>
         <version>${surefire.version}</version>
         <configuration>
-          <skipTests>${skipTests}</skipTests>
           <argLine>@{test.jvm.coverage} ${test.jvm.flags}</argLine>
           <trimStackTrace>false</trimStackTrace>
           <systemPropertyVariables>

@@ -4,7 +4,7 @@
   <parent>
     <groupId>io.pbft</groupId>
     <artifactId>pbft-parent</artifactId>
-    <version>0.1.0</version>
+    <version>${revision}</version>
   </parent>
   <artifactId>pbft-micrometer</artifactId>
   <name>pbft-micrometer</name>

@@ -52,6 +52,8 @@ class LauncherTest {
                 -v) echo "Apache Maven 3.9.9"; exit ;;
             esac
             echo "$@" >> builds
+            echo "[INFO] Building pbft-crypto 1.0                  [2/9]"
+            echo "[INFO] Building jar: crypto/target/pbft-crypto-1.0.jar"
             mkdir -p pbft-cli/target && echo built > pbft-cli/target/pbft.jar
             """);
         ageSources();
@@ -66,6 +68,13 @@ class LauncherTest {
         Run second = run(root.resolve("pbft"), "status");
         assertThat(second.err()).isEmpty();
         assertThat(builds()).hasSize(1);
+    }
+
+    @Test
+    void buildSkipsTestsAndReportsEachModule() throws Exception {
+        Run run = run(root.resolve("pbft"), "status");
+        assertThat(run.err().lines().filter(line -> line.contains("crypto"))).containsExactly("  [2/9] pbft-crypto");
+        assertThat(builds().get(0)).contains(" -DskipTests ");
     }
 
     @Test
@@ -223,11 +232,13 @@ class LauncherTest {
 
     @Test
     void aFailedBuildRunsNothing() throws Exception {
-        script(tools.resolve("mvn"), "#!/bin/sh\n[ \"$1\" = -v ] && echo Apache Maven 3.9.9 && exit\nexit 1\n");
+        script(
+                tools.resolve("mvn"),
+                "#!/bin/sh\n[ \"$1\" = -v ] && echo Apache Maven 3.9.9 && exit\necho [ERROR] x\nexit 1\n");
         Run run = run(root.resolve("pbft"));
         assertThat(run.exit()).isEqualTo(2);
         assertThat(run.out()).isEmpty();
-        assertThat(run.err()).endsWith("pbft: the build failed, see above\n");
+        assertThat(run.err()).endsWith("[ERROR] x\npbft: the build failed, see above\n");
     }
 
     private static Path launcher() {

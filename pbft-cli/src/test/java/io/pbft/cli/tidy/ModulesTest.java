@@ -82,22 +82,26 @@ class ModulesTest {
     }
 
     @Test
-    void theBillOfMaterialsNamesEveryLibraryAndTheVersionOfTheOthers() {
+    void billOfMaterialsListsEveryLibrary() {
         String bom = REPOSITORY.files().get("bom/pom.xml");
         List<String> named = new ArrayList<>();
         Matcher artifacts = ARTIFACT.matcher(bom);
         while (artifacts.find()) {
             named.add(artifacts.group(1));
         }
-        List<String> expected = new ArrayList<>(List.of("pbft-bom"));
+        List<String> expected = new ArrayList<>(List.of("pbft-parent", "pbft-bom"));
         for (String folder :
                 Stream.concat(LIBRARIES.stream(), INTEGRATIONS.stream()).toList()) {
             expected.add(folder.startsWith("pbft-") ? folder : "pbft-" + folder);
         }
         assertThat(named).containsExactlyElementsOf(expected);
-        Pattern version = Pattern.compile("<version>([0-9][^<]*)</version>");
-        assertThat(first(version, bom))
-                .isEqualTo(first(version, REPOSITORY.files().get("pom.xml")));
+    }
+
+    @Test
+    void readmeNamesTheVersionOfTheBuild() {
+        String version = first(
+                Pattern.compile("<revision>(.*)</revision>"), REPOSITORY.files().get("pom.xml"));
+        assertThat(REPOSITORY.files().get("README.md")).contains("<version>" + version + "</version>");
     }
 
     /** As the profile "release" builds it: a broken reference fails here, and not on the day of a release. */
