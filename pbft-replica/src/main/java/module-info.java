@@ -16,6 +16,7 @@ module io.pbft.replica {
     exports io.pbft.replica;
     exports io.pbft.replica.kv;
     exports io.pbft.replica.server;
+    exports io.pbft.replica.server.net;
     exports io.pbft.replica.service;
     // What a Corruption stands between.
     exports io.pbft.replica.core;

@@ -26,8 +26,8 @@ import io.pbft.replica.server.Preparation;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.server.ServerOptions;
+import io.pbft.replica.server.net.FreePorts;
 import java.io.IOException;
-import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.SecureRandom;
@@ -36,7 +36,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentSkipListMap;
-import java.util.concurrent.ThreadLocalRandom;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -112,15 +111,10 @@ class MixedVersionsTest {
     /** As version 0.1.0 makes one. */
     private ClusterConfig cluster() throws IOException {
         List<ClusterConfig.ReplicaInfo> replicas = new ArrayList<>();
-        List<ServerSocket> held = new ArrayList<>();
+        List<Integer> ports = FreePorts.on("127.0.0.1", REPLICAS);
         for (int id = 0; id < REPLICAS; id++) {
-            held.add(port());
-            replicas.add(new ClusterConfig.ReplicaInfo(
-                    id, "127.0.0.1", held.get(id).getLocalPort(), newKey("replica-" + id)));
+            replicas.add(new ClusterConfig.ReplicaInfo(id, "127.0.0.1", ports.get(id), newKey("replica-" + id)));
             ReplicaFolder.of(directory, id).markNew();
-        }
-        for (ServerSocket socket : held) {
-            socket.close();
         }
         ProtocolParameters parameters =
                 ProtocolParameters.builder().checkpointInterval(8).window(32).build();
@@ -129,17 +123,6 @@ class MixedVersionsTest {
                 replicas,
                 List.of(new ClusterConfig.ClientInfo(0, newKey("client-0"))),
                 parameters);
-    }
-
-    /** Below those ports that systems give to outgoing connections. */
-    private static ServerSocket port() throws IOException {
-        while (true) {
-            try {
-                return new ServerSocket(ThreadLocalRandom.current().nextInt(10_000, 32_000));
-            } catch (java.net.BindException e) {
-                // Somebody listens there: another one, then.
-            }
-        }
     }
 
     private ReplicaServer start(ClusterConfig cluster, int id) {

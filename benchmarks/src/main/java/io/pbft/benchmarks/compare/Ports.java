@@ -1,9 +1,8 @@
 package io.pbft.benchmarks.compare;
 
-import java.io.IOException;
+import io.pbft.replica.server.net.FreePorts;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
-import java.net.ServerSocket;
 import java.util.List;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.stream.IntStream;
@@ -16,19 +15,14 @@ public final class Ports {
     public static List<Integer> free(int count) {
         for (int i = 0; i < 1_000; i++) {
             int base = ThreadLocalRandom.current().nextInt(10_000, 32_000 - count);
-            if (IntStream.range(base, base + count).allMatch(Ports::isFree)) {
+            if (IntStream.range(base, base + count).allMatch(Ports::reserve)) {
                 return IntStream.range(base, base + count).boxed().toList();
             }
         }
         throw new IllegalStateException("there are no " + count + " free ports side by side from 10000 to 32000");
     }
 
-    private static boolean isFree(int port) {
-        try (ServerSocket socket = new ServerSocket()) {
-            socket.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), port));
-            return true;
-        } catch (IOException e) {
-            return false;
-        }
+    private static boolean reserve(int port) {
+        return FreePorts.reserve(new InetSocketAddress(InetAddress.getLoopbackAddress(), port));
     }
 }

@@ -11,19 +11,14 @@ import io.pbft.protocol.ClusterConfig.ClientInfo;
 import io.pbft.protocol.ClusterConfig.ReplicaInfo;
 import io.pbft.protocol.ConfigException;
 import io.pbft.protocol.ProtocolParameters;
+import io.pbft.replica.server.net.FreePorts;
 import java.io.IOException;
-import java.net.InetAddress;
-import java.net.InetSocketAddress;
-import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.security.SecureRandom;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Set;
-import java.util.TreeSet;
-import java.util.concurrent.ThreadLocalRandom;
 
 /**
  * Makes a cluster's directory from Java, as {@code pbft init} does: {@code cluster.json}, and a folder with a new key for each
@@ -36,13 +31,6 @@ import java.util.concurrent.ThreadLocalRandom;
  * <p>Immutable; the {@code with} methods return changed copies.
  */
 public final class NewCluster {
-    /** Below the ports that systems give to outgoing connections, which would take that of a replica that is down. */
-    private static final int PORT_MIN = 10_000;
-
-    private static final int PORT_MAX = 32_000;
-
-    private static final int TRIES_MAX = 1_000;
-
     /** A host name or address, a colon, a port. */
     private static final String ADDRESS = ".+:\\d{1,5}";
 
@@ -63,20 +51,10 @@ public final class NewCluster {
      * @throws ConfigException when there are not so many free ports
      */
     public static NewCluster local(int replicas) {
-        Set<Integer> ports = new TreeSet<>();
-        for (int i = 0; i < TRIES_MAX && ports.size() < replicas; i++) {
-            int port = ThreadLocalRandom.current().nextInt(PORT_MIN, PORT_MAX);
-            if (isFree(port)) {
-                ports.add(port);
-            }
-        }
-        if (ports.size() < replicas) {
-            throw new ConfigException(
-                    "new cluster",
-                    "replicas",
-                    "there are no " + replicas + " free ports on 127.0.0.1 from " + PORT_MIN + " to " + PORT_MAX);
-        }
-        return at(ports.stream().map(port -> "127.0.0.1:" + port).toList());
+        return at(FreePorts.on("127.0.0.1", replicas).stream()
+                .sorted()
+                .map(port -> "127.0.0.1:" + port)
+                .toList());
     }
 
     /**
@@ -174,14 +152,5 @@ public final class NewCluster {
                 identities,
                 parameters,
                 new Administrators(1, List.of(known.get(known.size() - 1))));
-    }
-
-    private static boolean isFree(int port) {
-        try (ServerSocket socket = new ServerSocket()) {
-            socket.bind(new InetSocketAddress(InetAddress.getByName("127.0.0.1"), port));
-            return true;
-        } catch (IOException e) {
-            return false;
-        }
     }
 }

@@ -16,16 +16,13 @@ import io.pbft.protocol.Verdict;
 import io.pbft.protocol.Verifier;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.kv.KvStateMachine;
+import io.pbft.replica.server.net.FreePorts;
 import io.pbft.transport.FrameHandler;
 import io.pbft.transport.Inbound;
 import io.pbft.transport.Lane;
 import io.pbft.transport.Transport;
 import io.pbft.transport.TransportConfig;
 import java.io.IOException;
-import java.net.BindException;
-import java.net.InetAddress;
-import java.net.InetSocketAddress;
-import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -36,7 +33,6 @@ import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Semaphore;
-import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 
 /** Four replicas in this process, over real connections, and the simplest client that believes f + 1 of them. */
@@ -100,42 +96,19 @@ final class TestCluster implements AutoCloseable {
     /** Keys in folders under {@code directory}, and ports that are free now. */
     static ClusterConfig config(Path directory) throws IOException {
         List<ClusterConfig.ReplicaInfo> replicas = new ArrayList<>();
-        List<ServerSocket> held = new ArrayList<>();
-        for (int id = 0; id < REPLICAS; id++) {
-            held.add(holdPort());
-        }
+        List<Integer> ports = FreePorts.on("127.0.0.1", REPLICAS);
         for (int id = 0; id < REPLICAS; id++) {
             ReplicaFolder folder = ReplicaFolder.of(directory, id);
             Files.createDirectories(folder.path());
             KeyFiles.writePrivate(folder.key(), privateKey(NodeId.replica(id)));
             folder.markNew();
-            replicas.add(new ClusterConfig.ReplicaInfo(
-                    id, "127.0.0.1", held.get(id).getLocalPort(), publicKey(NodeId.replica(id))));
-            held.get(id).close();
+            replicas.add(new ClusterConfig.ReplicaInfo(id, "127.0.0.1", ports.get(id), publicKey(NodeId.replica(id))));
         }
         return new ClusterConfig(
                 Digest.of(Bytes.utf8("test cluster")),
                 replicas,
                 List.of(new ClusterConfig.ClientInfo(0, publicKey(NodeId.client(0)))),
                 PARAMETERS);
-    }
-
-    /**
-     * Holds a free port below those that systems give to outgoing connections: of the latter, a replica that starts and
-     * dials could take the one that the next replica is to listen on.
-     */
-    private static ServerSocket holdPort() throws IOException {
-        while (true) {
-            ServerSocket socket = new ServerSocket();
-            try {
-                int port = ThreadLocalRandom.current().nextInt(10_000, 32_000);
-                socket.bind(new InetSocketAddress(InetAddress.getByName("127.0.0.1"), port), 1);
-                return socket;
-            } catch (BindException e) {
-                // Somebody listens there: another one, then.
-                socket.close();
-            }
-        }
     }
 
     void start(int id) {

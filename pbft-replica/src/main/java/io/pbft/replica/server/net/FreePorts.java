@@ -59,7 +59,8 @@ public final class FreePorts {
     public static synchronized boolean reserve(InetSocketAddress address) {
         DatagramSocket reservation;
         try {
-            // Reserve first, because probing a port that another caller has reserved could make its replica fail to bind.
+            // Reserve first, because probing a port that another caller has reserved could make its replica fail to
+            // bind.
             reservation = new DatagramSocket(address);
         } catch (IOException e) {
             return false;
