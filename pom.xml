@@ -133,8 +133,19 @@
       LMDB is native, and Mockito and Jazzer attach agents to the test JVM. Newer JDKs warn about both unless
       these flags are set. Older JDKs ignore the flags.
     -->
-    <test.jvm.flags>-XX:+IgnoreUnrecognizedVMOptions -XX:+EnableDynamicAgentLoading --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow -Xlog:disable -Xlog:all=error:stderr "-Djava.io.tmpdir=${project.build.directory}"</test.jvm.flags>
+    <test.jvm.flags>${test.jvm.compiler} -XX:+UseSerialGC -Xmn128m -Dtests.slow=${tests.slow} -XX:+IgnoreUnrecognizedVMOptions -XX:+EnableDynamicAgentLoading --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow -Xlog:disable -Xlog:all=error:stderr "-Djava.io.tmpdir=${project.build.directory}"</test.jvm.flags>
     <test.jvm.coverage/>
+    <!--
+      Most test JVMs exit before the optimizing compiler pays off. Modules whose tests hash or simulate a lot set this to
+      ${test.jvm.optimizing}, which limits inlining so that the optimizing compiler finishes sooner.
+    -->
+    <test.jvm.compiler>-XX:TieredStopAtLevel=1</test.jvm.compiler>
+    <test.jvm.optimizing>-XX:MaxInlineLevel=6 -XX:MaxRecursiveInlineLevel=0 -XX:InlineSmallCode=700 -XX:FreqInlineSize=75</test.jvm.optimizing>
+    <!-- Surefire and Failsafe read these: two JVMs share the test classes of a module. -->
+    <forkCount>2</forkCount>
+    <excludedGroups>slow</excludedGroups>
+    <tests.slow>false</tests.slow>
+    <fuzz.phase>none</fuzz.phase>
     <!-- The name of the jar on the module path. Every module overrides it. -->
     <module.name>io.pbft</module.name>
   </properties>
@@ -269,6 +280,7 @@
                   missing-explicit-ctor is off because an empty constructor adds nothing.
                 -->
                 <arg>-Xlint:all,-processing,-serial,-requires-automatic,-requires-transitive-automatic,-missing-explicit-ctor</arg>
+                <arg>-Xdoclint:all/protected,-missing</arg>
                 <arg>-Werror</arg>
                 <arg>-XDcompilePolicy=simple</arg>
                 <arg>--should-stop=ifError=FLOW</arg>
@@ -444,6 +456,15 @@
           </plugin>
         </plugins>
       </build>
+    </profile>
+    <!-- "mvn verify -Pslow" adds the tests tagged "slow", a fuzzing search, and more seeds for the randomized tests. -->
+    <profile>
+      <id>slow</id>
+      <properties>
+        <excludedGroups/>
+        <tests.slow>true</tests.slow>
+        <fuzz.phase>integration-test</fuzz.phase>
+      </properties>
     </profile>
     <profile>
       <id>jdk21</id>

@@ -12,6 +12,7 @@
 
   <properties>
     <module.name>io.pbft.checkpoint</module.name>
+    <test.jvm.compiler>${test.jvm.optimizing}</test.jvm.compiler>
     <!-- The one that this version of lmdbjava was made for. -->
     <lmdb.version>0.9.33-5</lmdb.version>
   </properties>

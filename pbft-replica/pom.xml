@@ -12,6 +12,7 @@
 
   <properties>
     <module.name>io.pbft.replica</module.name>
+    <test.jvm.compiler>${test.jvm.optimizing}</test.jvm.compiler>
   </properties>
 
   <dependencies>

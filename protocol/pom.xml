@@ -33,9 +33,9 @@
         </configuration>
         <executions>
           <execution>
-            <!-- Two fuzz targets once more, searching for some seconds each. Without this they run over their seeds only. -->
+            <!-- The slow tier fuzzes two targets for a few seconds each. Otherwise they run only on their seed inputs. -->
             <id>fuzz</id>
-            <phase>integration-test</phase>
+            <phase>${fuzz.phase}</phase>
             <goals><goal>test</goal></goals>
             <configuration>
               <includes><include>**/DecodeFuzzTest.java</include><include>**/ConfigFuzzTest.java</include></includes>

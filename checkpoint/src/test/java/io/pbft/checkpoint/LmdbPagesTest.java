@@ -85,25 +85,38 @@ class LmdbPagesTest {
         // A page that was never used, or is free, may hold anything: those are the ones that can be overwritten.
         int found = 0;
         for (int page = 0; page * PAGE_BYTES < whole.length; page++) {
-            byte[] damaged = whole.clone();
-            Arrays.fill(damaged, page * PAGE_BYTES, (page + 1) * PAGE_BYTES, (byte) 0xaa);
-            if (isFound(damaged)) {
+            byte[] intact = Arrays.copyOfRange(whole, page * PAGE_BYTES, (page + 1) * PAGE_BYTES);
+            byte[] damaged = new byte[PAGE_BYTES];
+            Arrays.fill(damaged, (byte) 0xaa);
+            if (isFound(page, damaged)) {
                 found++;
                 for (int offset : new int[] {0, 7, 10, 11, 12, 13, 14, 15}) {
-                    ByteBuffer.wrap(damaged).put(whole);
-                    damaged[page * PAGE_BYTES + offset] ^= (byte) (1 << (page + offset) % 8);
+                    damaged = intact.clone();
+                    damaged[offset] ^= (byte) (1 << (page + offset) % 8);
                     // The first pages have no bounds.
-                    assertThat(isFound(damaged) || (page < 2 && offset > 11))
+                    assertThat(isFound(page, damaged) || (page < 2 && offset > 11))
                             .as("page %d, byte %d", page, offset)
                             .isTrue();
                 }
             }
+            assertThat(isFound(page, intact)).as("intact page %d", page).isFalse();
         }
         assertThat(found).isGreaterThan(100);
     }
 
     private boolean isFound(byte[] bytes) throws IOException {
         Files.write(data(), bytes);
+        return isFound();
+    }
+
+    private boolean isFound(int page, byte[] content) throws IOException {
+        try (FileChannel file = FileChannel.open(data(), StandardOpenOption.WRITE)) {
+            file.write(ByteBuffer.wrap(content), (long) page * PAGE_BYTES);
+        }
+        return isFound();
+    }
+
+    private boolean isFound() throws IOException {
         try {
             check();
             return false;

@@ -7,10 +7,12 @@ import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Who is served changes while clients ask without a pause: no view changes, and nobody is accused. */
+@Tag("slow")
 class AdministratorsIT {
     @TempDir
     private Path temp;

@@ -11,6 +11,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -64,6 +65,7 @@ class ByzantineReplicaIT {
     }
 
     @Test
+    @Tag("slow")
     void valuesThatAreSpreadHardlyLeaveThePrimaryThoughABackupHidesThatItHoldsThem() throws Exception {
         startCluster(2, "false-outlines");
         JsonNode report = json(PbftProcess.run(
@@ -86,6 +88,7 @@ class ByzantineReplicaIT {
     }
 
     @Test
+    @Tag("slow")
     void aReplicaThatLiesAboutResultsIsOutvoted() throws Exception {
         startCluster(2, "lie-reply");
         JsonNode put = json(PbftProcess.run("put", "--dir", dir, "--json", "k", "v"));

@@ -21,6 +21,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -167,6 +168,7 @@ class DiskIT {
     }
 
     @Test
+    @Tag("slow")
     void whoWasAwayOrIsDamagedFetchesTheState() throws Exception {
         // Of three, each one's vote is needed; of four, three can decide before the fourth has voted.
         cluster.start(0, 1, 3);
@@ -267,6 +269,7 @@ class DiskIT {
     }
 
     @Test
+    @Tag("slow")
     void damageToPromisesIsSaidWithWhatToDo() throws Exception {
         // Of three, each one's vote is needed.
         cluster.start(0, 1, 2);

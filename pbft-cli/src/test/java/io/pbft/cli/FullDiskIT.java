@@ -18,6 +18,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
@@ -30,6 +31,7 @@ import org.slf4j.LoggerFactory;
  * why, and comes back once the cause is gone. The file systems are real ones and small, so the test must be allowed to mount.
  */
 @EnabledOnOs(OS.LINUX)
+@Tag("slow")
 class FullDiskIT {
     private static final Logger LOG = LoggerFactory.getLogger(FullDiskIT.class);
     private static final int ID = 3;

@@ -15,6 +15,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
@@ -25,6 +26,7 @@ import org.junit.jupiter.api.io.TempDir;
  * accuse others of the time that it missed (rule: a pause is one tick).
  */
 @EnabledOnOs(OS.LINUX)
+@Tag("slow")
 class PauseIT {
     private static final ObjectMapper JSON = new ObjectMapper();
 

@@ -6,7 +6,6 @@ import java.io.InputStream;
 import java.io.InputStreamReader;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -46,13 +45,8 @@ final class PbftProcess implements AutoCloseable {
         return new PbftProcess(new ProcessBuilder(command(words)).start());
     }
 
-    private static List<String> command(Object... words) {
-        List<String> command = new ArrayList<>(List.of(
-                Path.of(System.getProperty("java.home"), "bin", "java").toString(),
-                "-XX:+UseSerialGC",
-                "-XX:TieredStopAtLevel=1",
-                "-jar",
-                System.getProperty("pbft.jar")));
+    private static List<String> command(Object... words) throws IOException {
+        List<String> command = TestJvm.command();
         for (Object word : words) {
             command.add(word.toString());
         }

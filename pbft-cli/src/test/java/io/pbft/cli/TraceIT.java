@@ -19,8 +19,15 @@ class TraceIT {
     private Path dir;
     private final List<PbftProcess> replicas = new ArrayList<>();
 
+    private PbftProcess launch(int id) throws Exception {
+        return PbftProcess.start("replica", "--dir", dir, "--id", id, "--trace", trace(id));
+    }
+
     private PbftProcess start(int id) throws Exception {
-        PbftProcess replica = PbftProcess.start("replica", "--dir", dir, "--id", id, "--trace", trace(id));
+        return awaitServing(launch(id), id);
+    }
+
+    private static PbftProcess awaitServing(PbftProcess replica, int id) throws Exception {
         replica.awaitErr(line -> line.contains("replica " + id + " serves"));
         return replica;
     }
@@ -57,7 +64,10 @@ class TraceIT {
         dir = temp.resolve("cluster");
         new ClusterFolder(dir).create(new ClusterFolder.Plan("127.0.0.1", FreePorts.on("127.0.0.1", 4), 2));
         for (int id = 0; id < 4; id++) {
-            replicas.add(start(id));
+            replicas.add(launch(id));
+        }
+        for (int id = 0; id < 4; id++) {
+            awaitServing(replicas.get(id), id);
         }
         load();
         for (int id : new int[] {0, 2}) {

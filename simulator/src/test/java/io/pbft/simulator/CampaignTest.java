@@ -12,6 +12,9 @@ import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 
 class CampaignTest {
+    /** The slow tier runs four times as many seeds. */
+    private static final long SCALE = Boolean.getBoolean("tests.slow") ? 4 : 1;
+
     private static CampaignResult run(String line) throws InterruptedException {
         ByteArrayOutputStream heard = new ByteArrayOutputStream();
         PrintStream progress = new PrintStream(heard, true, StandardCharsets.UTF_8);
@@ -26,9 +29,9 @@ class CampaignTest {
 
     @Test
     void fourReplicasKeepTheirPromisesUnderEveryFault() throws InterruptedException {
-        CampaignResult result = run("--seeds 1..240");
-        assertThat(result.count("seeds")).isEqualTo(240);
-        assertThat(result.count("viewChanges")).isGreaterThan(50);
+        CampaignResult result = run("--seeds 1.." + 60 * SCALE);
+        assertThat(result.count("seeds")).isEqualTo(60 * SCALE);
+        assertThat(result.count("viewChanges")).isGreaterThan(50 * SCALE / 4);
         for (Swarm.Style style : Swarm.Style.values()) {
             assertThat(result.count("style " + style.name().toLowerCase(java.util.Locale.ROOT)))
                     .as(style.name())
@@ -38,15 +41,16 @@ class CampaignTest {
 
     @Test
     void sevenReplicasToo() throws InterruptedException {
-        assertThat(run("--seeds 1..60 --replicas 7 --ops 32").count("seeds")).isEqualTo(60);
+        assertThat(run("--replicas 7 --ops 32 --seeds 1.." + 15 * SCALE).count("seeds"))
+                .isEqualTo(15 * SCALE);
     }
 
     /** Clients come and go, get other keys and rights, and keys that were replaced get out, while all else goes on. */
     @Test
     void whoMayDoWhatChangesUnderEveryFault() throws InterruptedException {
-        CampaignResult result = run("--seeds 1..100 --administrators 2");
+        CampaignResult result = run("--administrators 2 --seeds 1.." + 25 * SCALE);
         assertThat(result.toJson().path("probes").path("fault ROTATE_CLIENT").asLong())
-                .isGreaterThan(50);
+                .isGreaterThan(50 * SCALE / 4);
     }
 
     /** One has lost its disk, and with it its vote, and another one lies: everything may stop, and nothing may break. */

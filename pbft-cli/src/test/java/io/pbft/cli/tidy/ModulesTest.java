@@ -16,6 +16,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.spi.ToolProvider;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -104,8 +105,9 @@ class ModulesTest {
         assertThat(REPOSITORY.files().get("README.md")).contains("<version>" + version + "</version>");
     }
 
-    /** As the profile "release" builds it: a broken reference fails here, and not on the day of a release. */
+    /** The compiler checks each comment. This test also generates the pages, as {@code mvn install} does. */
     @Test
+    @Tag("slow")
     void theJavadocOfTheLibrariesBuildsWithoutAWarning(@TempDir Path pages) {
         List<String> arguments = new ArrayList<>(List.of(
                 "-quiet",

@@ -13,11 +13,18 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /** The checkout this test runs in: its text files, without what builds and tools leave behind. */
-record Repository(Path root, Map<String, String> files) {
+record Repository(Path root, Map<String, String> files, List<Source> sources) {
     private static final long TEXT_BYTES_MAX = 4 << 20;
     private static final List<String> NOT_SOURCES = List.of("target", ".git", ".idea", ".vscode", ".settings", ".pbft");
 
+    private static final Repository CHECKOUT = read();
+
+    /** Returns the checkout, which is read and parsed once for all tests. */
     static Repository open() {
+        return CHECKOUT;
+    }
+
+    private static Repository read() {
         Path root = findRoot(Path.of("").toAbsolutePath());
         Map<String, String> files = new TreeMap<>();
         try {
@@ -47,11 +54,11 @@ record Repository(Path root, Map<String, String> files) {
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
-        return new Repository(root, files);
+        return new Repository(root, files, parse(files));
     }
 
     /** All but module descriptors, which are in no package and name what others may not. */
-    List<Source> sources() {
+    private static List<Source> parse(Map<String, String> files) {
         return files.entrySet().stream()
                 .filter(file -> file.getKey().endsWith(".java") && file.getKey().contains("/src/"))
                 .filter(file -> !file.getKey().endsWith("/module-info.java"))

@@ -19,7 +19,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  */
 class RandomWalkTest {
     private static final int OPERATIONS = 60;
-    private static final int SEEDS = 100;
+    private static final int SEEDS = Boolean.getBoolean("tests.slow") ? 100 : 25;
     private static final int SEEDS_OF_OTHER_SIZES = 5;
 
     @ParameterizedTest

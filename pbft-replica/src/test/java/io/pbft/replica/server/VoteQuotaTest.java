@@ -4,12 +4,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
+import io.pbft.crypto.Signature;
 import io.pbft.protocol.Commit;
 import io.pbft.protocol.Message;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Prepare;
+import io.pbft.protocol.Signed;
 import io.pbft.protocol.Status;
-import io.pbft.replica.DriverBench;
+import io.pbft.protocol.Vote;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 
@@ -22,20 +24,25 @@ class VoteQuotaTest {
     private long now;
     private final VoteQuota quota = new VoteQuota(WINDOW, () -> now);
 
+    /** The quota applies before verification, so the signature is irrelevant. */
+    private static Message unsigned(Vote vote) {
+        return new Signed<>(vote, Signature.copyOf(new byte[Signature.SIZE], 0, Signature.SIZE));
+    }
+
     private static Message commit(int replica, long view, long seq, int what) {
-        return DriverBench.signed(new Commit(view, seq, Digest.of(Bytes.utf8("batch " + what)), replica));
+        return unsigned(new Commit(view, seq, Digest.of(Bytes.utf8("batch " + what)), replica));
     }
 
     @Test
     void whatACorrectReplicaSendsIsLookedAt() {
         for (int seq = 1; seq <= 10 * AT_ONCE; seq++) {
-            assertThat(quota.admits(SENDER, DriverBench.signed(new Prepare(0, seq, Digest.ZERO, 2))))
+            assertThat(quota.admits(SENDER, unsigned(new Prepare(0, seq, Digest.ZERO, 2))))
                     .isTrue();
             assertThat(quota.admits(SENDER, commit(2, 0, seq, 0))).isTrue();
         }
         // And all of a window again, in the next view.
         for (int seq = 10 * AT_ONCE - WINDOW + 1; seq <= 10 * AT_ONCE; seq++) {
-            assertThat(quota.admits(SENDER, DriverBench.signed(new Prepare(1, seq, Digest.ZERO, 2))))
+            assertThat(quota.admits(SENDER, unsigned(new Prepare(1, seq, Digest.ZERO, 2))))
                     .isTrue();
             assertThat(quota.admits(SENDER, commit(2, 1, seq, 0))).isTrue();
         }
@@ -90,7 +97,7 @@ class VoteQuotaTest {
         assertThat(quota.contradicts(NodeId.replica(1), commit(2, 0, 1, 1)))
                 .as("in its name")
                 .isFalse();
-        assertThat(quota.contradicts(SENDER, DriverBench.signed(new Prepare(0, 1, Digest.ZERO, 2))))
+        assertThat(quota.contradicts(SENDER, unsigned(new Prepare(0, 1, Digest.ZERO, 2))))
                 .as("a PREPARE")
                 .isFalse();
     }
