@@ -1,6 +1,7 @@
 package io.pbft.cli;
 
 import com.google.errorprone.annotations.FormatMethod;
+import io.pbft.cli.demo.StallDetector;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.Receipt;
 import io.pbft.crypto.Bytes;
@@ -14,12 +15,19 @@ import java.util.Locale;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
-import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
+import java.util.function.ToLongFunction;
 
 /** The story of the demonstration: load, a killed backup, a killed primary, and what had to hold all the while. */
 final class Demo {
-    private static final Duration OPERATION_DEADLINE = Duration.ofSeconds(30);
+    /** Longer than the stall timeout, so that one slow operation does not fail a run that is making progress. */
+    private static final Duration OPERATION_DEADLINE = Duration.ofMinutes(5);
+
+    /** A replica that needs more CPU time than this to start is spinning, not starting. */
+    private static final long STARTUP_CPU_SECONDS_MAX = 30;
+
     private static final long POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
 
     private static final long STAGE_NANOS_MAX = TimeUnit.SECONDS.toNanos(6);
@@ -29,24 +37,31 @@ final class Demo {
     private final int clients;
     private final int workersPerClient;
     private final long operations;
-    private final long secondsMax;
+    private final Timeouts timeouts;
     private final Consumer<String> progress;
     private final long begun = System.nanoTime();
     private final List<DemoReport.Check> checks = new ArrayList<>();
 
-    /** @param secondsMax for the whole of it: a machine on which it takes longer shows nothing */
+    /**
+     * Limits on waiting. Exceeding one ends the run with {@link Exit#UNREACHABLE}, because no check has failed.
+     *
+     * @param stall the longest time that a step may make no progress
+     * @param total an optional limit for the whole run
+     */
+    record Timeouts(Duration stall, Optional<Duration> total) {}
+
     Demo(
             DemoCluster cluster,
             int clients,
             int workersPerClient,
             long operations,
-            long secondsMax,
+            Timeouts timeouts,
             Consumer<String> progress) {
         this.cluster = cluster;
         this.clients = clients;
         this.workersPerClient = workersPerClient;
         this.operations = operations;
-        this.secondsMax = secondsMax;
+        this.timeouts = timeouts;
         this.progress = progress;
     }
 
@@ -58,7 +73,7 @@ final class Demo {
                 config.quorum().faulty(),
                 cluster.folder().path());
         config.replicas().forEach(replica -> cluster.start(replica.id()));
-        await("all replicas to be up", () -> cluster.ask().stream().allMatch(ReplicaRow::works));
+        awaitAllReplicas();
         say("%d replica processes are up", config.replicas().size());
         try (DemoWorkload load = new DemoWorkload(identities(), workersPerClient)) {
             return run(load);
@@ -70,9 +85,9 @@ final class Demo {
         long loadBegun = System.nanoTime();
         say("%d clients with %d operations outstanding each begin", clients, workersPerClient);
         awaitAnswered(load, operations / 6);
-        DemoReport.Kill backup = kill(load, "a backup", (primary(cluster.ask()) + 2) % 4);
+        DemoReport.Kill backup = kill(load, "a backup", (primary(awaitAllReplicas()) + 2) % 4);
         awaitAnswered(load, load.answered() + operations / 6);
-        DemoReport.Kill primary = kill(load, "the primary", primary(cluster.ask()));
+        DemoReport.Kill primary = kill(load, "the primary", primary(awaitAllReplicas()));
         awaitAnswered(load, Math.max(operations, load.answered() + operations / 6));
         double seconds = (System.nanoTime() - loadBegun) / 1e9;
         load.stop();
@@ -109,7 +124,7 @@ final class Demo {
 
     /** Kills a replica, goes on for a while without it, restarts it, and waits until it has caught up. */
     private DemoReport.Kill kill(DemoWorkload load, String what, int id) {
-        long viewBefore = view(cluster.ask());
+        long viewBefore = view(awaitAllReplicas());
         long after = load.answered();
         load.pauses().reset();
         cluster.kill(id);
@@ -119,17 +134,20 @@ final class Demo {
         say(
                 "%,d operations without it; the longest wait of the clients was %.0f ms; restarting it",
                 load.answered() - after, pause);
-        long goal = furthest(cluster.ask());
+        long goal = furthest(awaitReplicas(cluster.config().quorum().quorum()));
         long restarted = System.nanoTime();
         long pid = cluster.start(id).pid();
-        await("replica " + id + " to catch up", () -> {
-            requireNoFailure(load);
-            ReplicaRow row = ReplicaRow.ask(cluster.folder(), id);
-            return row.works() && row.answer().pid() == pid && row.answer().lastExecuted() >= goal;
-        });
+        await(
+                "replica " + id + " to catch up",
+                () -> {
+                    requireNoFailure(load);
+                    return ReplicaRow.ask(cluster.folder(), id);
+                },
+                row -> row.works() && row.answer().pid() == pid && row.answer().lastExecuted() >= goal,
+                this::progressOf);
         long catchUpMillis = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - restarted);
         say("replica %d is back: start and catching up took %.1f s", id, catchUpMillis / 1e3);
-        return new DemoReport.Kill(id, after, viewBefore, view(cluster.ask()), pause, catchUpMillis);
+        return new DemoReport.Kill(id, after, viewBefore, view(awaitAllReplicas()), pause, catchUpMillis);
     }
 
     private void checkReceipt(Receipt receipt) {
@@ -148,13 +166,17 @@ final class Demo {
 
     /** In a system at rest all replicas come to the same state, those that were away too. */
     private DemoReport.Agreement agree() {
-        boolean all = true;
+        List<ReplicaRow> rows;
         try {
-            await("all replicas to agree", () -> agrees(cluster.ask()));
+            rows = await("all replicas to agree", cluster::ask, Demo::agrees, this::progressOf);
         } catch (CliException e) {
-            all = false;
+            rows = cluster.ask();
+            // Only replicas that respond and have stopped converging show a disagreement.
+            if (isPastTotalTimeout() || !rows.stream().allMatch(ReplicaRow::works)) {
+                throw e;
+            }
         }
-        List<ReplicaRow> rows = cluster.ask();
+        boolean all = agrees(rows);
         List<String> standings = new ArrayList<>();
         for (ReplicaRow row : rows) {
             ReplicaStatus status = row.status();
@@ -222,36 +244,92 @@ final class Demo {
         checks.add(new DemoReport.Check(name, sentence, problems.isEmpty(), String.join("; ", problems)));
     }
 
-    /** A stage of the load. On a slow machine it ends early, so that the whole still ends in time. */
+    /** A stage of the load. On a slow machine it ends early to keep the run short. */
     private void awaitAnswered(DemoWorkload load, long count) {
         long first = load.answered();
         long begunNanos = System.nanoTime();
-        await(count + " answered operations", () -> {
-            requireNoFailure(load);
-            long answered = load.answered();
-            boolean late = System.nanoTime() - begunNanos > STAGE_NANOS_MAX;
-            return answered >= count || (late && answered >= first + STAGE_OPERATIONS_MIN);
-        });
+        await(
+                count + " answered operations",
+                () -> {
+                    requireNoFailure(load);
+                    return load.answered();
+                },
+                answered -> answered >= count
+                        || (System.nanoTime() - begunNanos > STAGE_NANOS_MAX
+                                && answered >= first + STAGE_OPERATIONS_MIN),
+                Long::longValue);
     }
 
     private static void requireNoFailure(DemoWorkload load) {
-        if (load.hasFailed()) {
-            List<String> problems = new ArrayList<>(load.unanswered());
-            problems.addAll(load.mistakes());
-            throw CliException.failed("the load failed: " + String.join("; ", problems));
+        if (!load.mistakes().isEmpty()) {
+            throw CliException.failed("The service returned incorrect results: " + String.join("; ", load.mistakes()));
+        }
+        if (!load.unanswered().isEmpty()) {
+            throw CliException.unreachable("Operations received no reply: " + String.join("; ", load.unanswered()));
         }
     }
 
-    private void await(String what, BooleanSupplier condition) {
-        while (!condition.getAsBoolean()) {
-            if (System.nanoTime() - begun > TimeUnit.SECONDS.toNanos(secondsMax)) {
-                throw CliException.failed("timed out after " + secondsMax + " s, waiting for " + what);
+    private List<ReplicaRow> awaitAllReplicas() {
+        return awaitReplicas(cluster.config().replicas().size());
+    }
+
+    private List<ReplicaRow> awaitReplicas(int count) {
+        return await(
+                count + " replicas to respond",
+                cluster::ask,
+                rows -> rows.stream().filter(ReplicaRow::works).count() >= count,
+                rows -> rows.stream()
+                        .mapToLong(row -> startupProgress(row.id()))
+                        .sum());
+    }
+
+    private long progressOf(List<ReplicaRow> rows) {
+        return rows.stream().mapToLong(this::progressOf).sum();
+    }
+
+    /** Returns a counter that grows while the replica starts, fetches the state or executes operations. */
+    private long progressOf(ReplicaRow row) {
+        ReplicaStatus status = row.status();
+        if (status == null) {
+            return startupProgress(row.id());
+        }
+        // The demo's state is far smaller than the weight of one sequence number.
+        long received = status.transfer() == null ? 0 : status.transfer().bytesReceived();
+        return STARTUP_CPU_SECONDS_MAX + 1 + (status.lastExecuted() << 24) + received;
+    }
+
+    /** CPU time is the only sign of progress that a process gives before it opens its admin endpoint. */
+    private long startupProgress(int id) {
+        return Math.min(STARTUP_CPU_SECONDS_MAX, cluster.process(id).cpuTime().toSeconds());
+    }
+
+    /** Polls until an observation is {@code done} and returns it. Waits for as long as {@code counter} grows. */
+    private <T> T await(String what, Supplier<T> poll, Predicate<T> done, ToLongFunction<T> counter) {
+        StallDetector detector = new StallDetector(timeouts.stall(), System::nanoTime);
+        while (true) {
+            T observed = poll.get();
+            if (done.test(observed)) {
+                return observed;
+            }
+            if (detector.isStalled(counter.applyAsLong(observed))) {
+                throw CliException.unreachable("The demo made no progress for "
+                        + timeouts.stall().toSeconds() + " s while waiting for " + what
+                        + ". Check the replica logs above and the load on this machine, then run it again.");
+            }
+            if (isPastTotalTimeout()) {
+                throw CliException.unreachable("The demo exceeded --time-limit while waiting for " + what + ".");
             }
             for (ClusterConfig.ReplicaInfo replica : cluster.config().replicas()) {
                 requireNotRefused(replica.id());
             }
             LockSupport.parkNanos(POLL_NANOS);
         }
+    }
+
+    private boolean isPastTotalTimeout() {
+        return timeouts.total()
+                .filter(total -> System.nanoTime() - begun > total.toNanos())
+                .isPresent();
     }
 
     /** A replica that could not even start has said why. */

@@ -4,6 +4,8 @@ import io.pbft.crypto.NativeProvider;
 import io.pbft.protocol.Limits;
 import java.io.PrintWriter;
 import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Optional;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
@@ -17,8 +19,9 @@ import picocli.CommandLine.Spec;
         description = {
             "Shows a cluster that goes on working while its machines die.",
             "Starts 4 replica processes, puts them under load, kills a backup and then the primary with SIGKILL,"
-                    + " restarts them, and compares every result with a model. Ends by itself within 90 seconds and"
-                    + " leaves nothing behind. Exits with 1 if a check failed."
+                    + " restarts them, and compares every result with a model. Removes its files afterwards.",
+            "Runs for as long as it makes progress. Exits with 1 if a check failed, or with 3 if it made no progress"
+                    + " for two minutes."
         },
         footer = {
             "Examples:",
@@ -27,6 +30,9 @@ import picocli.CommandLine.Spec;
             "  pbft demo --dir keep-this     keeps the cluster's files"
         })
 final class DemoCommand implements Callable<Integer> {
+    /** Twice the longest default view-change timeout. */
+    private static final Duration STALL_TIMEOUT = Duration.ofMinutes(2);
+
     @Spec
     private CommandSpec spec;
 
@@ -48,19 +54,20 @@ final class DemoCommand implements Callable<Integer> {
     @Option(names = "--outstanding", hidden = true, defaultValue = "4")
     private int outstanding;
 
-    @Option(names = "--time-limit", hidden = true, defaultValue = "85")
-    private long secondsMax;
+    @Option(names = "--time-limit", hidden = true)
+    private Optional<Long> secondsMax = Optional.empty();
 
     @Override
     public Integer call() throws InterruptedException {
         NativeProvider.register();
         PrintWriter err = spec.commandLine().getErr();
+        Demo.Timeouts timeouts = new Demo.Timeouts(STALL_TIMEOUT, secondsMax.map(Duration::ofSeconds));
         DemoReport report;
         try (DemoCluster cluster = dir == null
                 ? DemoCluster.temporary(Limits.REPLICAS_MIN, clients, DemoCluster.SHORT_LIVED)
                 : DemoCluster.in(dir, clients, DemoCluster.SHORT_LIVED)) {
             try {
-                report = new Demo(cluster, clients, outstanding, operations, secondsMax, line -> {
+                report = new Demo(cluster, clients, outstanding, operations, timeouts, line -> {
                             err.println(line);
                             err.flush();
                         })

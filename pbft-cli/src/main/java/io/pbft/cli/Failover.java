@@ -142,8 +142,11 @@ final class Failover implements AutoCloseable {
     private void await(String what, BooleanSupplier condition) {
         long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(STEP_SECONDS_MAX);
         while (!condition.getAsBoolean()) {
-            if (System.nanoTime() - deadline > 0 || failed.get() > 0) {
-                throw CliException.failed("timed out waiting for " + what + "; " + failed.get() + " operations failed");
+            if (failed.get() > 0) {
+                throw CliException.failed(failed.get() + " operations failed while waiting for " + what);
+            }
+            if (System.nanoTime() - deadline > 0) {
+                throw CliException.unreachable("timed out waiting for " + what);
             }
             LockSupport.parkNanos(POLL_NANOS);
         }

@@ -73,6 +73,11 @@ final class ReplicaProcess {
         return process.pid();
     }
 
+    /** Returns the CPU time used so far, or zero if the operating system does not report it. */
+    Duration cpuTime() {
+        return process.info().totalCpuDuration().orElse(Duration.ZERO);
+    }
+
     /** Completes with the exit code, after the last line of its output. */
     CompletableFuture<Integer> ended() {
         return ended;

@@ -72,7 +72,7 @@ final class Trial {
         long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(STEP_SECONDS_MAX);
         while (!condition.getAsBoolean()) {
             if (System.nanoTime() - deadline > 0) {
-                throw CliException.failed("timed out waiting for " + what + ": " + standings.get());
+                throw CliException.unreachable("timed out waiting for " + what + ": " + standings.get());
             }
             LockSupport.parkNanos(POLL_NANOS);
         }

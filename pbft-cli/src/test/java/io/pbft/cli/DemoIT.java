@@ -14,21 +14,17 @@ class DemoIT {
     private Path temp;
 
     @Test
+    void timeoutIsNotReportedAsAFailedCheck() throws Exception {
+        PbftProcess.Result run = PbftProcess.run("demo", "--time-limit", 0, "--clients", 1);
+        assertThat(run.exit()).as(run.err()).isEqualTo(Exit.UNREACHABLE);
+        assertThat(run.err()).contains("exceeded --time-limit");
+    }
+
+    @Test
     void aSmallDemonstration() throws Exception {
         Path dir = temp.resolve("demo");
         PbftProcess.Result run = PbftProcess.run(
-                "demo",
-                "--json",
-                "--dir",
-                dir,
-                "--time-limit",
-                300,
-                "--operations",
-                600,
-                "--clients",
-                2,
-                "--outstanding",
-                4);
+                "demo", "--json", "--dir", dir, "--operations", 600, "--clients", 2, "--outstanding", 4);
         assertThat(run.exit()).as(run.err() + run.out()).isZero();
         JsonNode report = new ObjectMapper().readTree(run.out());
         assertThat(report.get("ok").asBoolean()).isTrue();
