@@ -1,5 +1,6 @@
 package io.pbft.cli;
 
+import io.pbft.cli.run.LocalReplicas;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.Quorum;
@@ -8,6 +9,8 @@ import java.io.PrintWriter;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.Callable;
 import java.util.concurrent.LinkedBlockingQueue;
@@ -26,7 +29,8 @@ import picocli.CommandLine.Spec;
         description = {
             "Runs all replicas of a cluster on this machine.",
             "It makes the cluster first if there is none.",
-            "Each is a process of its own; Ctrl-C stops all of them. It goes on while a quorum of them lives."
+            "Each is a process of its own; Ctrl-C stops all of them. It continues while a quorum is running,"
+                    + " including replicas that you restarted with 'pbft replica'."
         },
         footer = {
             "Examples:",
@@ -40,6 +44,7 @@ import picocli.CommandLine.Spec;
 final class UpCommand implements Callable<Integer> {
     private static final Duration STOP_PATIENCE = Duration.ofSeconds(10);
     private static final long POLL_MILLIS = 250;
+    private static final long WATCH_MILLIS = 1_000;
 
     @Spec
     private CommandSpec spec;
@@ -122,12 +127,19 @@ final class UpCommand implements Callable<Integer> {
 
     private int run(ClusterFolder folder, ClusterConfig cluster, List<ReplicaProcess> running)
             throws InterruptedException {
-        Quorum quorum = cluster.quorum();
         boolean ready = false;
+        Set<Integer> external = Set.of();
         while (true) {
-            News next = ready ? news.take() : news.poll(POLL_MILLIS, TimeUnit.MILLISECONDS);
+            News next = news.poll(ready ? WATCH_MILLIS : POLL_MILLIS, TimeUnit.MILLISECONDS);
+            Set<Integer> before = external;
             if (next == null) {
-                ready = isReady(folder, cluster, running);
+                ready = ready || isReady(folder, cluster, running);
+                external = externalReplicas(folder, running);
+                for (int id : before) {
+                    if (!external.contains(id)) {
+                        reportExit(folder, cluster, running, id, "has stopped");
+                    }
+                }
                 continue;
             }
             ReplicaProcess gone = next.ended();
@@ -141,14 +153,46 @@ final class UpCommand implements Callable<Integer> {
                 throw CliException.usage(
                         "replica " + gone.id() + " cannot start, see its lines above; the others are stopped");
             }
-            String left = running.size() + " of " + quorum.replicas() + " live, and a quorum is " + quorum.quorum();
-            if (running.size() < quorum.quorum()) {
-                throw CliException.unreachable("replica " + gone.id() + " " + ReplicaProcess.describeExit(code) + "; "
-                        + left + ": the cluster cannot go on and is stopped");
-            }
-            say("replica " + gone.id() + " " + ReplicaProcess.describeExit(code) + "; " + left
-                    + ". Start it again with: pbft replica --dir " + folder.path() + " --id " + gone.id());
+            reportExit(folder, cluster, running, gone.id(), ReplicaProcess.describeExit(code));
+            external = new TreeSet<>(before);
+            external.addAll(externalReplicas(folder, running));
         }
+    }
+
+    /** Returns the running replicas of this directory that this command did not start. */
+    private static Set<Integer> externalReplicas(ClusterFolder folder, List<ReplicaProcess> children) {
+        Set<Integer> external = new TreeSet<>();
+        for (int id = 0; id < Limits.REPLICAS_MAX; id++) {
+            if (!isChild(children, id) && LocalReplicas.isRunning(folder.path(), id)) {
+                external.add(id);
+            }
+        }
+        return external;
+    }
+
+    private static boolean isChild(List<ReplicaProcess> children, int id) {
+        return children.stream().anyMatch(child -> child.id() == id);
+    }
+
+    /** Reports that a replica has exited, and fails if the current members that still run are fewer than a quorum. */
+    private void reportExit(
+            ClusterFolder folder, ClusterConfig initial, List<ReplicaProcess> children, int id, String how) {
+        ClusterConfig cluster = LocalReplicas.newestConfig(folder.path(), initial);
+        if (cluster.replica(id).isEmpty()) {
+            say("replica " + id + " " + how + "; it is not a member of the cluster");
+            return;
+        }
+        Quorum quorum = cluster.quorum();
+        long alive = cluster.replicas().stream()
+                .map(ClusterConfig.ReplicaInfo::id)
+                .filter(member -> isChild(children, member) || LocalReplicas.isRunning(folder.path(), member))
+                .count();
+        String report = "replica " + id + " " + how + "; " + alive + " of " + quorum.replicas()
+                + " live, and a quorum is " + quorum.quorum();
+        if (alive < quorum.quorum()) {
+            throw CliException.unreachable(report + ". Stopping the replicas that this command started.");
+        }
+        say(report + ". Start it again with: pbft replica --dir " + folder.path() + " --id " + id);
     }
 
     private boolean isReady(ClusterFolder folder, ClusterConfig cluster, List<ReplicaProcess> running) {

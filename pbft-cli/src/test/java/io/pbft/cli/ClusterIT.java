@@ -161,9 +161,13 @@ class ClusterIT {
             }
             // With another one stopped, what was written is only there if the one that came back takes part.
             ProcessHandle.of(status().get(3).get("pid").asLong()).orElseThrow().destroy();
-            up.awaitErr(said -> said.startsWith("replica 3 "));
+            assertThat(up.awaitErr(said -> said.matches("(pbft: )?replica 3 [^|].* live.*")))
+                    .as("the replica that was restarted by hand counts towards the quorum")
+                    .contains("3 of 4 live");
+            assertThat(ok("incr", "n")).isEqualTo("1\n");
         }
         assertThat(up.result().exit()).isEqualTo(3);
+        assertThat(up.err()).contains("replica 2 has stopped; 2 of 4 live");
     }
 
     @Test

@@ -1,0 +1,2 @@
+/** Support for running replicas as local processes. */
+package io.pbft.cli.run;
