@@ -5,19 +5,23 @@ import java.util.Collections;
 import java.util.TreeMap;
 
 /**
- * The timed checkpoint of a quiet system (rule: quiet system). A replica that lost its disk votes again from a stable
- * checkpoint beyond everything that it may have voted for; without traffic no number would ever reach it. So once
- * nothing has been executed for {@link #QUIET_INTERVALS} status intervals, the primary orders null requests up to the
- * checkpoint that somebody says to wait for. The same helps one that was killed, and has no vote in a reserved range
- * ({@link Reservation}). NOT thread-safe.
+ * Decides when the primary orders null requests to reach a checkpoint that a replica waits for (rule: quiet system).
+ * For example, a replica that lost its disk votes again only from a stable checkpoint beyond every sequence number that
+ * it may have voted on, and a replica that crashed cannot vote in its reserved range ({@link Reservation}). Light
+ * traffic would take minutes to get there. The primary therefore pads the log if nothing was executed for
+ * {@link #QUIET_INTERVALS} status intervals, or if the replica has waited for {@link #WAIT_INTERVALS}. Not thread-safe.
  *
- * <p>A replica that says so may be lying. Each one has a credit of as many null requests as the longest honest wait can
- * need, two windows and a checkpoint interval, and gets one back each status interval: a liar costs the others that
- * many rounds of agreement once, and then one for each status interval.
+ * <p>Padding cannot affect safety, because a primary may propose a null request at any time. It cannot starve clients,
+ * because a pending batch is proposed first. A Byzantine replica can pretend to wait, so each replica has a credit that
+ * covers the longest honest wait, two windows and a checkpoint interval, and regains one null request per status
+ * interval.
  */
 final class Padding {
     /** Status intervals without execution after which a system is quiet. */
     static final int QUIET_INTERVALS = 3;
+
+    /** Status intervals that client traffic gets to reach an awaited checkpoint before the primary pads the log. */
+    static final int WAIT_INTERVALS = 10;
 
     private final ReplicaState state;
     private final long creditMax;
@@ -25,6 +29,9 @@ final class Padding {
 
     /** The checkpoint that each replica says to wait for; 0 for none. */
     private final long[] awaited;
+
+    /** Consecutive status intervals for which each replica has waited for a checkpoint that is not stable yet. */
+    private final long[] waitedIntervals;
 
     private final long[] credit;
 
@@ -38,6 +45,7 @@ final class Padding {
         this.creditMax = 2L * state.parameters.window() + state.parameters.checkpointInterval();
         this.intervalTicks = state.ticks(state.parameters.statusIntervalMillis());
         this.awaited = new long[state.members.end()];
+        this.waitedIntervals = new long[state.members.end()];
         this.credit = new long[state.members.end()];
         Arrays.fill(credit, creditMax);
     }
@@ -51,16 +59,20 @@ final class Padding {
         if (state.tick % intervalTicks == 0) {
             for (int replica = 0; replica < credit.length; replica++) {
                 credit[replica] = Math.min(creditMax, credit[replica] + 1);
+                waitedIntervals[replica] = awaited[replica] > state.stable.seq() ? waitedIntervals[replica] + 1 : 0;
             }
         }
     }
 
     /** Whether a null request is to be ordered at {@code seq}; it is taken off the credit of the one who waits. */
     boolean isDue(long seq) {
-        if (state.tick - state.progressTick < (long) QUIET_INTERVALS * intervalTicks) {
-            return false;
-        }
+        boolean quiet = state.tick - state.progressTick >= (long) QUIET_INTERVALS * intervalTicks;
         for (int replica = 0; replica < credit.length; replica++) {
+            // While states differ no checkpoint becomes stable, so the rest of the window is reserved for clients.
+            boolean overdue = waitedIntervals[replica] >= WAIT_INTERVALS && !state.statesDiffer;
+            if (!quiet && !overdue) {
+                continue;
+            }
             // Nobody honest waits for more than its credit is worth.
             boolean waits = awaited[replica] - seq <= creditMax && seq <= state.config.checkpointFrom(awaited[replica]);
             if (waits && credit[replica] > 0) {

@@ -339,12 +339,43 @@ class RejoinTest {
     }
 
     @Test
-    @DisplayName("Where somebody asks for something, no null request is ordered for it")
+    void lightTrafficDoesNotDelayRejoining() {
+        order(3);
+        loseDiskOf(3);
+        // One request every two status intervals: never quiet, but too few to reach sequence number 24.
+        for (int i = 0; i < Padding.WAIT_INTERVALS; i++) {
+            order(1);
+            world.tick(2 * world.ticks(world.parameters.statusIntervalMillis()));
+        }
+        assertThat(world.node(3).report().status()).isEqualTo(ReplicaReport.Status.NORMAL);
+        assertThat(world.node(0).report().view()).isZero();
+        assertThat(world.node(3).executed).hasSize(submitted).isEqualTo(world.node(0).executed);
+        assertThat(nullRequestsProposed()).isBetween(1L, 21L);
+    }
+
+    @Test
+    void lightTrafficGivesAByzantineReplicaNoMoreThanItsCredit() {
+        int intervals = 100;
+        for (int i = 0; i < intervals; i++) {
+            order(1);
+            for (int tick = 0; tick < world.ticks(world.parameters.statusIntervalMillis()); tick++) {
+                world.tick(1);
+                long executed = world.node(0).report().lastExecuted();
+                world.receive(0, 3, new Status(0, false, executed, 0, true, executed + 20));
+            }
+        }
+        long credit = 2L * world.parameters.window() + world.parameters.checkpointInterval();
+        assertThat(nullRequestsProposed()).isBetween(credit, credit + intervals);
+        assertThat(world.node(0).executed).hasSize(intervals);
+    }
+
+    @Test
+    @DisplayName("No null request is ordered if client traffic reaches the awaited checkpoint soon")
     void aBusySystemNeedsNoNullRequests() {
         order(3);
         loseDiskOf(3);
-        for (int i = 0; i < 40; i++) {
-            order(1);
+        for (int i = 0; i < 20; i++) {
+            order(3);
             world.tick(7);
         }
         assertThat(world.node(3).report().status()).isEqualTo(ReplicaReport.Status.NORMAL);
