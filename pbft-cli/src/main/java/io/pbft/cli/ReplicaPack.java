@@ -76,10 +76,13 @@ final class ReplicaPack {
                 throw CliException.usage("--pack: " + file + " is no pack; make one with: pbft pack --dir D --id I");
             }
             int id = pack.get("replica").intValue();
-            if (folder.hasConfig()) {
+            if (folder.hasConfig() && Files.exists(folder.replica(id))) {
                 return id;
             }
             ClusterConfig cluster = cluster(file, pack, "cluster");
+            if (folder.hasConfig()) {
+                requireCompatible(file, cluster, folder);
+            }
             // A pack of an earlier build has only one.
             ClusterConfig first = pack.has("firstCluster") ? cluster(file, pack, "firstCluster") : cluster;
             boolean fresh = pack.path("neverStarted").asBoolean();
@@ -95,6 +98,21 @@ final class ReplicaPack {
                     "--pack: cannot take " + file + ": " + e
                             + "; the file and its folder must be writable, as it may be used once",
                     e);
+        }
+    }
+
+    /** Replicas in one directory share its {@code cluster.json}, which a later pack must not replace. */
+    private static void requireCompatible(Path file, ClusterConfig packed, ClusterFolder folder) {
+        ClusterConfig present = folder.read();
+        if (!present.clusterId().equals(packed.clusterId())) {
+            throw CliException.usage("Cannot unpack " + file + ": it belongs to a different cluster than "
+                    + folder.configFile() + ". Use a separate --dir for each cluster.");
+        }
+        if (present.era().number() < packed.era().number()) {
+            throw CliException.usage("Cannot unpack " + file + ": it is from era "
+                    + packed.era().number() + ", but "
+                    + folder.configFile() + " is from era " + present.era().number()
+                    + ". Copy the current cluster.json there, or use a separate --dir for this replica.");
         }
     }
 
@@ -121,9 +139,12 @@ final class ReplicaPack {
         if (fresh) {
             ReplicaFolder.of(folder.path(), id).markNew();
         }
-        Path temporary = folder.path().resolve("cluster.json.new");
-        cluster.write(temporary);
-        Files.move(temporary, folder.configFile());
+        if (!folder.hasConfig()) {
+            // A service manager may start several replicas of this directory at the same time.
+            Path temporary = folder.path().resolve("cluster.json.new-" + id);
+            cluster.write(temporary);
+            Files.move(temporary, folder.configFile(), StandardCopyOption.ATOMIC_MOVE);
+        }
     }
 
     /** Readable by its owner alone from the first byte on, and durable. */

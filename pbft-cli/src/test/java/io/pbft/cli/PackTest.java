@@ -83,6 +83,41 @@ class PackTest {
                 .contains("--pack: there is no " + file);
     }
 
+    private Path pack(ClusterFolder from, int id) {
+        Path file = temp.resolve(from.path().getFileName() + "-" + id + ".pack");
+        CommandRun run = CommandRun.of("pack", "--dir", from.path(), "--id", id, "--file", file);
+        assertThat(run.exit()).as(run.err()).isZero();
+        return file;
+    }
+
+    @Test
+    void secondPackIsUnpackedNextToTheFirst() {
+        ClusterFolder all = cluster();
+        ClusterFolder host = new ClusterFolder(temp.resolve("host"));
+        for (int id : List.of(0, 1)) {
+            assertThat(ReplicaPack.take(pack(all, id), host)).isEqualTo(id);
+            assertThat(host.replica(id).resolve("key.pem"))
+                    .hasSameTextualContentAs(all.replica(id).resolve("key.pem"));
+            assertThat(host.replica(id).resolve("never-started")).exists();
+        }
+        assertThat(host.read()).isEqualTo(all.read());
+    }
+
+    @Test
+    void packOfAnotherClusterIsRejectedAndStaysUsable() {
+        ClusterFolder host = new ClusterFolder(temp.resolve("host"));
+        ReplicaPack.take(pack(cluster(), 0), host);
+        ClusterFolder other = new ClusterFolder(temp.resolve("other"));
+        assertThat(CommandRun.of("init", "--dir", other.path()).exit()).isZero();
+        Path foreign = pack(other, 1);
+        assertThatThrownBy(() -> ReplicaPack.take(foreign, host)).hasMessageContaining("a different cluster");
+        assertThat(host.replica(1)).doesNotExist();
+
+        ClusterFolder separate = new ClusterFolder(temp.resolve("separate"));
+        ReplicaPack.take(foreign, separate);
+        assertThat(separate.replica(1).resolve("never-started")).exists();
+    }
+
     @Test
     void aPackThatIsMadeAfterAChangeKnowsTheFounders() {
         ClusterFolder all = cluster();
