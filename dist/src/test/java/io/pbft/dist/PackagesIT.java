@@ -59,6 +59,29 @@ class PackagesIT {
         assertThat(run(temporary, "dpkg-deb", "--info", deb, "conffiles").out()).isEqualTo("/etc/pbft/pbft.env\n");
     }
 
+    @Test
+    void purgingTheDebianPackageDisablesItsUnitsAndKeepsTheData() throws Exception {
+        assumeThat(Files.isExecutable(Path.of("/usr/bin/dpkg-deb"))).isTrue();
+        Run control = run(temporary, "dpkg-deb", "--control", System.getProperty("pbft.deb"), "control");
+        assertThat(control.exit()).as(control.err()).isZero();
+        Path root = temporary.resolve("root");
+        Path wants = Files.createDirectories(root.resolve("etc/systemd/system/multi-user.target.wants"));
+        for (String unit : List.of("pbft@0.service", "pbft@12.service", "ssh.service")) {
+            Files.createSymbolicLink(wants.resolve(unit), root.resolve("usr/lib/systemd/system/" + unit));
+        }
+        Path data = Files.createDirectories(root.resolve("var/lib/pbft/replica-0"));
+
+        assertThat(run(temporary, "env", "DPKG_ROOT=" + root, "sh", "control/postrm", "upgrade")
+                        .exit())
+                .isZero();
+        assertThat(wants.toFile().list()).hasSize(3);
+        assertThat(run(temporary, "env", "DPKG_ROOT=" + root, "sh", "control/postrm", "purge")
+                        .exit())
+                .isZero();
+        assertThat(wants.toFile().list()).containsExactly("ssh.service");
+        assertThat(data).exists();
+    }
+
     private static Path onlyFolder(Path parent) throws IOException {
         try (var folders = Files.newDirectoryStream(parent, Files::isDirectory)) {
             return folders.iterator().next();

@@ -13,6 +13,7 @@ import io.pbft.replica.service.Services;
 import io.pbft.simulator.BehaviourSpec;
 import io.pbft.simulator.byzantine.LiveLiar;
 import io.pbft.simulator.model.Recording;
+import io.pbft.transport.TransportException;
 import io.pbft.zookeeper.tree.TreeMachine;
 import io.pbft.zookeeper.tree.TreeRequest;
 import java.io.IOException;
@@ -68,7 +69,7 @@ final class ReplicaCommand implements Callable<Integer> {
     @Option(
             names = "--pack",
             paramLabel = "FILE",
-            description = "A file from pbft pack; the first start unpacks it into the empty directory D.")
+            description = "A file from pbft pack; the first start unpacks it into directory D.")
     private Optional<Path> pack = Optional.empty();
 
     @Option(
@@ -118,6 +119,13 @@ final class ReplicaCommand implements Callable<Integer> {
             paramLabel = "FILE",
             description = "Write each step of the protocol to FILE, for 'pbft trace'; appends to a file that exists.")
     private Optional<Path> trace = Optional.empty();
+
+    @Option(
+            names = "--supervised",
+            description =
+                    "Exit with 3 instead of 2 if an address cannot be resolved or bound, so that a service manager"
+                            + " can retry such failures and stop on configuration errors.")
+    private boolean supervised;
 
     @Option(names = "--end-with-input", hidden = true, description = "Stop at the end of standard input.")
     private boolean endWithInput;
@@ -179,9 +187,16 @@ final class ReplicaCommand implements Callable<Integer> {
                         }
                     },
                     () -> end.complete(Exit.OK));
+        } catch (TransportException | ConfigException e) {
+            throw supervised && isListenFailure(e) ? CliException.unreachable(String.valueOf(e.getMessage()), e) : e;
         } finally {
             closed.complete(null);
         }
+    }
+
+    private static boolean isListenFailure(RuntimeException e) {
+        return e instanceof TransportException
+                || (e instanceof ConfigException config && config.file().equals("--admin"));
     }
 
     /** The key-value service, and beside it the tree for programs that speak ZooKeeper's protocol. */
