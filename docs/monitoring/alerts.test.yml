@@ -69,6 +69,7 @@ tests:
   - name: one away
     interval: 15s
     input_series:
+      - {series: 'up{job="pbft", instance="a"}', values: '1x80'}
       - {series: 'pbft_ready{instance="a"}', values: '1x80'}
       - {series: 'pbft_ready{instance="b"}', values: '1x80'}
       - {series: 'pbft_ready{instance="c"}', values: '1x80'}
@@ -92,6 +93,8 @@ tests:
   - name: of two clusters one stands still
     interval: 15s
     input_series:
+      - {series: 'up{job="pbft", instance="a", cluster="one"}', values: '1x80'}
+      - {series: 'up{job="pbft", instance="e", cluster="two"}', values: '1x80'}
       - {series: 'pbft_ready{instance="a", cluster="one"}', values: '1x80'}
       - {series: 'pbft_ready{instance="b", cluster="one"}', values: '1x80'}
       - {series: 'pbft_ready{instance="c", cluster="one"}', values: '1x80'}
@@ -105,3 +108,21 @@ tests:
       - expr: 'count by (alertname, cluster) (ALERTS{alertstate="firing"})'
         eval_time: 4m
         exp_samples: [{labels: '{alertname="PbftDoesNotServe", cluster="two"}', value: 1}]
+  - name: all targets vanish
+    interval: 1m
+    input_series:
+      - {series: 'up{job="pbft", instance="a"}', values: '1x5 stale'}
+    promql_expr_test:
+      - {expr: 'count(ALERTS) or vector(0)', eval_time: 5m, exp_samples: [{labels: '{}', value: 0}]}
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 9m
+        exp_samples: [{labels: '{alertname="PbftTargetsMissing"}', value: 1}]
+  - name: the targets of one of two clusters vanish
+    interval: 1m
+    input_series:
+      - {series: 'up{job="pbft", instance="a", cluster="one"}', values: '1x20'}
+      - {series: 'up{job="pbft", instance="e", cluster="two"}', values: '1x5 stale'}
+    promql_expr_test:
+      - expr: 'count by (alertname, cluster) (ALERTS{alertstate="firing"})'
+        eval_time: 9m
+        exp_samples: [{labels: '{alertname="PbftTargetsMissing", cluster="two"}', value: 1}]

@@ -15,6 +15,18 @@ groups:
         annotations:
           summary: "Fewer replicas than a quorum are ready: nothing can be written."
           todo: "pbft doctor --dir D"
+      # If service discovery drops the targets, "up" disappears and no other rule can fire. The second term detects
+      # this for one of several clusters, for a day.
+      - alert: PbftTargetsMissing
+        expr: >-
+          absent(up{job="pbft"})
+          or (group by (cluster) (last_over_time(up{job="pbft"}[1d])) unless group by (cluster) (up{job="pbft"}))
+          and on () up{job="pbft"}
+        for: 2m
+        labels: {severity: page}
+        annotations:
+          summary: "Prometheus has no scrape targets for a pbft cluster, so its health is unknown."
+          todo: "Check the scrape job named pbft and its service discovery, then run: pbft doctor --dir D"
       - alert: PbftNoneToSpare
         expr: >-
           sum by (cluster) (last_over_time(pbft_ready[2m])) == max by (cluster) (last_over_time(pbft_quorum[2m]))

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Makes each alert of alerts.yml fire: runs four replicas under load and a Prometheus on this machine, and does to the replicas what
+# Makes each replica alert of alerts.yml fire: runs four replicas under load and a Prometheus on this machine, and does to the replicas what
 # the alerts are about. After each fault, pbft doctor has to name it too. The times of the rules are cut to some seconds.
 #
 #   bash docs/monitoring/try-alerts.sh                one after the other: healthy stalls away damages odd lies differ
