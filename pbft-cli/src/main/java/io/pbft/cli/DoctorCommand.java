@@ -102,7 +102,7 @@ final class DoctorCommand implements Callable<Integer> {
         List<Finding> findings = here.stream()
                 .map(seen -> new Finding(
                         false,
-                        Finding.Kind.AWAY.about(seen.id()),
+                        Finding.Kind.REPLICA_UNREACHABLE.about(seen.id()),
                         "It does not run on this machine.",
                         "Look at the last lines of its log; start it with: pbft replica --dir D --id " + seen.id()))
                 .toList();
@@ -116,7 +116,7 @@ final class DoctorCommand implements Callable<Integer> {
         if (replicas.size() > cluster.quorum().faulty()) {
             return new Finding(
                     true,
-                    Finding.Kind.PROMISES_LOST_BY_MANY.about(),
+                    Finding.Kind.TOO_MANY_JOURNALS_LOST.about(),
                     "The journals of replicas " + replicas + " are gone or damaged, and the cluster bears "
                             + cluster.quorum().faulty() + ".",
                     "Start none of them with --rejoin: what was answered could be undone. Put their journals back if"
@@ -124,7 +124,7 @@ final class DoctorCommand implements Callable<Integer> {
         }
         return new Finding(
                 false,
-                Finding.Kind.PROMISES_LOST.about(replicas),
+                Finding.Kind.JOURNAL_LOST.about(replicas),
                 "Their journals are gone or damaged.",
                 "While all others work, start them once, one after the other: "
                         + replicas.stream()
@@ -162,7 +162,7 @@ final class DoctorCommand implements Callable<Integer> {
             }
             return List.of(new Finding(
                     false,
-                    Finding.Kind.DAMAGED.about(id),
+                    Finding.Kind.DATA_CORRUPT.about(id),
                     String.join("; ", found.damages()) + ".",
                     found.promisesLost()
                             ? "Check the disk's health; what to do about its promises is said below."
@@ -174,7 +174,7 @@ final class DoctorCommand implements Callable<Integer> {
             }
             return List.of(new Finding(
                     false,
-                    Finding.Kind.FOLDER.about(id),
+                    Finding.Kind.DATA_DIRECTORY_UNUSABLE.about(id),
                     e.getMessage() + ".",
                     "Correct what it names, then try again."));
         }
@@ -187,6 +187,7 @@ final class DoctorCommand implements Callable<Integer> {
         ArrayNode list = document.putArray("findings");
         for (Finding finding : findings) {
             list.addObject()
+                    .put("code", finding.code())
                     .put("blocks", finding.blocks())
                     .put("what", finding.what())
                     .put("how", finding.how())
@@ -199,7 +200,8 @@ final class DoctorCommand implements Callable<Integer> {
         out.println(picture.headline());
         for (Finding finding : findings) {
             out.println();
-            out.println((finding.blocks() ? "BLOCKED  " : "ATTENTION  ") + finding.what());
+            out.println(
+                    (finding.blocks() ? "BLOCKED  " : "ATTENTION  ") + finding.what() + " [" + finding.code() + "]");
             out.println("  known from " + finding.how());
             out.println("  to do      " + finding.todo().replace("--dir D", "--dir " + folder.path()));
         }

@@ -31,7 +31,7 @@ record ReplicaRow(int id, @Nullable ReplicaStatus status, String problem) {
 
     /** Whether it is at work and has others to work with. */
     boolean serves() {
-        return works() && !answer().state().equals("NO_QUORUM");
+        return works() && !List.of("NO_QUORUM", "REMOVED").contains(answer().state());
     }
 
     /** Its answer, which it must have given. */

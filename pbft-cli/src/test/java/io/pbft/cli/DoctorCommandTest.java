@@ -2,6 +2,8 @@ package io.pbft.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -40,9 +42,18 @@ class DoctorCommandTest {
         assertThat(run.out())
                 .contains(
                         "It is unknown whether the cluster serves",
-                        "Replica 1 does not answer.",
+                        "Replica 1 does not answer. [REPLICA_UNREACHABLE]",
                         "pbft replica --dir " + dir + " --id 1")
                 .doesNotContain("Replica 0", "folder of replica 1");
+    }
+
+    @Test
+    void jsonFindingsHaveACodeAndTheReleasedFields() throws IOException {
+        JsonNode finding = new ObjectMapper()
+                .readTree(CommandRun.of("doctor", "--dir", dir, "--json").out())
+                .at("/findings/0");
+        assertThat(finding.get("code").asText()).isEqualTo("REPLICA_UNREACHABLE");
+        assertThat(finding.fieldNames()).toIterable().contains("blocks", "what", "how", "todo");
     }
 
     @Test

@@ -25,7 +25,7 @@ import java.util.function.ToDoubleFunction;
  */
 public final class ReplicaMetrics implements MeterBinder, AutoCloseable {
     private static final List<String> STATES =
-            List.of("NORMAL", "NO_QUORUM", "VIEW_CHANGE", "REJOINING", "JOINING", "HALTED");
+            List.of("NORMAL", "NO_QUORUM", "VIEW_CHANGE", "REJOINING", "JOINING", "HALTED", "REMOVED");
 
     private record Bound(MeterRegistry registry, Meter meter) {}
 

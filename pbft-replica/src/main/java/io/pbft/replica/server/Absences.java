@@ -31,21 +31,24 @@ final class Absences {
         return absences.findings;
     }
 
-    private void add(String what, String how, String todo) {
+    private void add(Finding.Summary what, String how, String todo) {
         findings.add(new Finding(false, what, how, todo));
     }
 
     private void away(Sighting seen) {
         if (seen.silent()) {
             add(
-                    Kind.SILENT.about(seen.id()),
+                    Kind.STATUS_UNAVAILABLE.about(seen.id()),
                     "Asked at " + seen.address() + ": " + seen.problem() + ".",
                     "If it runs version 0.1.0, upgrade it; otherwise try again, and look at its load.");
         } else if (seen.news() == null) {
-            add(Kind.AWAY.about(seen.id()), "Asked at " + seen.address() + ": " + seen.problem() + ".", comeBack(seen));
+            add(
+                    Kind.REPLICA_UNREACHABLE.about(seen.id()),
+                    "Asked at " + seen.address() + ": " + seen.problem() + ".",
+                    comeBack(seen));
         } else if (Diagnosis.status(seen).halted() != null) {
             add(
-                    Kind.HALTED.about(seen.id()),
+                    Kind.REPLICA_HALTED.about(seen.id()),
                     "It says: " + Diagnosis.status(seen).halted(),
                     "Correct what it names, then start it again as usual.");
         }
@@ -98,7 +101,7 @@ final class Absences {
             broken.values().forEach(others -> others.remove(worst));
             broken.values().removeIf(Set::isEmpty);
             add(
-                    Kind.CUT_OFF.about(worst, unreached),
+                    Kind.PEERS_UNREACHABLE.about(worst, unreached),
                     "All of them answer here, and it has no connection with those.",
                     "From its machine these must be open, and its own from theirs: "
                             + working.stream()

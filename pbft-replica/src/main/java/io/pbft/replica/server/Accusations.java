@@ -58,7 +58,7 @@ final class Accusations {
         return accusations.findings;
     }
 
-    private void add(String what, String how, String todo) {
+    private void add(Finding.Summary what, String how, String todo) {
         findings.add(new Finding(false, what, how, todo));
     }
 
@@ -78,12 +78,12 @@ final class Accusations {
             }
             if (Greeting.isOfPrograms(what)) {
                 add(
-                        "Replica " + other + " runs another program than the others.",
+                        Kind.SERVICE_MISMATCH.about(other),
                         "The others say: " + String.join("; ", what) + ".",
                         "Install the same program on all machines, one after the other.");
             } else {
                 add(
-                        Kind.CONFIGURATION.about(other),
+                        Kind.CONFIG_MISMATCH.about(other),
                         "The others say: " + String.join("; ", what) + ".",
                         "Stop it, copy cluster.json from one of the others, and start it again.");
             }
@@ -114,14 +114,14 @@ final class Accusations {
             }
         }
         provenBy.forEach((liar, holders) -> add(
-                Kind.LIED.about(liar),
+                Kind.EQUIVOCATION.about(liar),
                 "Replicas " + holders + " hold the proof, in the folder evidence.",
                 "pbft verify --config D/cluster.json D/replica-" + holders.get(0) + "/evidence/FILE checks it. Where it"
                         + " holds, treat that machine as broken into: pbft member replace. Then move the proof away."));
         refusedBy.forEach((liar, refusing) -> {
             if (refusing.size() >= quorum.weak() && !provenBy.containsKey(liar)) {
                 add(
-                        Kind.REFUSED.about(liar),
+                        Kind.INVALID_MESSAGES.about(liar),
                         "Replicas " + refusing + " refused messages of it since they started: "
                                 + String.join(", ", reasons.getOrDefault(liar, Set.of())) + ".",
                         "Start it again with the version and the cluster.json that the others have. Where it goes on,"
@@ -141,7 +141,7 @@ final class Accusations {
         namedBy.forEach((slow, naming) -> {
             if (naming.size() >= quorum.weak()) {
                 add(
-                        Kind.SLOW.about(slow),
+                        Kind.SLOW_PRIMARY.about(slow),
                         "Replicas " + naming + " waited for its proposals while they had nothing else to do.",
                         "Look at the load of its machine, its disk and its network. Where all are well, it may have"
                                 + " held proposals back on purpose.");
@@ -153,11 +153,11 @@ final class Accusations {
     private void forgeries() {
         refusedOfClients(
                 Rejection.BAD_SIGNATURE.name(),
-                Kind.FORGED,
+                Kind.CLIENT_BAD_SIGNATURES,
                 "They hear this client ten times a second at most while it goes on.");
         refusedOfClients(
                 Counters.CONTRADICTION,
-                Kind.CONTRADICTS,
+                Kind.CLIENT_EQUIVOCATION,
                 "Each takes forty of its messages a second at most while it goes on.");
     }
 
@@ -188,8 +188,8 @@ final class Accusations {
     }
 
     private void burdens() {
-        burden(Nuisances::greedy, Kind.GREEDY, "stopped reading from it, so that others have their turns");
-        burden(Nuisances::deaf, Kind.DEAF, "had much to send of which it took nothing for seconds");
+        burden(Nuisances::greedy, Kind.CLIENT_THROTTLED, "stopped reading from it, so that others have their turns");
+        burden(Nuisances::deaf, Kind.CLIENT_NOT_READING, "had much to send of which it took nothing for seconds");
     }
 
     private void burden(Function<Nuisances, List<Integer>> clients, Kind kind, String what) {
@@ -216,7 +216,8 @@ final class Accusations {
                 .toList();
         if (!crowded.isEmpty()) {
             add(
-                    Kind.STRANGERS.about(crowded.stream().map(Sighting::id).toList()),
+                    Kind.HANDSHAKE_SLOTS_EXHAUSTED.about(
+                            crowded.stream().map(Sighting::id).toList()),
                     "Within the last minute newcomers were turned away while others finished no handshake: "
                             + crowded.stream()
                                     .map(seen -> "replica " + seen.id() + " names "

@@ -18,7 +18,7 @@ import java.util.concurrent.ConcurrentHashMap;
  */
 final class ClusterMetrics {
     private static final List<String> STATES =
-            List.of("NORMAL", Readiness.NO_QUORUM, "VIEW_CHANGE", "REJOINING", "JOINING", "HALTED");
+            List.of("NORMAL", Readiness.NO_QUORUM, "VIEW_CHANGE", "REJOINING", "JOINING", "HALTED", Readiness.REMOVED);
 
     private final MeterRegistry registry;
 
@@ -31,8 +31,9 @@ final class ClusterMetrics {
         this.registry = registry;
         this.watch = watch;
         Quorum quorum = cluster.quorum();
-        gauge("pbft.replicas", "replicas of the cluster", w -> quorum.replicas());
-        gauge("pbft.quorum", "replicas in a quorum", w -> quorum.quorum());
+        // A removed replica knows only the previous cluster size, which would trigger false quorum alerts.
+        gauge("pbft.replicas", "replicas of the cluster", w -> isRemoved(w) ? 0 : quorum.replicas());
+        gauge("pbft.quorum", "replicas in a quorum", w -> isRemoved(w) ? 0 : quorum.quorum());
         gauge(
                 "pbft.ready",
                 "1: connected to a quorum, caught up, voting",
@@ -78,6 +79,10 @@ final class ClusterMetrics {
                         .register(registry);
             }
         }
+    }
+
+    private static boolean isRemoved(ClusterWatch watch) {
+        return watch.news().status().state().equals(Readiness.REMOVED);
     }
 
     private static double aheadMillis(ClusterWatch watch, int replica) {

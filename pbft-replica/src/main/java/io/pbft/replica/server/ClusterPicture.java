@@ -20,6 +20,16 @@ public record ClusterPicture(int self, String headline, List<Finding> findings, 
 
     /** What the sightings of all replicas say. */
     public static ClusterPicture of(int self, ClusterConfig cluster, List<Sighting> replicas) {
+        for (Sighting seen : replicas) {
+            // The current members reject a removed replica's connections, which is no sign of an outage.
+            if (seen.id() == self && Diagnosis.isRemoved(seen)) {
+                return new ClusterPicture(
+                        self,
+                        "This replica was removed from the cluster. Ask a current member for the cluster's health.",
+                        List.of(Diagnosis.removed(self)),
+                        List.of(seen));
+            }
+        }
         return new ClusterPicture(
                 self, Diagnosis.headline(cluster, replicas), Diagnosis.of(cluster, replicas), replicas);
     }

@@ -113,7 +113,7 @@ public final class Diagnosis {
     private void unheard() {
         add(
                 false,
-                Kind.UNHEARD.about(),
+                Kind.PROBES_TIMED_OUT.about(),
                 "The machines of " + all.stream().filter(Diagnosis::isHeldUp).count()
                         + " replicas take connections, and none was finished in time.",
                 "Ask again, or from another machine; look at the load of this one: uptime");
@@ -144,7 +144,7 @@ public final class Diagnosis {
         return seen.news().status();
     }
 
-    private void add(boolean blocks, String what, String how, String todo) {
+    private void add(boolean blocks, Finding.Summary what, String how, String todo) {
         findings.add(new Finding(blocks, what, how, todo));
     }
 
@@ -171,7 +171,7 @@ public final class Diagnosis {
         } else if (voting == quorum.quorum() && silent == 0 && voting < quorum.replicas()) {
             add(
                     false,
-                    Kind.NONE_TO_SPARE.about(),
+                    Kind.NO_FAULT_MARGIN.about(),
                     "Not voting now: " + without(Diagnosis::votes) + ".",
                     "Bring it back before you stop or restart another one.");
         }
@@ -191,12 +191,28 @@ public final class Diagnosis {
                 : "Bring back " + (quorum.quorum() - up) + " of them; see below what is wrong with each.";
     }
 
+    static boolean isRemoved(Sighting seen) {
+        return seen.works() && status(seen).state().equals(Readiness.REMOVED);
+    }
+
+    static Finding removed(int id) {
+        return new Finding(
+                false,
+                Kind.REPLICA_REMOVED.about(id),
+                "It reports a completed reconfiguration whose members do not include it.",
+                "When the remaining replicas are ready, stop it and remove it from monitoring:"
+                        + " systemctl disable --now pbft@" + id);
+    }
+
     private void one(Sighting seen) {
         ReplicaStatus status = status(seen);
-        if (status.transfer() != null && status.events().getOrDefault(CoreEvent.STATE_PARTS_LOST.name(), 0L) > 0) {
+        if (isRemoved(seen)) {
+            findings.add(removed(seen.id()));
+        } else if (status.transfer() != null
+                && status.events().getOrDefault(CoreEvent.STATE_PARTS_LOST.name(), 0L) > 0) {
             add(
                     false,
-                    Kind.PARTS_LOST.about(seen.id()),
+                    Kind.STATE_PARTS_LOST.about(seen.id()),
                     status.transfer().entriesMissing() + " of "
                             + status.transfer().entries() + " entries of checkpoint "
                             + status.transfer().seq() + " were missing when this was found; its log names them.",
@@ -205,7 +221,7 @@ public final class Diagnosis {
         } else if (status.transfer() != null) {
             add(
                     false,
-                    Kind.TRANSFER.about(seen.id()),
+                    Kind.STATE_TRANSFER.about(seen.id()),
                     status.transfer().bytesReceived() / 1_000_000 + " of about "
                             + status.transfer().bytesExpected() / 1_000_000 + " MB of checkpoint "
                             + status.transfer().seq() + " are there"
@@ -227,7 +243,7 @@ public final class Diagnosis {
                 ? Optional.empty()
                 : Optional.of(new Finding(
                         false,
-                        Kind.DISK_FULL.about(id),
+                        Kind.DISK_SPACE_LOW.about(id),
                         freeBytes / 1_000_000 + " MB are free where its folder lies.",
                         "Make room there; never delete anything in its folder but what ends in .aside, and"
                                 + " that only while all replicas vote."));
@@ -238,7 +254,7 @@ public final class Diagnosis {
         if (status.disk().damaged() > 0 || !status.disk().journal().isEmpty()) {
             add(
                     false,
-                    Kind.DISK_DAMAGES.about(seen.id()),
+                    Kind.DISK_FAILING.about(seen.id()),
                     status.disk().damaged() + " records of the state were damaged, "
                             + status.disk().repaired()
                             + " were repaired"
@@ -262,7 +278,7 @@ public final class Diagnosis {
             boolean alone = inView.getOrDefault(status.view(), 0) < quorum.weak();
             add(
                     false,
-                    (alone ? Kind.LEFT_ALONE : Kind.VIEW_CHANGE).about(seen.id(), status.view()),
+                    (alone ? Kind.ISOLATED_VIEW_CHANGE : Kind.VIEW_CHANGE).about(seen.id(), status.view()),
                     alone
                             ? "The others stay in their view: to them the primary works."
                             : "Replica " + members.primary(status.view()) + " is to lead that view.",
@@ -289,7 +305,7 @@ public final class Diagnosis {
         seen.get(quorum.weak() - 1).forEach(replica -> times.merge(replica, 1, Integer::sum));
         add(
                 false,
-                Kind.UNSTEADY.about(),
+                Kind.FREQUENT_VIEW_CHANGES.about(),
                 "In the last ten minutes: "
                         + times.entrySet().stream()
                                 .map(each -> "replica " + each.getKey() + " " + each.getValue()
@@ -312,7 +328,7 @@ public final class Diagnosis {
             if (Math.abs(ahead) - seen.roundTripMillis() > clockSkewMillis / 2) {
                 add(
                         false,
-                        Kind.CLOCK.about(seen.id()),
+                        Kind.CLOCK_SKEW.about(seen.id()),
                         "It is " + Math.abs(ahead) / 1_000.0 + " s " + (ahead > 0 ? "ahead of" : "behind")
                                 + " the others' clocks. With more than " + quorum.faulty()
                                 + " such clocks, operations may see a wrong time.",
@@ -323,7 +339,7 @@ public final class Diagnosis {
         if (Math.abs(here) > clockSkewMillis / 2) {
             add(
                     false,
-                    Kind.CLOCK_HERE.about(),
+                    Kind.LOCAL_CLOCK_SKEW.about(),
                     "It is " + Math.abs(here) / 1_000.0 + " s " + (here < 0 ? "ahead of" : "behind")
                             + " the replicas'.",
                     "Synchronise it, since clients here may be refused: timedatectl set-ntp true");
@@ -340,7 +356,7 @@ public final class Diagnosis {
             if (furthest - status.lastExecuted() > window && status.transfer() == null) {
                 add(
                         false,
-                        Kind.BEHIND.about(seen.id()),
+                        Kind.REPLICA_LAGGING.about(seen.id()),
                         "It has executed up to " + status.lastExecuted() + ", another one up to " + furthest + ".",
                         "Look at the load of its machine, its disk and its network; restart no other one meanwhile.");
             }
@@ -352,7 +368,7 @@ public final class Diagnosis {
         if (versions.contains(",")) {
             add(
                     false,
-                    Kind.VERSIONS.about(),
+                    Kind.VERSION_MISMATCH.about(),
                     "They say: " + versions + ".",
                     "Finish the upgrade: one replica at a time, each until it is ready.");
         }
@@ -375,7 +391,7 @@ public final class Diagnosis {
             if (wrong >= DIVERGED_OFTEN) {
                 add(
                         false,
-                        Kind.DIVERGES.about(seen.id()),
+                        Kind.REPLICA_DIVERGES.about(seen.id()),
                         "Since its start it had to replace its state " + wrong + " times.",
                         "See whether it runs another version of the application. Where not, its memory or disk fails:"
                                 + " replace the machine.");
@@ -405,7 +421,7 @@ public final class Diagnosis {
                 .sorted()
                 .forEach(replica -> add(
                         false,
-                        Kind.AWAITED.about(replica),
+                        Kind.LEARNER_NOT_READY.about(replica),
                         "It was added, and has not said that it has the state.",
                         "Start it on its machine: pbft replica --dir D --id " + replica
                                 + ". If it runs, wait. If it is not to come: pbft member remove --dir D " + replica));

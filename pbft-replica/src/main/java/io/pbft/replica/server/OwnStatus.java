@@ -35,6 +35,11 @@ final class OwnStatus {
         haltCause = cause;
     }
 
+    /** Returns whether this replica has proof that it is not a member of the next era. */
+    boolean isRemoved() {
+        return counters.events(CoreEvent.REMOVED) > 0;
+    }
+
     /** @param otherConfigurations what is different in the {@code cluster.json} of others, by replica */
     ReplicaStatus of(
             ReplicaReport report,
@@ -72,11 +77,14 @@ final class OwnStatus {
         if (!cluster.era().members().has(id)) {
             return "learner";
         }
-        return report.primary() ? "primary" : "backup";
+        return report.primary() && !isRemoved() ? "primary" : "backup";
     }
 
     /** One that is in a view with nobody to vote with does not serve, whatever its core believes. */
     private String state(ReplicaReport report) {
+        if (isRemoved()) {
+            return Readiness.REMOVED;
+        }
         boolean alone = report.status() == ReplicaReport.Status.NORMAL
                 && !Readiness.hasQuorum(cluster.quorum(), connected.size());
         return alone ? Readiness.NO_QUORUM : report.status().name();

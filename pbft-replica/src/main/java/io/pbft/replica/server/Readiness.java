@@ -10,6 +10,9 @@ final class Readiness {
     /** The state of one that is in a view and has nobody to vote with. */
     static final String NO_QUORUM = "NO_QUORUM";
 
+    /** The state of a replica that a reconfiguration removed from the cluster. */
+    static final String REMOVED = "REMOVED";
+
     private Readiness() {}
 
     /** How many others a replica needs to make a quorum with. */
@@ -27,6 +30,9 @@ final class Readiness {
         int connected = own.connectedReplicas().size();
         if (own.halted() != null) {
             return "it halted: " + own.halted();
+        }
+        if (own.state().equals(REMOVED)) {
+            return "it was removed from the cluster";
         }
         if (!hasQuorum(quorum, connected)) {
             return "it is connected to " + connected + " of the " + (quorum.quorum() - 1)

@@ -2,8 +2,10 @@ package io.pbft.replica.server;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.fasterxml.jackson.databind.ObjectMapper;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.replica.server.Finding.Kind;
+import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -20,6 +22,8 @@ class FindingTest {
     private static final String TRANSFER =
             "'transfer':{'seq':128,'phase':'FETCHING','bytesReceived':1,'bytesExpected':2,'entriesMissing':1,"
                     + "'entries':9,'sources':[]}";
+
+    private static final String OTHER_PROGRAM = "'otherConfigurations':{'3':['it runs version 2']}";
 
     @TempDir
     private Path folder;
@@ -112,8 +116,8 @@ class FindingTest {
                 2,
                 id -> bears(
                         id,
-                        kind == Kind.GREEDY ? client : List.of(),
-                        kind == Kind.DEAF ? client : List.of(),
+                        kind == Kind.CLIENT_THROTTLED ? client : List.of(),
+                        kind == Kind.CLIENT_NOT_READING ? client : List.of(),
                         List.of()));
         return client.toArray();
     }
@@ -134,21 +138,24 @@ class FindingTest {
     }
 
     /** Brings it about, for replica 3 where it is about one. */
-    private String scene(Kind kind) {
+    private Finding.Summary scene(Kind kind) {
         return kind.about(
                 switch (kind) {
                     case NO_QUORUM -> after(() -> each(2, this::away));
-                    case NONE_TO_SPARE -> after(() -> away(3));
-                    case UNHEARD -> after(() -> each(4, id -> seen.set(id, Sighting.none(id, "", Sighting.HELD_UP))));
-                    case AWAY -> after(() -> away(3), 3);
-                    case SILENT -> after(() -> seen.set(3, Sighting.silent(3, "host3")), 3);
-                    case HALTED -> after(() -> says(3, "'state':'HALTED','halted':'its disk failed'"), 3);
-                    case CUT_OFF -> after(() -> says(3, "'state':'NORMAL','connectedReplicas':[0]"), 3, List.of(1, 2));
-                    case BEHIND -> after(() -> each(3, id -> says(id, "'state':'NORMAL','lastExecuted':5000")), 3);
-                    case LEFT_ALONE -> after(() -> says(3, "'state':'VIEW_CHANGE','view':4"), 3, 4);
+                    case NO_FAULT_MARGIN -> after(() -> away(3));
+                    case PROBES_TIMED_OUT ->
+                        after(() -> each(4, id -> seen.set(id, Sighting.none(id, "", Sighting.HELD_UP))));
+                    case REPLICA_UNREACHABLE -> after(() -> away(3), 3);
+                    case STATUS_UNAVAILABLE -> after(() -> seen.set(3, Sighting.silent(3, "host3")), 3);
+                    case REPLICA_HALTED -> after(() -> says(3, "'state':'HALTED','halted':'its disk failed'"), 3);
+                    case PEERS_UNREACHABLE ->
+                        after(() -> says(3, "'state':'NORMAL','connectedReplicas':[0]"), 3, List.of(1, 2));
+                    case REPLICA_LAGGING ->
+                        after(() -> each(3, id -> says(id, "'state':'NORMAL','lastExecuted':5000")), 3);
+                    case ISOLATED_VIEW_CHANGE -> after(() -> says(3, "'state':'VIEW_CHANGE','view':4"), 3, 4);
                     case VIEW_CHANGE -> after(() -> each(4, id -> says(id, "'state':'VIEW_CHANGE','view':4")), 3, 4);
-                    case UNSTEADY -> after(() -> each(2, id -> sawPrimariesReplaced(id, 6)));
-                    case SLOW ->
+                    case FREQUENT_VIEW_CHANGES -> after(() -> each(2, id -> sawPrimariesReplaced(id, 6)));
+                    case SLOW_PRIMARY ->
                         after(
                                 () -> each(
                                         2,
@@ -157,39 +164,44 @@ class FindingTest {
                                                 "'state':'NORMAL','concerns':"
                                                         + "[{'kind':'SLOW','replica':3,'amount':3}]")),
                                 3);
-                    case TRANSFER -> after(() -> says(3, "'state':'NORMAL'," + TRANSFER), 3);
-                    case PARTS_LOST ->
+                    case STATE_TRANSFER -> after(() -> says(3, "'state':'NORMAL'," + TRANSFER), 3);
+                    case STATE_PARTS_LOST ->
                         after(() -> says(3, "'state':'NORMAL','events':{'STATE_PARTS_LOST':1}," + TRANSFER), 3);
-                    case AWAITED ->
+                    case LEARNER_NOT_READY ->
                         after(
                                 () -> says(
                                         0, "'state':'NORMAL','concerns':[{'kind':'AWAITED','replica':4,'amount':0}]"),
                                 4);
                     case REJOINING -> after(() -> says(3, "'state':'REJOINING'"), 3);
-                    case DISK_FULL -> after(() -> hasFreeBytes(3, 1_000), 3);
-                    case DISK_DAMAGES ->
+                    case DISK_SPACE_LOW -> after(() -> hasFreeBytes(3, 1_000), 3);
+                    case DISK_FAILING ->
                         after(() -> says(3, "'state':'NORMAL','disk':{'damaged':1,'repaired':1,'journal':[]}"), 3);
-                    case CLOCK -> after(() -> withClock(3, 60_000), 3);
-                    case CLOCK_HERE -> after(() -> each(4, id -> withClock(id, 60_000)));
-                    case CONFIGURATION ->
+                    case CLOCK_SKEW -> after(() -> withClock(3, 60_000), 3);
+                    case LOCAL_CLOCK_SKEW -> after(() -> each(4, id -> withClock(id, 60_000)));
+                    case CONFIG_MISMATCH ->
                         after(() -> each(3, id -> says(id, "'state':'NORMAL','otherConfigurations':{'3':['x']}")), 3);
-                    case VERSIONS -> after(() -> seen.set(3, sighting(3, "'state':'NORMAL'", "2", List.of())));
+                    case SERVICE_MISMATCH ->
+                        after(() -> each(3, id -> says(id, "'state':'NORMAL'," + OTHER_PROGRAM)), 3);
+                    case REPLICA_REMOVED -> after(() -> says(3, "'state':'REMOVED'"), 3);
+                    case VERSION_MISMATCH -> after(() -> seen.set(3, sighting(3, "'state':'NORMAL'", "2", List.of())));
                     case STATES_DIFFER ->
                         after(() -> says(
                                 0, "'state':'NORMAL','concerns':[{'kind':'STATE_DIFFERS','replica':3,'amount':128}]"));
-                    case DIVERGES -> after(() -> says(3, "'state':'NORMAL','events':{'CHECKPOINT_DIVERGED':2}"), 3);
-                    case LIED -> after(() -> seen.set(0, sighting(0, "'state':'NORMAL'", "1", List.of(3))), 3);
-                    case REFUSED ->
+                    case REPLICA_DIVERGES ->
+                        after(() -> says(3, "'state':'NORMAL','events':{'CHECKPOINT_DIVERGED':2}"), 3);
+                    case EQUIVOCATION -> after(() -> seen.set(0, sighting(0, "'state':'NORMAL'", "1", List.of(3))), 3);
+                    case INVALID_MESSAGES ->
                         after(
                                 () -> each(
                                         2,
                                         id -> says(id, "'state':'NORMAL','refused':{'replica-3':{'BAD_SIGNATURE':7}}")),
                                 3);
-                    case FORGED -> refused("BAD_SIGNATURE");
-                    case CONTRADICTS -> refused("CONTRADICTION");
-                    case GREEDY, DEAF -> burdened(kind);
-                    case STRANGERS -> after(() -> bears(3, List.of(), List.of(), List.of("192.0.2.7")), List.of(3));
-                    case PROMISES_LOST_BY_MANY, PROMISES_LOST, DAMAGED, FOLDER ->
+                    case CLIENT_BAD_SIGNATURES -> refused("BAD_SIGNATURE");
+                    case CLIENT_EQUIVOCATION -> refused("CONTRADICTION");
+                    case CLIENT_THROTTLED, CLIENT_NOT_READING -> burdened(kind);
+                    case HANDSHAKE_SLOTS_EXHAUSTED ->
+                        after(() -> bears(3, List.of(), List.of(), List.of("192.0.2.7")), List.of(3));
+                    case TOO_MANY_JOURNALS_LOST, JOURNAL_LOST, DATA_CORRUPT, DATA_DIRECTORY_UNUSABLE ->
                         throw new IllegalArgumentException(kind + " is read from folders, by pbft doctor");
                 });
     }
@@ -197,14 +209,22 @@ class FindingTest {
     @ParameterizedTest
     @EnumSource(
             mode = EnumSource.Mode.EXCLUDE,
-            names = {"PROMISES_LOST_BY_MANY", "PROMISES_LOST", "DAMAGED", "FOLDER"})
+            names = {"TOO_MANY_JOURNALS_LOST", "JOURNAL_LOST", "DATA_CORRUPT", "DATA_DIRECTORY_UNUSABLE"})
     void eachFaultHasItsSentence(Kind kind) {
-        String sentence = scene(kind);
+        String sentence = scene(kind).text();
         assertThat(Diagnosis.of(cluster, seen)).anySatisfy(finding -> {
+            assertThat(finding.code()).isEqualTo(kind.name());
             assertThat(finding.what()).isEqualTo(sentence);
             assertThat(finding.how()).isNotBlank();
             assertThat(finding.todo()).isNotBlank();
         });
+    }
+
+    @Test
+    void findingFromAReplicaWithoutCodesIsReadable() throws IOException {
+        String json = "{'blocks':true,'what':'a','how':'b','todo':'c'}".replace('\'', '"');
+        assertThat(new ObjectMapper().readValue(json, Finding.class))
+                .isEqualTo(new Finding("UNKNOWN", true, "a", "b", "c"));
     }
 
     @Test
