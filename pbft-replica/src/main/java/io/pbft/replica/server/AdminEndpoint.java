@@ -1,10 +1,12 @@
 package io.pbft.replica.server;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpServer;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.ConfigException;
+import io.pbft.replica.server.admin.RequestThreads;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.InetAddress;
@@ -15,13 +17,12 @@ import java.nio.file.AtomicMoveNotSupportedException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -36,6 +37,7 @@ import org.slf4j.LoggerFactory;
  *   /ui             a page for the browser; where it was told to listen, / as well
  *   /status         a {@link ReplicaStatus} as JSON
  *   /cluster        all replicas as this one sees them, and what is wrong, as JSON
+ *   /activity       latency counters and recent events for the page, as JSON
  *   /metrics        the metrics in Prometheus' text format
  *   /checkpoint     on loopback alone: a {@link CertifiedCheckpoint} as JSON, for a backup
  *   /health/live    200 while it works, 503 once it halted
@@ -47,7 +49,9 @@ import org.slf4j.LoggerFactory;
 public final class AdminEndpoint implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(AdminEndpoint.class);
     private static final Set<String> HOSTS = Set.of("127.0.0.1", "localhost", "[::1]");
-    private static final int BACKLOG = 16;
+    private static final int BACKLOG = 64;
+    static final int CONCURRENT_REQUESTS_MAX = 32;
+    private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(30);
     private static final ObjectMapper JSON = new ObjectMapper();
 
     private static final String TEXT = "text/plain; charset=utf-8";
@@ -55,7 +59,7 @@ public final class AdminEndpoint implements AutoCloseable {
     /** The loopback's first. */
     private final List<HttpServer> servers;
 
-    private final ExecutorService executor;
+    private final RequestThreads executor;
     private final Path file;
 
     /** Where a running replica's endpoint is: the content of {@code admin.json}. */
@@ -67,9 +71,10 @@ public final class AdminEndpoint implements AutoCloseable {
             Supplier<String> metrics,
             Supplier<ReplicaNews> news,
             Supplier<ClusterPicture> cluster,
-            Supplier<CertifiedCheckpoint> checkpoint) {}
+            Supplier<CertifiedCheckpoint> checkpoint,
+            Supplier<JsonNode> activity) {}
 
-    private AdminEndpoint(List<HttpServer> servers, ExecutorService executor, Path file) {
+    private AdminEndpoint(List<HttpServer> servers, RequestThreads executor, Path file) {
         this.servers = servers;
         this.executor = executor;
         this.file = file;
@@ -82,11 +87,7 @@ public final class AdminEndpoint implements AutoCloseable {
      */
     static AdminEndpoint open(Path file, long pid, Optional<InetSocketAddress> besides, Sources sources)
             throws IOException {
-        ExecutorService executor = Executors.newSingleThreadExecutor(task -> {
-            Thread thread = new Thread(task, "admin");
-            thread.setDaemon(true);
-            return thread;
-        });
+        RequestThreads executor = new RequestThreads(CONCURRENT_REQUESTS_MAX, REQUEST_TIMEOUT);
         AdminEndpoint endpoint = new AdminEndpoint(new ArrayList<>(), executor, file);
         try {
             endpoint.listen(new InetSocketAddress(InetAddress.getByName("127.0.0.1"), 0), true, sources);
@@ -117,29 +118,12 @@ public final class AdminEndpoint implements AutoCloseable {
         HttpServer server = HttpServer.create(address, BACKLOG);
         servers.add(server);
         server.setExecutor(executor);
-        route(
-                server,
-                loopback,
-                "/status",
-                () -> ok(
-                        "application/json",
-                        JSON.writeValueAsBytes(sources.status().get())));
+        route(server, loopback, "/status", json(sources.status()));
         if (loopback) {
-            route(
-                    server,
-                    true,
-                    "/checkpoint",
-                    () -> ok(
-                            "application/json",
-                            JSON.writeValueAsBytes(sources.checkpoint().get())));
+            route(server, true, "/checkpoint", json(sources.checkpoint()));
         }
-        route(
-                server,
-                loopback,
-                "/cluster",
-                () -> ok(
-                        "application/json",
-                        JSON.writeValueAsBytes(sources.cluster().get())));
+        route(server, loopback, "/cluster", json(sources.cluster()));
+        route(server, loopback, "/activity", json(sources.activity()));
         route(
                 server,
                 loopback,
@@ -165,6 +149,10 @@ public final class AdminEndpoint implements AutoCloseable {
 
     private static void route(HttpServer server, boolean loopback, String path, Body body) {
         server.createContext(path, exchange -> answer(exchange, loopback, path, body));
+    }
+
+    private static Body json(Supplier<?> source) {
+        return () -> ok("application/json", JSON.writeValueAsBytes(source.get()));
     }
 
     private static Content ok(String type, byte[] bytes) {
@@ -202,7 +190,7 @@ public final class AdminEndpoint implements AutoCloseable {
     @Override
     public void close() {
         servers.forEach(server -> server.stop(0));
-        executor.shutdownNow();
+        executor.close();
         try {
             Files.deleteIfExists(file);
         } catch (IOException e) {
@@ -224,18 +212,35 @@ public final class AdminEndpoint implements AutoCloseable {
                 exchange.sendResponseHeaders(403, -1);
             } else if (!exchange.getRequestURI().getPath().equals(path)) {
                 exchange.sendResponseHeaders(404, -1);
-            } else if (!exchange.getRequestMethod().equals("GET")) {
+            } else if (!List.of("GET", "HEAD").contains(exchange.getRequestMethod())) {
+                exchange.getResponseHeaders().set("Allow", "GET, HEAD");
                 exchange.sendResponseHeaders(405, -1);
             } else {
-                Content content = body.make();
-                exchange.getResponseHeaders().set("Content-Type", content.type());
-                exchange.getResponseHeaders().set("Cache-Control", "no-store");
-                exchange.getResponseHeaders().set("X-Content-Type-Options", "nosniff");
-                exchange.sendResponseHeaders(content.code(), content.bytes().size());
-                exchange.getResponseBody().write(content.bytes().toByteArray());
+                send(exchange, render(path, body));
             }
-        } catch (RuntimeException e) {
-            LOG.error("the answer to {} could not be made", path, e);
+        }
+    }
+
+    private static Content render(String path, Body body) {
+        try {
+            return body.make();
+        } catch (IOException | RuntimeException e) {
+            LOG.error("Cannot build the response to {}", path, e);
+            return new Content(500, TEXT, Bytes.utf8("internal error; see the replica's log\n"));
+        }
+    }
+
+    private static void send(HttpExchange exchange, Content content) throws IOException {
+        int length = content.bytes().size();
+        exchange.getResponseHeaders().set("Content-Type", content.type());
+        exchange.getResponseHeaders().set("Cache-Control", "no-store");
+        exchange.getResponseHeaders().set("X-Content-Type-Options", "nosniff");
+        if (exchange.getRequestMethod().equals("HEAD")) {
+            exchange.getResponseHeaders().set("Content-Length", Integer.toString(length));
+            exchange.sendResponseHeaders(content.code(), -1);
+        } else {
+            exchange.sendResponseHeaders(content.code(), length);
+            exchange.getResponseBody().write(content.bytes().toByteArray());
         }
     }
 

@@ -1,5 +1,7 @@
 package io.pbft.replica.server;
 
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.Timer;
 import io.pbft.protocol.Message;
@@ -52,6 +54,14 @@ final class AgreementTimer {
                 timer.record(nanos - since, TimeUnit.NANOSECONDS);
             }
         }
+    }
+
+    /** Returns the number of timed batches and their total latency, from which a reader can compute recent means. */
+    ObjectNode totals() {
+        return JsonNodeFactory.instance
+                .objectNode()
+                .put("batches", timer.count())
+                .put("latencySeconds", timer.totalTime(TimeUnit.SECONDS));
     }
 
     private void begin(long seq, long nanos) {

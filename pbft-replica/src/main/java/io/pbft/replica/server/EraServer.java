@@ -38,6 +38,7 @@ import io.pbft.replica.core.Learner;
 import io.pbft.replica.core.Recovered;
 import io.pbft.replica.core.Replica;
 import io.pbft.replica.core.ReplicaReport;
+import io.pbft.replica.server.admin.RecentEvents;
 import io.pbft.transport.FrameHandler;
 import io.pbft.transport.Inbound;
 import io.pbft.transport.Transport;
@@ -83,6 +84,7 @@ final class EraServer implements AutoCloseable {
     private final Counters counters = new Counters();
     private final Admission admission = new Admission();
     private final EarlyFrames early;
+    private final RecentEvents recentEvents = new RecentEvents();
     private final Frames frames = new Frames();
     private final Inbox inbox = new Inbox();
     private final HandOver handOver = new HandOver(inbox);
@@ -267,7 +269,8 @@ final class EraServer implements AutoCloseable {
                 numbers::scrape,
                 others::news,
                 () -> ClusterPicture.of(id, cluster, others.sightings()),
-                this::checkpoint);
+                this::checkpoint,
+                () -> numbers.latencyTotals().set("events", recentEvents.toJson()));
     }
 
     /** For a backup, which wants what was executed before it began: a quiet cluster takes its next checkpoint for that. */
@@ -401,6 +404,10 @@ final class EraServer implements AutoCloseable {
     /** What operators are shown of it. */
     AdminEndpoint.Sources sources() {
         return sources;
+    }
+
+    RecentEvents recentEvents() {
+        return recentEvents;
     }
 
     /** What it runs by. */
@@ -601,10 +608,9 @@ final class EraServer implements AutoCloseable {
             if (!isMember(peer)) {
                 return;
             }
-            if (up) {
-                connected.add(peer.index());
-            } else {
-                connected.remove(peer.index());
+            boolean changed = up ? connected.add(peer.index()) : connected.remove(peer.index());
+            if (changed) {
+                recentEvents.add(!up, (up ? "Connected to replica " : "Disconnected from replica ") + peer.index());
             }
             LOG.debug("replica {}: the connection to {} is {}", id, peer, up ? "up" : "down");
             inbox.execute(() -> driver.handle(new Input.Connection(peer.index(), up)));
@@ -616,7 +622,7 @@ final class EraServer implements AutoCloseable {
         public void note(Effect.Note note) {
             counters.noted(note.event());
             handOver.noted(note.event());
-            NoteLog.log(id, cluster.era().members(), note);
+            NoteLog.log(id, cluster.era().members(), note, recentEvents);
             if (note.event() == CoreEvent.REMOVED) {
                 watch.ends();
             }

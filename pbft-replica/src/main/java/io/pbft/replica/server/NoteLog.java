@@ -4,6 +4,7 @@ import io.pbft.protocol.Era;
 import io.pbft.protocol.Members;
 import io.pbft.replica.core.CoreEvent;
 import io.pbft.replica.core.Effect;
+import io.pbft.replica.server.admin.RecentEvents;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
@@ -14,18 +15,20 @@ final class NoteLog {
 
     private NoteLog() {}
 
-    static void log(int replica, Members members, Effect.Note note) {
-        LOG.atLevel(level(note))
-                .log(
-                        "replica {}: {} view={} seq={} {}{}",
-                        replica,
-                        note.event(),
-                        Era.text(note.view()),
-                        note.seq(),
-                        note.detail(),
-                        note.event() == CoreEvent.STATUS_CHANGED
-                                ? "; primary: replica " + members.primary(note.view())
-                                : "");
+    static void log(int replica, Members members, Effect.Note note, RecentEvents recent) {
+        Level level = level(note);
+        boolean notable = level.toInt() >= Level.INFO.toInt();
+        if (!notable && !LOG.isEnabledForLevel(level)) {
+            return;
+        }
+        String text = note.event() + " view=" + Era.text(note.view()) + " seq=" + note.seq() + " " + note.detail()
+                + (note.event() == CoreEvent.STATUS_CHANGED
+                        ? "; primary: replica " + members.primary(note.view())
+                        : "");
+        LOG.atLevel(level).log("replica {}: {}", replica, text);
+        if (notable) {
+            recent.add(level == Level.WARN, text);
+        }
     }
 
     private static Level level(Effect.Note note) {

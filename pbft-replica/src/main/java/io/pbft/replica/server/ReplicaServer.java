@@ -122,7 +122,8 @@ public final class ReplicaServer implements AutoCloseable {
                             () -> running.sources().metrics().get(),
                             () -> running.sources().news().get(),
                             () -> running.sources().cluster().get(),
-                            () -> running.sources().checkpoint().get()));
+                            () -> running.sources().checkpoint().get(),
+                            () -> running.sources().activity().get()));
         } catch (IOException e) {
             stop();
             throw new StorageFailure(
@@ -193,6 +194,7 @@ public final class ReplicaServer implements AutoCloseable {
         options = options.withRejoin(false);
         try {
             EraServer after = open(next, stays ? options.withListen(listening) : options, crossing);
+            after.recentEvents().inherit(before.recentEvents());
             LOG.info(
                     "replica {} goes on in era {} with the replicas {}",
                     id,

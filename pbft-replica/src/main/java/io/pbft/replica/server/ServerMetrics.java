@@ -1,5 +1,6 @@
 package io.pbft.replica.server;
 
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.micrometer.core.instrument.FunctionCounter;
 import io.micrometer.core.instrument.Gauge;
 import io.micrometer.core.instrument.binder.jvm.JvmGcMetrics;
@@ -132,6 +133,11 @@ final class ServerMetrics implements AutoCloseable {
     void leaves(Message message, long nanos) {
         agreement.leaves(message, nanos);
         stages.leaves(message);
+    }
+
+    /** Returns the cumulative agreement latency as JSON, for the status page. */
+    ObjectNode latencyTotals() {
+        return agreement.totals();
     }
 
     /** Where the time goes. */

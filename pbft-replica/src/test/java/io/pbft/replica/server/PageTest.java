@@ -3,7 +3,10 @@ package io.pbft.replica.server;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import io.pbft.protocol.ClusterConfig;
+import io.pbft.replica.server.admin.RecentEvents;
 import java.io.File;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -13,6 +16,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
@@ -38,10 +43,23 @@ class PageTest {
         assumeTrue(browser.isPresent(), "there is no chromium on the PATH: the page was not tried");
         ReplicaNews own = seen.get(0).news();
         assertThat(own).isNotNull();
+        RecentEvents events = new RecentEvents();
+        events.add(true, "<b>event</b> stays text");
+        AtomicInteger batches = new AtomicInteger();
+        Supplier<JsonNode> activity = () -> JsonNodeFactory.instance
+                .objectNode()
+                .put("batches", batches.incrementAndGet())
+                .put("latencySeconds", batches.get() * 0.025)
+                .set("events", events.toJson());
         AdminEndpoint.Sources sources = new AdminEndpoint.Sources(
-                own::status, () -> "", () -> own, () -> ClusterPicture.of(0, cluster, seen), () -> {
+                own::status,
+                () -> "",
+                () -> own,
+                () -> ClusterPicture.of(0, cluster, seen),
+                () -> {
                     throw new IllegalStateException("no backup is taken here");
-                });
+                },
+                activity);
         try (AdminEndpoint endpoint = AdminEndpoint.open(folder.resolve("admin.json"), 1, Optional.empty(), sources)) {
             List<String> command = new ArrayList<>(List.of(
                     browser.orElseThrow().toString(),
@@ -93,7 +111,10 @@ class PageTest {
         assertThat(look(seen, cluster))
                 .contains("The cluster serves, and cannot lose another replica.")
                 .contains("Replica 3 does not answer.")
-                .contains("1,234,567")
+                .contains("class=\"warn\"><b>Degraded: </b>", "<code>REPLICA_UNREACHABLE</code>")
+                .contains("1,234,567", "1,099.5 GB", "<b id=\"latency\">25</b>", "&lt;b&gt;event&lt;/b&gt; stays text")
                 .contains("&lt;i&gt;text&lt;/i&gt; stays text");
+        seen.set(2, Sighting.none(2, "host2:7000", "there is no connection with it"));
+        assertThat(look(seen, cluster)).contains("class=\"bad\"><b>Outage: </b>");
     }
 }

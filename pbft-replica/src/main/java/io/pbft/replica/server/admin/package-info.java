@@ -1,0 +1,2 @@
+/** Support for a replica's HTTP admin endpoint. */
+package io.pbft.replica.server.admin;
