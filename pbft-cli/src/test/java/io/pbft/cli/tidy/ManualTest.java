@@ -97,7 +97,7 @@ class ManualTest {
     void everythingThatTheDoctorSaysIsInTheRunbook() {
         String runbook = page("docs/runbook.md");
         assertThat(Finding.Kind.values())
-                .allSatisfy(kind -> assertThat(runbook).contains("\n| " + kind.sentence() + " | "));
+                .allSatisfy(kind -> assertThat(runbook).contains("\n| `" + kind + "` | " + kind.sentence() + " | "));
     }
 
     @Test
