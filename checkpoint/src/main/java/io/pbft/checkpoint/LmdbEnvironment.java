@@ -4,6 +4,7 @@ import io.pbft.checkpoint.StorageFailure.Part;
 import io.pbft.crypto.Bytes;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.function.Consumer;
@@ -33,8 +34,11 @@ final class LmdbEnvironment implements AutoCloseable {
     /** Beyond this a map is not believed to be wanted. */
     private static final long MAP_BYTES_MAX = 1L << 46;
 
-    /** Address space for a file that another process makes larger meanwhile. */
-    private static final long MAP_BYTES_BESIDE = 1L << 42;
+    /**
+     * Address space that a reader maps beyond the end of a file that another process is writing. It only has to cover
+     * the growth until the read transaction starts, because a transaction never sees pages that are added later.
+     */
+    private static final long READER_HEADROOM_BYTES = 4L << 30;
 
     /** From here on a JVM warns of the way in which LMDB's binding looks at memory, unless that is told to take the other one. */
     private static final int WARNING_JAVA = 24;
@@ -95,11 +99,11 @@ final class LmdbEnvironment implements AutoCloseable {
         LmdbLibrary.require(what + " " + folder.toAbsolutePath());
         try {
             Env<ByteBuffer> env = Env.create(new LmdbBuffers())
-                    .setMapSize(MAP_BYTES_BESIDE)
+                    .setMapSize(Files.size(folder.resolve(DATA_FILE)) + READER_HEADROOM_BYTES)
                     .setMaxDbs(databases)
                     .open(folder.toFile(), EnvFlags.MDB_NOTLS, EnvFlags.MDB_RDONLY_ENV);
             return new LmdbEnvironment(folder, what, null, env);
-        } catch (LmdbException e) {
+        } catch (LmdbException | IOException e) {
             throw failure("cannot be opened", what, folder, e);
         }
     }

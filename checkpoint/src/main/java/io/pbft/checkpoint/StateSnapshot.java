@@ -87,6 +87,11 @@ public final class StateSnapshot implements AutoCloseable {
         return root.count();
     }
 
+    /** Looks up a key in the system keyspace. */
+    public Optional<Bytes> systemEntry(Bytes key) {
+        return Optional.ofNullable(tables.entry(txn, StateTree.key(StateTree.SYSTEM, key)));
+    }
+
     /**
      * All entries, in the order of the tree. Each is checked, from the root down.
      *

@@ -76,6 +76,8 @@ class StateSnapshotTest {
                 StateSnapshot.open(folder, false, 10, first).orElseThrow()) {
             assertThat(entries(snapshot)).contains(new StateEntry(true, Bytes.utf8("T"), value(10, 1)));
             assertThat(StateRoot.of(snapshot.entries())).isEqualTo(first);
+            assertThat(snapshot.systemEntry(Bytes.utf8("T"))).contains(value(10, 1));
+            assertThat(snapshot.systemEntry(key(0))).isEmpty();
         }
         assertThat(StateSnapshot.open(folder, false, 20, first)).isEmpty();
         assertThat(StateSnapshot.open(folder, false, 30, last)).isEmpty();
@@ -88,7 +90,9 @@ class StateSnapshotTest {
             Digest stable = checkpoint(store, 10, 500);
             store.release(10, Set.of());
             checkpoint(store, 20, 500);
-            ChildProcess.Said said = ChildProcess.run("true", SnapshotChild.class, 1, folder, 10, stable.toHex());
+            // 256 GiB: half of the address space that a process has on arm64 kernels with 39-bit addresses.
+            String limit = "ulimit -v " + (256L << 20);
+            ChildProcess.Said said = ChildProcess.run(limit, SnapshotChild.class, 1, folder, 10, stable.toHex());
             assertThat(said.otherLines()).containsExactly("the same");
 
             long[] bytes = new long[2];
