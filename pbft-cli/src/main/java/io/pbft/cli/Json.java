@@ -3,6 +3,7 @@ package io.pbft.cli;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.pbft.cli.words.Screen;
 import io.pbft.crypto.Bytes;
 import java.io.PrintWriter;
 import java.nio.ByteBuffer;
@@ -31,11 +32,16 @@ final class Json {
 
     static void print(PrintWriter out, ObjectNode document) {
         try {
-            out.println(MAPPER.writeValueAsString(document));
+            out.println(escapeDelete(MAPPER.writeValueAsString(document)));
             out.flush();
         } catch (JsonProcessingException e) {
             throw new IllegalStateException("a tree of plain values was not written", e);
         }
+    }
+
+    /** Escapes DEL, which Jackson writes as is and which a terminal would be shown in a form that is not JSON. */
+    static String escapeDelete(String json) {
+        return json.replace("\177", "\\u007f");
     }
 
     /** {@code bytes} as text under {@code name} where they are text, otherwise in hexadecimal under {@code nameHex}. */
@@ -60,8 +66,13 @@ final class Json {
         }
     }
 
-    /** For a reader: quoted text, or hexadecimal where it is none. */
+    /** Formats bytes for people: like {@link #quote}, but on one line and with control characters escaped. */
     static String show(Bytes bytes) {
+        return Screen.line(quote(bytes));
+    }
+
+    /** Returns the bytes as quoted text, or in hexadecimal if they are not UTF-8. */
+    static String quote(Bytes bytes) {
         return text(bytes).map(text -> '"' + text + '"').orElse("0x" + bytes.toHex());
     }
 }

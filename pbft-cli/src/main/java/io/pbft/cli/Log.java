@@ -10,8 +10,10 @@ import ch.qos.logback.core.ConsoleAppender;
 import ch.qos.logback.core.LayoutBase;
 import ch.qos.logback.core.encoder.LayoutWrappingEncoder;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.pbft.cli.words.Screen;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -101,15 +103,20 @@ final class Log {
             line.append(time.indexOf('.') < 0 ? ".000Z " : "Z ");
             line.append(String.format("%-5s ", event.getLevel()));
             line.append(logger, logger.lastIndexOf('.') + 1, logger.length()).append(": ");
-            line.append(event.getFormattedMessage().replace('\n', ' '));
+            line.append(oneLine(event.getFormattedMessage()));
             for (IThrowableProxy at = event.getThrowableProxy(); at != null; at = at.getCause()) {
-                line.append(" <- ").append(at.getClassName()).append(": ").append(at.getMessage());
+                line.append(" <- ").append(at.getClassName()).append(": ").append(oneLine(at.getMessage()));
                 for (int i = 0; traces && i < at.getStackTraceElementProxyArray().length; i++) {
                     line.append(System.lineSeparator()).append("    ");
                     line.append(at.getStackTraceElementProxyArray()[i].getSTEAsString());
                 }
             }
             return line.append(System.lineSeparator()).toString();
+        }
+
+        /** Messages may quote clients and peers, which must not be able to forge lines or control a terminal. */
+        private static String oneLine(@Nullable String message) {
+            return Screen.line(String.valueOf(message).replace('\n', ' '));
         }
     }
 

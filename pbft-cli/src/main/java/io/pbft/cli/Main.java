@@ -1,12 +1,16 @@
 package io.pbft.cli;
 
 import io.pbft.cli.words.ExactWriter;
+import io.pbft.cli.words.Screen;
 import io.pbft.cli.words.Typed;
 import io.pbft.cli.words.Words;
+import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Path;
 import java.util.Objects;
+import java.util.Optional;
 import picocli.CommandLine;
+import picocli.CommandLine.ParseResult;
 import picocli.CommandLine.RunLast;
 
 /** Where the {@code pbft} command begins. */
@@ -30,14 +34,28 @@ public final class Main {
      * configuration, 3 not reachable or timed out with the outcome unknown.
      */
     public static int run(String... args) {
-        return run(
-                new PrintWriter(new ExactWriter(System.out), true),
-                new PrintWriter(new ExactWriter(System.err), true),
-                args);
+        ExactWriter err = new ExactWriter(System.err);
+        err.escapeControlCharacters();
+        return run(new StandardOutput(StandardOutput.stream()), new PrintWriter(err, true), args);
     }
 
     static int run(PrintWriter out, PrintWriter err, String... args) {
-        return commandLine().setOut(out).setErr(err).execute(Typed.withoutClusters(args));
+        int exit = commandLine().setOut(out).setErr(err).execute(Typed.withoutClusters(args));
+        Optional<IOException> failure = StandardOutput.failure(out).filter(e -> !StandardOutput.isClosedPipe(e));
+        if (failure.isEmpty() || exit > Exit.DOES_NOT_HOLD) {
+            return exit;
+        }
+        err.println("pbft: " + StandardOutput.message(failure.get())
+                + ". Any changes that the command made remain in effect");
+        return Exit.USAGE;
+    }
+
+    /** Keeps text from clients and replicas from controlling the terminal. Help is exempt, because it uses colors. */
+    private static void protectTerminal(ParseResult parsed) {
+        boolean help = parsed.asCommandLineList().stream().anyMatch(CommandLine::isUsageHelpRequested);
+        if (!help && parsed.commandSpec().commandLine().getOut() instanceof StandardOutput out && Screen.isTerminal()) {
+            out.escapeControlCharacters();
+        }
     }
 
     static CommandLine commandLine() {
@@ -54,6 +72,7 @@ public final class Main {
                 .setExpandAtFiles(false)
                 .setExecutionStrategy(parsed -> {
                     PbftCommand.setUpLog(parsed);
+                    protectTerminal(parsed);
                     return new RunLast().execute(parsed);
                 })
                 .setParameterExceptionHandler(failures)

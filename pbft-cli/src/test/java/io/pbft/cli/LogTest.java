@@ -13,6 +13,22 @@ import org.slf4j.LoggerFactory;
 
 class LogTest {
     @Test
+    void textLogEscapesControlCharacters() {
+        PrintStream before = System.err;
+        ByteArrayOutputStream log = new ByteArrayOutputStream();
+        System.setErr(new PrintStream(log, true, StandardCharsets.UTF_8));
+        try {
+            Log.setUp(Level.INFO, false, Log.Format.TEXT);
+            LoggerFactory.getLogger("a.b.Peer").warn("name \033[2J", new IllegalStateException("two\r\nlines"));
+        } finally {
+            System.setErr(before);
+            Log.setUp(Level.WARN, false, Log.Format.TEXT);
+        }
+        assertThat(log.toString(StandardCharsets.UTF_8))
+                .contains("Peer: name \\x1b[2J <- java.lang.IllegalStateException: two\\x0d lines");
+    }
+
+    @Test
     void jsonIsADocumentALine() throws Exception {
         PrintStream before = System.err;
         ByteArrayOutputStream said = new ByteArrayOutputStream();

@@ -11,8 +11,15 @@ public final class ExactWriter extends Writer {
     /** The first half of a character whose other half comes with the next call; 0: none. */
     private char half;
 
+    private boolean escapes;
+
     public ExactWriter(OutputStream out) {
         this.out = out;
+    }
+
+    /** Escapes control characters from now on, except for line breaks and tabs. See {@link Screen#text}. */
+    public void escapeControlCharacters() {
+        escapes = true;
     }
 
     @Override
@@ -23,7 +30,8 @@ public final class ExactWriter extends Writer {
         if (end > 0 && Character.isHighSurrogate(words.charAt(end - 1))) {
             half = words.charAt(--end);
         }
-        out.write(Words.bytes(words.substring(0, end)).toByteArray());
+        String complete = words.substring(0, end);
+        out.write(Words.bytes(escapes ? Screen.text(complete) : complete).toByteArray());
     }
 
     @Override
