@@ -1,23 +1,21 @@
 package io.pbft.cli;
 
+import io.pbft.cli.backup.EntryReader;
+import io.pbft.client.OperationFailedException;
 import io.pbft.client.PbftClient;
 import io.pbft.client.PbftException;
+import io.pbft.client.RejectedException;
 import io.pbft.client.Reply;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.NativeProvider;
-import io.pbft.protocol.kv.KvOperation;
-import java.io.BufferedReader;
 import java.io.IOException;
-import java.io.InputStreamReader;
-import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
+import java.util.Optional;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
-import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
@@ -28,8 +26,9 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "import",
         description = {
-            "Puts keys with their values, a JSON document a line, as pbft export prints them.",
-            "Other keys stay as they are. A line that cannot be read ends it; it may be given again from the start."
+            "Imports keys and values from JSON objects, as pbft export prints them. Other keys are not changed.",
+            "The objects may be on one line each, pretty-printed or in an array, in UTF-8 or UTF-16. The import stops"
+                    + " at the first invalid or rejected entry, and can safely be repeated."
         },
         footer = {"Examples:", "  pbft import --dir D all.jsonl", "  pbft export --dir OLD | pbft import --dir NEW"})
 final class ImportCommand implements Callable<Integer> {
@@ -46,81 +45,89 @@ final class ImportCommand implements Callable<Integer> {
     @Mixin
     private ClientIdentity identity;
 
-    @Parameters(index = "0", paramLabel = "FILE", arity = "0..1", description = "By default standard input.")
-    private @Nullable Path file;
+    @Parameters(
+            index = "0",
+            paramLabel = "FILE",
+            arity = "0..1",
+            defaultValue = "-",
+            description = "The file to import; standard input by default.")
+    private Path file;
 
     /** A put that was sent. */
     private record Sent(long line, int bytes, CompletableFuture<Reply> reply) {}
 
     private final Deque<Sent> outstanding = new ArrayDeque<>();
     private long outstandingBytes;
+    private long imported;
 
     @Override
     public Integer call() {
         NativeProvider.register();
-        long done;
+        InputFile input = new InputFile(file);
         try (PbftClient client = PbftClient.connect(identity.config().withDeadline(DEADLINE));
-                BufferedReader in = open()) {
-            done = read(client, in);
+                EntryReader entries = new EntryReader(input.open())) {
+            send(client, entries);
+        } catch (EntryReader.InvalidInput e) {
+            throw CliException.usage(e.getMessage() + ". " + progress() + " Correct the input and import it again", e);
         } catch (IOException e) {
-            throw CliException.usage(
-                    "cannot read " + (file == null ? "standard input" : file) + ": " + Failures.reason(e), e);
+            throw input.unreadable(e);
         }
-        spec.commandLine().getOut().println("imported " + Failures.count(done, "key"));
-        spec.commandLine().getOut().flush();
+        spec.commandLine().getOut().println("imported " + Failures.count(imported, "key"));
         return Exit.OK;
     }
 
-    private BufferedReader open() throws IOException {
-        return new BufferedReader(
-                new InputStreamReader(file == null ? System.in : Files.newInputStream(file), StandardCharsets.UTF_8));
-    }
-
-    private long read(PbftClient client, BufferedReader in) throws IOException {
+    private void send(PbftClient client, EntryReader entries) throws IOException {
         Passing passing = new Passing(spec.commandLine().getErr(), "imported", 0);
-        long number = 0;
         long puts = 0;
         long bytes = 0;
-        for (String line = in.readLine(); line != null; line = in.readLine()) {
-            number++;
-            if (!line.isBlank()) {
-                Bytes operation = operation(number, line);
+        try {
+            for (Optional<EntryReader.Entry> entry = entries.next(); entry.isPresent(); entry = entries.next()) {
+                Bytes operation = entry.get().put().encode();
                 settle(OUTSTANDING_MAX - 1, OUTSTANDING_BYTES_MAX - operation.size());
-                outstanding.add(new Sent(number, operation.size(), client.submit(operation)));
+                outstanding.add(new Sent(entry.get().line(), operation.size(), client.submit(operation)));
                 outstandingBytes += operation.size();
-                puts++;
                 bytes += operation.size();
-                passing.passed(puts, bytes);
+                passing.passed(++puts, bytes);
             }
+        } catch (IOException e) {
+            settle(0, 0);
+            throw e;
         }
         settle(0, 0);
-        return puts;
     }
 
-    private Bytes operation(long number, String line) {
-        try {
-            JsonLines.Entry entry = JsonLines.read(line);
-            return new KvOperation.Put(entry.key(), entry.value()).encode();
-        } catch (IllegalArgumentException e) {
-            settle(0, 0);
-            throw CliException.usage(
-                    "line " + number + ": " + e.getMessage() + "; all lines before it are imported", e);
-        }
-    }
-
-    /** Waits until no more than this is without an answer. */
+    /** Waits until at most {@code count} puts with at most {@code bytes} bytes are in flight. */
     private void settle(int count, long bytes) {
         while (outstanding.size() > count || (outstandingBytes > bytes && !outstanding.isEmpty())) {
             Sent first = outstanding.remove();
             outstandingBytes -= first.bytes();
             try {
                 PbftClient.await(first.reply());
+                imported++;
             } catch (PbftException e) {
-                throw CliException.unreachable(
-                        "line " + first.line() + ": " + e.getMessage()
-                                + "; what follows it may be imported or not: import it again, from this line on",
-                        e);
+                throw failure(first.line(), e);
             }
         }
+    }
+
+    private CliException failure(long line, PbftException cause) {
+        String what = "line " + line + ": " + cause.getMessage() + ". " + progress()
+                + (outstanding.isEmpty()
+                        ? ""
+                        : " Up to " + outstanding.size() + " later ones may have been imported too.");
+        if (cause instanceof OperationFailedException) {
+            return CliException.failed(what + " The service rejected this entry. Remove it from the input, or use"
+                    + " --client to select a client that may write it");
+        }
+        boolean transientFailure = Failures.exitCode(cause) == Exit.UNREACHABLE
+                || (cause instanceof RejectedException rejected
+                        && rejected.reason() == RejectedException.Reason.RESULTS_FULL);
+        return transientFailure
+                ? CliException.unreachable(what + " Run the import again when the cluster is available", cause)
+                : CliException.usage(what, cause);
+    }
+
+    private String progress() {
+        return "Imported " + Failures.count(imported, "key") + " before it.";
     }
 }

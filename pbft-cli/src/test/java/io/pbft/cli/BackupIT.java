@@ -97,7 +97,7 @@ class BackupIT {
                 "{\"key\":\"greeting\",\"value\":\"hi\"}\n\n{\"keyBase64\":\"AP8Q\",\"value\":\"\"}\n{\"key\":1}\n");
         CommandRun wrong = CommandRun.of("import", "--dir", dir, lines);
         assertThat(wrong.exit()).isEqualTo(2);
-        assertThat(wrong.err()).contains("line 4: expected a text \"key\"", "all lines before it are imported");
+        assertThat(wrong.err()).contains("line 4: \"key\" must be a string", "Imported 2 keys before it");
         assertThat(ask(dir, "get", "greeting")).isEqualTo("hi\n");
     }
 
