@@ -3,7 +3,6 @@ package io.pbft.cli;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.NativeProvider;
-import io.pbft.protocol.ClusterConfig;
 import io.pbft.replica.PlainText;
 import io.pbft.replica.server.BackupFile;
 import java.io.BufferedInputStream;
@@ -11,29 +10,36 @@ import java.io.DataInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.PrintWriter;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.time.Instant;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Optional;
 
 /** Reads a backup whole and holds it against what the replicas signed: for {@code pbft verify} and {@code pbft restore}. */
 final class BackupCheck {
-    private static final int BUFFER_BYTES = 1 << 20;
     private static final int BEGINNING_BYTES = 8;
+
+    /** Decompressors, by the magic number of their format. */
+    private static final Map<String, String> DECOMPRESSORS =
+            Map.of("1f8b", "gzip", "28b52ffd", "zstd", "fd377a58", "xz", "425a68", "bzip2", "04224d18", "lz4");
 
     private BackupCheck() {}
 
-    static boolean isBackup(Path file) {
-        if (!Files.isRegularFile(file)) {
-            return false;
-        }
-        try (InputStream in = Files.newInputStream(file)) {
-            return BackupFile.isOne(Bytes.wrap(in.readNBytes(BEGINNING_BYTES)));
-        } catch (IOException e) {
-            throw unreadable(file, e);
-        }
+    /**
+     * Returns whether {@code in} starts like a backup, without consuming it.
+     *
+     * @throws CliException if the input is compressed
+     */
+    static boolean isBackup(InputFile file, BufferedInputStream in) throws IOException {
+        Bytes start = InputFile.peek(in, BEGINNING_BYTES);
+        DECOMPRESSORS.forEach((magic, program) -> {
+            if (start.startsWith(Bytes.fromHex(magic))) {
+                throw CliException.usage(file + " is compressed. Decompress it first, or pipe the output of \""
+                        + program + " -dc\" into this command and pass - as the file");
+            }
+        });
+        return BackupFile.isOne(start);
     }
 
     /** What is in a backup, once all of it has been checked. */
@@ -46,29 +52,22 @@ final class BackupCheck {
      * @param sink takes the entries
      * @throws BackupFile.NotWhole when it is none, or not what was certified
      */
-    static Whole read(Path file, Optional<ClusterConfig> known, PrintWriter err, String doing, BackupFile.Sink sink) {
+    static Whole read(InputStream input, Optional<KnownEras> known, PrintWriter err, String doing, BackupFile.Sink sink)
+            throws IOException {
         NativeProvider.register();
-        try (DataInputStream in =
-                new DataInputStream(new BufferedInputStream(Files.newInputStream(file), BUFFER_BYTES))) {
-            BackupFile.Head head = BackupFile.readHead(in);
-            BackupFile.requireCertified(head, known.orElse(head.cluster()));
-            BackupFile.Passed passed = BackupFile.readEntries(in, head, new Passing(err, doing, head.entries()), sink);
-            return new Whole(head, passed);
-        } catch (IOException e) {
-            throw unreadable(file, e);
-        }
+        DataInputStream in = new DataInputStream(input);
+        BackupFile.Head head = BackupFile.readHead(in);
+        known.ifPresentOrElse(
+                eras -> BackupTrust.require(head, eras), () -> BackupFile.requireCertified(head, head.cluster()));
+        return new Whole(head, BackupFile.readEntries(in, head, new Passing(err, doing, head.entries()), sink));
     }
 
-    private static CliException unreadable(Path file, IOException e) {
-        return CliException.usage("cannot read " + file + ": " + Failures.reason(e), e);
-    }
-
-    static VerifyCommand.Finding of(Path file, Optional<ClusterConfig> known, PrintWriter err) {
+    static VerifyCommand.Finding of(InputStream in, Optional<KnownEras> known, PrintWriter err) throws IOException {
         ObjectNode document = Json.object();
         document.put("kind", "backup");
         Whole whole;
         try {
-            whole = read(file, known, err, "checked", entry -> {});
+            whole = read(in, known, err, "checked", entry -> {});
         } catch (BackupFile.NotWhole e) {
             document.put("valid", false);
             document.put("reason", e.getMessage());

@@ -31,7 +31,8 @@ import picocli.CommandLine.Spec;
         description = {
             "Copies the whole state, as it is at one moment, while the cluster works.",
             "It has everything that was executed before the command began, and is checked against the signatures of a"
-                    + " quorum of the replicas while it is written. Run it on the machine of a replica, as its user."
+                    + " quorum of the replicas while it is written. Run it on the machine of a replica, as its user.",
+            "If the replica is stopped, the backup ends at its last certified checkpoint and may lack recent writes."
         },
         footer = {
             "Examples:",
@@ -100,12 +101,12 @@ final class BackupCommand implements Callable<Integer> {
 
     private static BackupFile.Passed toOutput(Writing writing) {
         try {
-            OutputStream out = new BufferedOutputStream(System.out, BUFFER_BYTES);
+            OutputStream out = new BufferedOutputStream(StandardOutput.stream(), BUFFER_BYTES);
             BackupFile.Passed passed = writing.to(out);
             out.flush();
             return passed;
         } catch (IOException e) {
-            throw CliException.usage("standard output cannot be written: " + Failures.reason(e), e);
+            throw CliException.usage(StandardOutput.message(e), e);
         }
     }
 
@@ -124,6 +125,9 @@ final class BackupCommand implements Callable<Integer> {
                 channel.force(true);
             }
             Files.move(unfinished, file);
+            try (FileChannel directory = FileChannel.open(file.toAbsolutePath().resolveSibling(""))) {
+                directory.force(true);
+            }
             return passed;
         } catch (IOException e) {
             throw CliException.usage(
@@ -140,6 +144,7 @@ final class BackupCommand implements Callable<Integer> {
             ObjectNode document = Json.object();
             document.put("file", file.toString());
             document.put("replica", source.replica());
+            document.put("upToDate", source.upToDate());
             BackupCheck.describe(document, source.head(), passed);
             Json.print(out, document);
         } else {

@@ -1,11 +1,13 @@
 package io.pbft.cli;
 
+import io.pbft.checkpoint.JournalEntry;
 import io.pbft.checkpoint.StateSnapshot;
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.protocol.CheckpointCertificate;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.replica.server.AdminEndpoint;
 import io.pbft.replica.server.BackupFile;
+import io.pbft.replica.server.BackupHeads;
 import io.pbft.replica.server.CertifiedCheckpoint;
 import io.pbft.replica.server.FolderInspection;
 import io.pbft.replica.server.ReplicaFolder;
@@ -21,8 +23,9 @@ import java.util.concurrent.TimeUnit;
  * The replica of this machine whose state is backed up, and the checkpoint that it is taken at.
  *
  * @param state to be closed
+ * @param upToDate whether the checkpoint is known to include everything that the replica had executed
  */
-record BackupSource(int replica, BackupFile.Head head, StateSnapshot state) {
+record BackupSource(int replica, BackupFile.Head head, StateSnapshot state, boolean upToDate) {
     private static final Duration PATIENCE = Duration.ofSeconds(5);
 
     /** A cluster that executes little, but is never quiet, takes its time until the next checkpoint. */
@@ -45,7 +48,7 @@ record BackupSource(int replica, BackupFile.Head head, StateSnapshot state) {
                     + "; a backup is taken on the machine of a replica, by who may read its folder");
         }
         OptionalInt port = port(own);
-        return port.isPresent() ? ofRunning(cluster, id, own, port.getAsInt(), err) : ofStopped(cluster, id, own);
+        return port.isPresent() ? ofRunning(cluster, id, own, port.getAsInt(), err) : ofStopped(cluster, id, own, err);
     }
 
     private static int choose(ClusterFolder folder, ClusterConfig cluster) {
@@ -92,7 +95,7 @@ record BackupSource(int replica, BackupFile.Head head, StateSnapshot state) {
                     ? StateSnapshot.open(own.path(), true, stable.seq(), stable.state())
                     : Optional.empty();
             if (state.isPresent()) {
-                BackupFile.Head head = head(own, cluster, stable, state.get());
+                BackupFile.Head head = BackupHeads.of(own, cluster, stable, state.get());
                 if (!late && !BackupFile.isCertified(head)) {
                     // The replica has gone on to another era since it named the checkpoint.
                     state.get().close();
@@ -103,7 +106,7 @@ record BackupSource(int replica, BackupFile.Head head, StateSnapshot state) {
                             + ", and what was executed from there up to " + first.executed()
                             + " is not in this backup; see: pbft doctor");
                 }
-                return new BackupSource(id, head, state.get());
+                return new BackupSource(id, head, state.get(), whole);
             }
             if (late) {
                 throw CliException.unreachable("replica " + id + " holds no certified checkpoint; see: pbft doctor");
@@ -137,8 +140,9 @@ record BackupSource(int replica, BackupFile.Head head, StateSnapshot state) {
         }
     }
 
-    private static BackupSource ofStopped(ClusterConfig cluster, int id, ReplicaFolder own) {
-        CheckpointCertificate stable = FolderInspection.of(cluster, id, own).stable();
+    private static BackupSource ofStopped(ClusterConfig cluster, int id, ReplicaFolder own, PrintWriter err) {
+        FolderInspection inspection = FolderInspection.of(cluster, id, own);
+        CheckpointCertificate stable = inspection.stable();
         if (stable.seq() == 0) {
             throw CliException.failed("replica " + id + " has no certified checkpoint: start it, and ask again");
         }
@@ -146,12 +150,17 @@ record BackupSource(int replica, BackupFile.Head head, StateSnapshot state) {
                 .orElseThrow(() ->
                         new StorageFailure("replica " + id + " does not hold the state of checkpoint " + stable.seq()
                                 + ", which is the last one that it has a proof of; take another replica, with --id"));
-        return new BackupSource(id, head(own, cluster, stable, state), state);
+        err.println("pbft: warning: replica " + id + " is not running, so the backup ends at its last certified"
+                + " checkpoint, " + stable.seq() + ", and may lack acknowledged writes." + journalAfter(inspection)
+                + " For a complete backup, start the cluster and back up a running replica.");
+        return new BackupSource(id, BackupHeads.of(own, cluster, stable, state), state, false);
     }
 
-    /** The cluster's file here may be older than the era whose members have signed. */
-    private static BackupFile.Head head(
-            ReplicaFolder own, ClusterConfig cluster, CheckpointCertificate stable, StateSnapshot state) {
-        return new BackupFile.Head(own.newest(cluster), stable, state.size());
+    /** An empty journal proves nothing, because the other replicas may have continued after it stopped. */
+    private static String journalAfter(FolderInspection inspection) {
+        FolderInspection.Range proposals = inspection.promises().get(JournalEntry.Kind.PROPOSAL);
+        return proposals == null || proposals.last() <= inspection.stable().seq()
+                ? ""
+                : " Its journal has later requests, up to sequence number " + proposals.last() + ".";
     }
 }

@@ -29,6 +29,13 @@ final class ClientOptions {
             description = "Write the replicas' proof of the result to FILE, for pbft verify.")
     private @Nullable Path receipt;
 
+    @Option(
+            names = "--receipt-from-era",
+            paramLabel = "ERA",
+            description = "Make the receipt verifiable with a cluster.json of this era, by saving the changes since"
+                    + " then in FILE.eras (default: the era of the local cluster.json).")
+    private Optional<Long> receiptFromEra = Optional.empty();
+
     @Option(names = "--json", description = "Print one JSON document.")
     private boolean json;
 
@@ -42,6 +49,13 @@ final class ClientOptions {
 
     Optional<Path> receipt() {
         return Optional.ofNullable(receipt);
+    }
+
+    Optional<Long> receiptFromEra() {
+        if (receiptFromEra.isPresent() && (receipt == null || receiptFromEra.get() < 0)) {
+            throw CliException.usage("--receipt-from-era requires --receipt and an era of 0 or more");
+        }
+        return receiptFromEra;
     }
 
     String directory() {

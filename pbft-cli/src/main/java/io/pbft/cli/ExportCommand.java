@@ -9,7 +9,8 @@ import io.pbft.crypto.NativeProvider;
 import io.pbft.protocol.kv.KvOperation;
 import io.pbft.protocol.kv.KvResult;
 import io.pbft.replica.server.BackupFile;
-import java.io.BufferedWriter;
+import java.io.BufferedInputStream;
+import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -41,7 +42,9 @@ import picocli.CommandLine.Spec;
         })
 final class ExportCommand implements Callable<Integer> {
     private static final Duration PAGE_TIMEOUT = Duration.ofSeconds(60);
-    private static final int BUFFER_CHARS = 1 << 16;
+
+    /** Checking for a write error flushes the output, so it is not done for every line. */
+    private static final int LINES_PER_CHECK = 256;
 
     @Spec
     private CommandSpec spec;
@@ -52,7 +55,7 @@ final class ExportCommand implements Callable<Integer> {
     @Option(
             names = "--backup",
             paramLabel = "FILE",
-            description = "Print what a backup of this cluster holds, in no order; nobody is asked.")
+            description = "Export a backup of this cluster (- for standard input), offline and in no particular order.")
     private Optional<Path> backup = Optional.empty();
 
     @Parameters(
@@ -68,26 +71,29 @@ final class ExportCommand implements Callable<Integer> {
     @Override
     public Integer call() {
         NativeProvider.register();
-        // Not flushed with each line.
-        PrintWriter out = new PrintWriter(new BufferedWriter(spec.commandLine().getOut(), BUFFER_CHARS));
+        PrintWriter out = spec.commandLine().getOut();
         Bytes beginning = Words.bytes(prefix);
         if (backup.isPresent()) {
-            fromBackup(backup.get(), beginning, out);
+            fromBackup(new InputFile(backup.get()), beginning, out);
         } else {
             fromCluster(identity.config().withDeadline(PAGE_TIMEOUT), beginning, out);
         }
-        out.flush();
+        requireWritten(out);
         if (printed == 0) {
             spec.commandLine().getErr().println(KvCommand.noKeys(beginning, Json::show));
         }
         return Exit.OK;
     }
 
-    private void fromBackup(Path file, Bytes beginning, PrintWriter out) {
-        try {
+    private void fromBackup(InputFile file, Bytes beginning, PrintWriter out) {
+        ClusterFolder folder = identity.folder();
+        try (BufferedInputStream in = file.open()) {
+            if (!BackupCheck.isBackup(file, in)) {
+                throw CliException.failed(file + " is not a backup");
+            }
             BackupCheck.read(
-                    file,
-                    Optional.of(identity.folder().read()),
+                    in,
+                    Optional.of(KnownEras.around(folder.configFile(), folder.read())),
                     spec.commandLine().getErr(),
                     "exported",
                     entry -> {
@@ -99,6 +105,8 @@ final class ExportCommand implements Callable<Integer> {
             out.flush();
             throw CliException.failed(
                     "this backup cannot be used: " + e.getMessage() + "; nothing that was printed is certain");
+        } catch (IOException e) {
+            throw file.unreadable(e);
         }
     }
 
@@ -124,7 +132,16 @@ final class ExportCommand implements Callable<Integer> {
     }
 
     private void print(PrintWriter out, Bytes key, Bytes value) {
-        out.println(JsonLines.write(key, value));
-        printed++;
+        out.print(JsonLines.write(key, value) + System.lineSeparator());
+        if (++printed % LINES_PER_CHECK == 0) {
+            requireWritten(out);
+        }
+    }
+
+    /** A closed pipe is an error here, because the reader may take a partial export for a complete one. */
+    private static void requireWritten(PrintWriter out) {
+        StandardOutput.failure(out).ifPresent(failure -> {
+            throw CliException.usage(StandardOutput.message(failure), failure);
+        });
     }
 }

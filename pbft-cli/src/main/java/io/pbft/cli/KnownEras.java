@@ -2,72 +2,105 @@ package io.pbft.cli;
 
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.crypto.Ed25519;
+import io.pbft.protocol.Chain;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ConfigException;
+import io.pbft.protocol.Link;
 import io.pbft.replica.server.ReplicaFolder;
 import java.io.IOException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The replicas of a cluster's earlier eras, and of later ones than {@code cluster.json} knows, as far as they are written down
- * beside it. What replicas signed in an era is checked with their keys of then. Stateless.
+ * The configurations of a cluster that the user trusts: a {@code cluster.json}, and the configurations of other eras
+ * that commands and replicas have stored in the same directory. Signatures are verified with the keys of their era.
+ *
+ * @param given the content of {@code cluster.json}
+ * @param all {@code given}, followed by the other configurations
  */
-final class KnownEras {
+record KnownEras(ClusterConfig given, List<ClusterConfig> all, List<ReplicaFolder> replicas) {
     private static final Logger LOG = LoggerFactory.getLogger(KnownEras.class);
     private static final String PREFIX = "cluster.era-";
 
-    private KnownEras() {}
-
-    /** Where the {@code cluster.json} of an era stays once another one takes its place. */
+    /** Returns where the {@code cluster.json} of an era is retained after a newer one replaces it. */
     static Path file(Path directory, long era) {
-        return directory.resolve(PREFIX + era + ".json");
+        return directory.resolve(fileName(era));
     }
 
-    /** The cluster as it was in {@code era}; {@code known} where nothing here says how that was. */
-    static ClusterConfig find(Path configFile, ClusterConfig known, long era) {
-        if (era == known.era().number()) {
-            return known;
-        }
+    static String fileName(long era) {
+        return PREFIX + era + ".json";
+    }
+
+    static KnownEras read(Path configFile) {
+        return around(configFile, ClusterConfig.read(configFile, new Ed25519()));
+    }
+
+    static KnownEras around(Path configFile, ClusterConfig given) {
         Path directory = configFile.toAbsolutePath().resolveSibling("");
-        ClusterConfig nearest = era > known.era().number() ? known : null;
-        for (Path file : list(directory, PREFIX + "*.json")) {
-            ClusterConfig kept = read(file);
-            boolean helps = kept != null
-                    && kept.clusterId().equals(known.clusterId())
-                    && kept.era().number() <= era
-                    && (nearest == null || kept.era().number() > nearest.era().number());
-            nearest = helps ? kept : nearest;
+        List<Path> files = list(directory, PREFIX + "*.json");
+        List<ReplicaFolder> replicas = list(directory, "replica-*").stream()
+                .filter(Files::isDirectory)
+                .map(ReplicaFolder::new)
+                .toList();
+        Set<ClusterConfig> all = new LinkedHashSet<>(List.of(given));
+        for (ReplicaFolder replica : replicas) {
+            orSkip(() -> replica.newest(given)).ifPresent(all::add);
+            if (Files.exists(replica.firstCluster())) {
+                files.add(replica.firstCluster());
+            }
         }
-        if (nearest == null) {
-            return known;
+        for (Path file : files) {
+            orSkip(() -> ClusterConfig.read(file, new Ed25519()))
+                    .filter(kept -> kept.clusterId().equals(given.clusterId()))
+                    .ifPresent(all::add);
         }
-        for (Path folder : list(directory, "replica-*")) {
-            nearest = follow(folder, nearest, era);
-        }
-        return nearest.era().number() == era ? nearest : known;
+        return new KnownEras(given, List.copyOf(all), replicas);
     }
 
-    private static @org.jspecify.annotations.Nullable ClusterConfig read(Path file) {
-        try {
-            return ClusterConfig.read(file, new Ed25519());
-        } catch (ConfigException e) {
-            LOG.warn("{} is passed over: {}", file, e.getMessage());
-            return null;
-        }
+    /**
+     * Returns the configuration of {@code era}, if it is stored here or follows from an earlier one.
+     *
+     * @param history untrusted era transition proofs, which are verified before they are used
+     */
+    Optional<ClusterConfig> find(long era, Chain.Answer history) {
+        List<Link> links = history.links().stream()
+                .filter(link -> link.plan().plan().era() <= era)
+                .toList();
+        Chain.Answer upToEra = new Chain.Answer(links, history.successions());
+        return all.stream()
+                .filter(known -> known.era().number() <= era)
+                .sorted(Comparator.comparingLong(known -> era - known.era().number()))
+                .map(known -> Chain.follow(followLocalLinks(known, era), upToEra, new Ed25519())
+                        .proven())
+                .filter(reached -> reached.era().number() == era)
+                .findFirst();
     }
 
-    private static ClusterConfig follow(Path folder, ClusterConfig from, long era) {
+    private ClusterConfig followLocalLinks(ClusterConfig from, long era) {
+        ClusterConfig reached = from;
+        for (ReplicaFolder replica : replicas) {
+            ClusterConfig before = reached;
+            reached = orSkip(() -> replica.inEra(before, era)).orElse(before);
+        }
+        return reached;
+    }
+
+    private static Optional<ClusterConfig> orSkip(Supplier<ClusterConfig> reading) {
         try {
-            return new ReplicaFolder(folder).inEra(from, era);
-        } catch (StorageFailure e) {
-            LOG.warn("{} is passed over: {}", folder, e.getMessage());
-            return from;
+            return Optional.of(reading.get());
+        } catch (ConfigException | StorageFailure e) {
+            LOG.warn("Skipping an unreadable file: {}", e.getMessage());
+            return Optional.empty();
         }
     }
 
@@ -76,7 +109,7 @@ final class KnownEras {
         try (DirectoryStream<Path> files = Files.newDirectoryStream(directory, pattern)) {
             files.forEach(found::add);
         } catch (IOException e) {
-            LOG.debug("cannot list {}", directory, e);
+            LOG.debug("Cannot list {}", directory, e);
         }
         return found;
     }

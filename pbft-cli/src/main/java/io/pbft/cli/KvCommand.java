@@ -73,15 +73,16 @@ abstract class KvCommand implements Callable<Integer> {
         options.receipt().ifPresent(file -> requireWritable("--receipt", file));
         ReadMode mode = mode(options.receipt().isPresent());
         ClientConfig config = options.config().withCloseTimeout(CLOSE_TIMEOUT);
+        long fromEra = options.receiptFromEra().orElse(config.cluster().era().number());
         Reply reply;
         try (PbftClient client = PbftClient.connect(config)) {
             Bytes payload = operation.encode();
             reply = mode == ReadMode.FAST ? client.query(payload, mode) : client.call(payload);
         } catch (OperationFailedException e) {
-            write(e.receipt());
+            write(e.receipt(), config, fromEra);
             throw CliException.failed("the service refused it: " + e.getMessage());
         } catch (RejectedException e) {
-            write(e.receipt());
+            write(e.receipt(), config, fromEra);
             if (e.reason() == RejectedException.Reason.SESSION_IN_FUTURE
                     && e.receipt().isPresent()) {
                 throw CliException.usage(clockAhead(e.receipt().get().leaf().timeMillis()), e);
@@ -95,7 +96,7 @@ abstract class KvCommand implements Callable<Integer> {
             throw CliException.unreachable(
                     notReached("the outcome is unknown: it may have been executed, or may still be, at most once"), e);
         }
-        write(reply.receipt());
+        write(reply.receipt(), config, fromEra);
         ObjectNode document = Json.object();
         PrintWriter out = spec.commandLine().getOut();
         document.put("ok", true);
@@ -138,7 +139,7 @@ abstract class KvCommand implements Callable<Integer> {
     }
 
     /** A proof of something that was done is not thrown away because its file cannot be written: then it goes to the log. */
-    private void write(Optional<Receipt> receipt) {
+    private void write(Optional<Receipt> receipt, ClientConfig config, long fromEra) {
         Optional<Path> file = options.receipt();
         if (file.isEmpty()) {
             return;
@@ -153,6 +154,12 @@ abstract class KvCommand implements Callable<Integer> {
                     + ": " + e + ". The receipt, in hexadecimal: "
                     + receipt.get().encode().toHex());
         }
+        ReceiptHistory.save(
+                file.get(),
+                config,
+                fromEra,
+                receipt.get().era(),
+                spec.commandLine().getErr());
     }
 
     /** For whoever mistyped {@code prefix}, and would see nothing at all. */

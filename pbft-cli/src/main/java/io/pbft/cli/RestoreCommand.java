@@ -1,14 +1,18 @@
 package io.pbft.cli;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.pbft.crypto.Ed25519;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.replica.server.BackupFile;
 import io.pbft.replica.server.RestoredReplicas;
+import java.io.BufferedInputStream;
 import java.io.IOException;
+import java.io.InputStream;
 import java.io.PrintWriter;
+import java.nio.channels.Channels;
+import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.util.Optional;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
@@ -29,6 +33,7 @@ import picocli.CommandLine.Spec;
         footer = {
             "Examples:",
             "  pbft restore --dir NEW monday.backup",
+            "  zstd -dc monday.backup.zst | pbft restore --dir NEW -",
             "  pbft restore --dir NEW monday.backup --config OLD/cluster.json --clients 3 \\",
             "      --replica a.example:7000 --replica b.example:7000 \\",
             "      --replica c.example:7000 --replica d.example:7000",
@@ -36,6 +41,8 @@ import picocli.CommandLine.Spec;
             "For several machines, copy to each NEW/cluster.json and the folder replica-I of its own replica."
         })
 final class RestoreCommand implements Callable<Integer> {
+    private static final int BUFFER_BYTES = 1 << 20;
+
     /** So much takes a while to copy. */
     private static final long COPY_TOLD_BYTES = 100_000_000;
 
@@ -57,7 +64,7 @@ final class RestoreCommand implements Callable<Integer> {
     @Option(names = "--json", description = "Print one JSON document.")
     private boolean json;
 
-    @Parameters(index = "0", paramLabel = "FILE", description = "The backup.")
+    @Parameters(index = "0", paramLabel = "FILE", description = "The backup: a file, a pipe, or - for standard input.")
     private Path file;
 
     /** What was restored, and where the new cluster begins. */
@@ -65,34 +72,65 @@ final class RestoreCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        if (!Files.exists(file)) {
-            throw CliException.usage("there is no file " + file);
+        InputFile input = new InputFile(file);
+        try (BufferedInputStream in = input.open()) {
+            if (!BackupCheck.isBackup(input, in)) {
+                throw CliException.usage(input + " is no backup; pbft backup makes one");
+            }
+            Optional<KnownEras> known = config.map(KnownEras::read);
+            ClusterFolder folder = dir.folder();
+            ClusterFolder.Plan planned = plan.plan();
+            // The backup is read twice, so that nothing is created before all of it has been verified.
+            try (FileChannel copy = input.isRegularFile() ? FileChannel.open(file) : spool(in, folder.path())) {
+                read(copy, known, "checked", entry -> {});
+                Restored[] restored = new Restored[1];
+                ClusterConfig cluster =
+                        folder.create(planned, made -> restored[0] = restore(copy, folder, made, known));
+                print(folder, cluster, restored[0]);
+            }
+        } catch (IOException e) {
+            throw input.unreadable(e);
         }
-        if (!BackupCheck.isBackup(file)) {
-            throw CliException.usage(file + " is no backup; pbft backup makes one");
-        }
-        Optional<ClusterConfig> known = config.map(path -> ClusterConfig.read(path, new Ed25519()));
-        ClusterFolder folder = dir.folder();
-        ClusterFolder.Plan planned = plan.plan();
-        // Nothing is made of a backup that is not whole.
-        read(known, "checked", entry -> {});
-        Restored[] restored = new Restored[1];
-        ClusterConfig cluster = folder.create(planned, made -> restored[0] = restore(folder, made, known));
-        print(folder, cluster, restored[0]);
         return Exit.OK;
     }
 
-    private BackupCheck.Whole read(Optional<ClusterConfig> known, String doing, BackupFile.Sink sink) {
+    /** Copies a pipe to a private temporary file on the target's disk, because /tmp is often small or in memory. */
+    private static FileChannel spool(InputStream in, Path target) throws IOException {
+        Path directory = target.toAbsolutePath();
+        while (!Files.isDirectory(directory)) {
+            directory = directory.resolveSibling("");
+        }
+        FileChannel copy = null;
         try {
-            return BackupCheck.read(file, known, spec.commandLine().getErr(), doing, sink);
+            Path temporary = Files.createTempFile(directory, "restore", ".tmp");
+            copy = FileChannel.open(
+                    temporary, StandardOpenOption.READ, StandardOpenOption.WRITE, StandardOpenOption.DELETE_ON_CLOSE);
+            in.transferTo(Channels.newOutputStream(copy));
+            return copy;
+        } catch (IOException e) {
+            if (copy != null) {
+                copy.close();
+            }
+            throw CliException.usage(
+                    "cannot copy the piped backup to a temporary file in " + directory + ": " + Failures.reason(e)
+                            + ". The directory must be writable and have free space for the backup",
+                    e);
+        }
+    }
+
+    private BackupCheck.Whole read(FileChannel backup, Optional<KnownEras> known, String doing, BackupFile.Sink sink)
+            throws IOException {
+        InputStream in = new BufferedInputStream(Channels.newInputStream(backup.position(0)), BUFFER_BYTES);
+        try {
+            return BackupCheck.read(in, known, spec.commandLine().getErr(), doing, sink);
         } catch (BackupFile.NotWhole e) {
             throw CliException.failed("this backup cannot be used: " + e.getMessage());
         }
     }
 
-    private Restored restore(ClusterFolder folder, ClusterConfig cluster, Optional<ClusterConfig> known) {
+    private Restored restore(FileChannel copy, ClusterFolder folder, ClusterConfig cluster, Optional<KnownEras> known) {
         try (RestoredReplicas replicas = new RestoredReplicas(folder.path(), cluster)) {
-            BackupCheck.Whole backup = read(known, "restored", replicas::take);
+            BackupCheck.Whole backup = read(copy, known, "restored", replicas::take);
             if (backup.passed().bytes() >= COPY_TOLD_BYTES) {
                 spec.commandLine().getErr().println("copying the state to the other replicas");
                 spec.commandLine().getErr().flush();

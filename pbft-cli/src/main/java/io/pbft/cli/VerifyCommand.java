@@ -1,9 +1,11 @@
 package io.pbft.cli;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.pbft.cli.words.Screen;
 import io.pbft.client.Receipt;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Ed25519;
+import io.pbft.protocol.Chain;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Equivocation;
 import io.pbft.protocol.Era;
@@ -14,10 +16,10 @@ import io.pbft.protocol.Verifier;
 import io.pbft.protocol.Vote;
 import io.pbft.protocol.kv.KvOperation;
 import io.pbft.protocol.kv.KvResult;
+import java.io.BufferedInputStream;
 import java.io.IOException;
-import java.io.InputStream;
+import java.io.PrintWriter;
 import java.nio.file.Files;
-import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -61,7 +63,10 @@ final class VerifyCommand implements Callable<Integer> {
     @Option(names = "--json", description = "Print one JSON document.")
     private boolean json;
 
-    @Parameters(index = "0", paramLabel = "FILE", description = "A receipt, evidence or a backup.")
+    @Parameters(
+            index = "0",
+            paramLabel = "FILE",
+            description = "A receipt, evidence or a backup; - for standard input.")
     private Path file;
 
     /** What was found: the sentences for a reader, and the document for a program. */
@@ -77,55 +82,54 @@ final class VerifyCommand implements Callable<Integer> {
             throw CliException.usage(
                     file + " is a directory; expected a receipt, evidence or a backup, one file at a time");
         }
-        Optional<ClusterConfig> known = config.map(path -> ClusterConfig.read(path, new Ed25519()));
-        Finding finding;
-        if (BackupCheck.isBackup(file)) {
-            finding = BackupCheck.of(file, known, spec.commandLine().getErr());
-        } else {
-            ClusterConfig cluster = known.orElseThrow(() ->
-                    new ParameterException(spec.commandLine(), "Missing required option: '--config=cluster.json'"));
-            Bytes content = content();
-            finding = Equivocation.isOne(content) ? evidence(cluster, content) : receipt(cluster, content);
-        }
+        Finding finding = verify(new InputFile(file), config.map(KnownEras::read));
         if (json) {
             Json.print(spec.commandLine().getOut(), finding.document());
         } else {
-            finding.sentences().forEach(spec.commandLine().getOut()::println);
+            finding.sentences().stream()
+                    .map(Screen::line)
+                    .forEach(spec.commandLine().getOut()::println);
         }
         spec.commandLine().getOut().flush();
         return finding.valid() ? Exit.OK : Exit.DOES_NOT_HOLD;
     }
 
-    private Bytes content() {
-        try (InputStream in = Files.newInputStream(file)) {
-            byte[] content = in.readNBytes(FILE_BYTES_MAX + 1);
-            if (content.length > FILE_BYTES_MAX) {
-                throw CliException.usage(file + " is larger than any receipt or evidence can be");
+    private Finding verify(InputFile input, Optional<KnownEras> known) {
+        PrintWriter err = spec.commandLine().getErr();
+        try (BufferedInputStream in = input.open()) {
+            if (BackupCheck.isBackup(input, in)) {
+                return BackupCheck.of(in, known, err);
             }
-            return Bytes.wrap(content);
-        } catch (NoSuchFileException e) {
-            throw CliException.usage("there is no file " + file, e);
+            KnownEras eras = known.orElseThrow(() ->
+                    new ParameterException(spec.commandLine(), "Missing required option: '--config=cluster.json'"));
+            Bytes content = Bytes.wrap(in.readNBytes(FILE_BYTES_MAX + 1));
+            if (content.size() > FILE_BYTES_MAX) {
+                throw CliException.usage(input + " is larger than any receipt or evidence can be");
+            }
+            return Equivocation.isOne(content)
+                    ? evidence(eras, content)
+                    : receipt(signers(eras, content, ReceiptHistory.read(input, err)), content);
         } catch (IOException e) {
-            throw CliException.usage("cannot read " + file + ": " + Failures.reason(e), e);
+            throw input.unreadable(e);
         }
     }
 
-    /** The cluster in the era in which replicas signed this. */
-    private ClusterConfig of(long era, ClusterConfig known) {
-        return KnownEras.find(config.orElseThrow(), known, era);
-    }
-
-    private ClusterConfig signers(ClusterConfig known, Bytes receipt) {
+    /** Selects the configuration of the receipt's era, or else a known one in which the signers have the same keys. */
+    private static ClusterConfig signers(KnownEras known, Bytes content, Chain.Answer history) {
         try {
-            return of(Receipt.decode(receipt).era(), known);
+            Receipt receipt = Receipt.decode(content);
+            return known.find(receipt.era(), history)
+                    .or(() -> known.all().stream()
+                            .filter(cluster -> receipt.verify(cluster).valid())
+                            .findFirst())
+                    .orElse(known.given());
         } catch (Receipt.MalformedReceipt e) {
-            // The verdict says why.
-            return known;
+            // The verdict reports the cause.
+            return known.given();
         }
     }
 
-    private Finding receipt(ClusterConfig known, Bytes content) {
-        ClusterConfig cluster = signers(known, content);
+    private Finding receipt(ClusterConfig cluster, Bytes content) {
         ObjectNode document = Json.object();
         document.put("kind", "receipt");
         Receipt.Verdict verdict = Receipt.verify(cluster, new Ed25519(), content);
@@ -160,14 +164,15 @@ final class VerifyCommand implements Callable<Integer> {
                 document);
     }
 
-    private Finding evidence(ClusterConfig known, Bytes content) {
+    private Finding evidence(KnownEras known, Bytes content) {
         ObjectNode document = Json.object();
         document.put("kind", "evidence");
         String reason;
         try {
             Equivocation evidence = Equivocation.decode(content);
             document.put("accused", evidence.accused().toString());
-            ClusterConfig cluster = of(Math.max(0, Era.of(evidence.first())), known);
+            ClusterConfig cluster = known.find(Math.max(0, Era.of(evidence.first())), Chain.Answer.NONE)
+                    .orElse(known.given());
             if (evidence.verify(new Verifier(cluster, new Ed25519(), 0))) {
                 document.put("valid", true);
                 document.put("first", describe(evidence.first().statement()));
@@ -194,7 +199,7 @@ final class VerifyCommand implements Callable<Integer> {
 
     private static String describe(Statement statement) {
         if (statement instanceof Vote vote) {
-            return vote.type() + " of digest " + vote.digest().toHex() + " for view " + vote.view()
+            return vote.type() + " of digest " + vote.digest().toHex() + " for view " + Era.text(vote.view())
                     + ", sequence number " + vote.seq();
         }
         return statement.toString();
@@ -205,22 +210,22 @@ final class VerifyCommand implements Callable<Integer> {
         try {
             KvOperation operation = KvOperation.decode(payload);
             if (operation instanceof KvOperation.Put put) {
-                return "put " + Json.show(put.key()) + " " + Json.show(put.value());
+                return "put " + Json.quote(put.key()) + " " + Json.quote(put.value());
             }
             if (operation instanceof KvOperation.Get get) {
-                return "get " + Json.show(get.key());
+                return "get " + Json.quote(get.key());
             }
             if (operation instanceof KvOperation.Delete delete) {
-                return "delete " + Json.show(delete.key());
+                return "delete " + Json.quote(delete.key());
             }
             if (operation instanceof KvOperation.CompareAndSet cas) {
-                return "cas " + Json.show(cas.key()) + " "
-                        + cas.expected().map(Json::show).orElse("(absent)") + " " + Json.show(cas.value());
+                return "cas " + Json.quote(cas.key()) + " "
+                        + cas.expected().map(Json::quote).orElse("(absent)") + " " + Json.quote(cas.value());
             }
             if (operation instanceof KvOperation.Increment increment) {
-                return "incr " + Json.show(increment.key()) + " " + increment.by();
+                return "incr " + Json.quote(increment.key()) + " " + increment.by();
             }
-            return "scan " + Json.show(((KvOperation.Scan) operation).prefix());
+            return "scan " + Json.quote(((KvOperation.Scan) operation).prefix());
         } catch (MalformedMessage e) {
             return "0x" + payload.toHex();
         }
@@ -228,12 +233,12 @@ final class VerifyCommand implements Callable<Integer> {
 
     private static String result(Receipt receipt) {
         if (receipt.leaf().outcome() != Outcome.EXECUTED) {
-            return receipt.leaf().outcome() + " " + Json.show(receipt.result());
+            return receipt.leaf().outcome() + " " + Json.quote(receipt.result());
         }
         try {
             KvResult result = KvResult.decode(receipt.result());
             if (result instanceof KvResult.Value value) {
-                return value.value().map(Json::show).orElse("absent");
+                return value.value().map(Json::quote).orElse("absent");
             }
             if (result instanceof KvResult.Deleted deleted) {
                 return deleted.existed() ? "deleted" : "there was none";

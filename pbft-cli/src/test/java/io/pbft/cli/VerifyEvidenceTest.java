@@ -93,7 +93,11 @@ class VerifyEvidenceTest {
                 .replaceConfig(first.next(new Link(new Plan.Approved(plan, List.of()), border)));
         assertThat(verify(config, file(proof)).exit()).isZero();
         Files.delete(config.resolveSibling("cluster.era-0.json"));
-        assertThat(verify(config, file(proof)).exit()).isEqualTo(Exit.DOES_NOT_HOLD);
+        assertThat(verify(config, file(proof)).exit())
+                .as("replica directories also retain the first configuration")
+                .isZero();
+        Path alone = Files.copy(config, temp.resolve("cluster.json"));
+        assertThat(verify(alone, file(proof)).exit()).isEqualTo(Exit.DOES_NOT_HOLD);
     }
 
     private static PublicKey otherKey() {

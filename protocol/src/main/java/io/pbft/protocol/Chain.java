@@ -71,10 +71,14 @@ public final class Chain {
     }
 
     public static Bytes question(ClusterConfig known) {
+        return question(new Known(known.era().number(), known.administrators().configuration()));
+    }
+
+    public static Bytes question(Known known) {
         return Bytes.wrap(ByteBuffer.allocate(QUESTION_BYTES)
                 .put(QUESTION)
-                .putLong(known.era().number())
-                .putLong(known.administrators().configuration())
+                .putLong(known.era())
+                .putLong(known.configuration())
                 .array());
     }
 

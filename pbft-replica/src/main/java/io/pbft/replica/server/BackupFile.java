@@ -6,6 +6,7 @@ import io.pbft.checkpoint.StateSnapshot;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.Ed25519;
+import io.pbft.protocol.Chain;
 import io.pbft.protocol.CheckpointCertificate;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Codec;
@@ -25,6 +26,7 @@ import java.util.Arrays;
 import java.util.Iterator;
 import java.util.List;
 import java.util.NoSuchElementException;
+import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -32,9 +34,10 @@ import org.jspecify.annotations.Nullable;
  * of the replicas in {@code cluster.json} signed, or they are not those.
  *
  * <pre>
- *   "PBFTBKUP", version (1)
+ *   "PBFTBKUP", version (1): 1, or 2 if the backup has a history
  *   size (4), cluster.json
  *   size (4), the checkpoint's certificate, as in the protocol's messages
+ *   only in version 2: size (4), the era transition proofs as a {@link Chain} answer, their SHA-256 (32)
  *   how many entries (8)
  *   for each, in the order of the state's tree:  01: the application's, 02: the system's | size (2), key | size (4), value
  *   00
@@ -44,7 +47,8 @@ import org.jspecify.annotations.Nullable;
  */
 public final class BackupFile {
     private static final byte[] MAGIC = "PBFTBKUP".getBytes(StandardCharsets.US_ASCII);
-    private static final byte VERSION = 1;
+    private static final byte VERSION_PLAIN = 1;
+    private static final byte VERSION_WITH_HISTORY = 2;
 
     private static final int END = 0;
     private static final int APPLICATION = 1;
@@ -60,7 +64,7 @@ public final class BackupFile {
     public static final class NotWhole extends RuntimeException {
         private static final long serialVersionUID = 1L;
 
-        NotWhole(String message) {
+        public NotWhole(String message) {
             super(message);
         }
     }
@@ -75,8 +79,9 @@ public final class BackupFile {
      *
      * @param cluster as its file says: that names it and its replicas, and proves nothing
      * @param entries how many there are, those of the system included
+     * @param history consecutive era transition proofs, with which an earlier {@code cluster.json} verifies the backup
      */
-    public record Head(ClusterConfig cluster, CheckpointCertificate checkpoint, long entries) {}
+    public record Head(ClusterConfig cluster, CheckpointCertificate checkpoint, long entries, Chain.Answer history) {}
 
     /**
      * What passed.
@@ -102,15 +107,27 @@ public final class BackupFile {
     public static Passed write(OutputStream out, Head head, StateSnapshot state, Progress progress) throws IOException {
         DataOutputStream data = new DataOutputStream(out);
         data.write(MAGIC);
-        data.writeByte(VERSION);
+        Optional<Bytes> history = encode(head.history());
+        data.writeByte(history.isPresent() ? VERSION_WITH_HISTORY : VERSION_PLAIN);
         put(data, head.cluster().toJson().getBytes(StandardCharsets.UTF_8));
         put(data, Codec.encode(head.checkpoint()));
+        if (history.isPresent()) {
+            put(data, history.get().toByteArray());
+            data.write(Digest.of(history.get()).toBytes().toByteArray());
+        }
         data.writeLong(head.entries());
         Counting written = new Counting(state.entries(), progress, entry -> put(data, entry));
         require(head, written);
         data.writeByte(END);
         data.flush();
         return written.passed();
+    }
+
+    private static Optional<Bytes> encode(Chain.Answer history) {
+        return history.links().stream()
+                .findFirst()
+                .map(first -> new Chain.Known(first.plan().plan().era() - 1, 0))
+                .flatMap(start -> Chain.answer(start, history.links(), history.successions()));
     }
 
     private static void put(DataOutputStream out, byte[] content) throws IOException {
@@ -132,14 +149,25 @@ public final class BackupFile {
                 throw new NotWhole("it is no backup");
             }
             int version = in.readUnsignedByte();
-            if (version != VERSION) {
-                throw new NotWhole("it has format " + version + ", and this version reads format " + VERSION);
+            if (version != VERSION_PLAIN && version != VERSION_WITH_HISTORY) {
+                throw new NotWhole("it has format " + version + ", and this version reads formats 1 and 2");
             }
             ClusterConfig cluster = ClusterConfig.parse("cluster.json in the backup", content(in), new Ed25519());
-            return new Head(cluster, Codec.decodeCheckpointCertificate(Bytes.wrap(content(in))), in.readLong());
+            CheckpointCertificate checkpoint = Codec.decodeCheckpointCertificate(Bytes.wrap(content(in)));
+            Chain.Answer history = version == VERSION_WITH_HISTORY ? readHistory(in) : Chain.Answer.NONE;
+            return new Head(cluster, checkpoint, in.readLong(), history);
         } catch (MalformedMessage | ConfigException | EOFException e) {
             throw new NotWhole("its beginning is damaged: " + e.getMessage());
         }
+    }
+
+    /** The digest reveals corruption even if the verifier's configuration makes the history unnecessary. */
+    private static Chain.Answer readHistory(DataInputStream in) throws IOException {
+        Bytes history = Bytes.wrap(content(in));
+        if (!Digest.of(history).toBytes().equals(Bytes.wrap(in.readNBytes(Digest.SIZE)))) {
+            throw new NotWhole("its era history is corrupt");
+        }
+        return Chain.readAnswer(history);
     }
 
     private static byte[] content(DataInputStream in) throws IOException {
@@ -160,12 +188,17 @@ public final class BackupFile {
      * @throws NotWhole when not, with the reason
      */
     public static void requireCertified(Head head, ClusterConfig cluster) {
-        if (!head.cluster().clusterId().equals(cluster.clusterId())) {
-            throw new NotWhole("it is of cluster " + head.cluster().clusterId() + ", not of " + cluster.clusterId());
-        }
+        requireSameCluster(head, cluster);
         new Verifier(cluster, new Ed25519(), 0).verify(head.checkpoint()).ifPresent(why -> {
             throw new NotWhole("its certificate does not hold: " + why.reason() + ", " + why.detail());
         });
+    }
+
+    /** @throws NotWhole if the backup belongs to a different cluster */
+    public static void requireSameCluster(Head head, ClusterConfig cluster) {
+        if (!head.cluster().clusterId().equals(cluster.clusterId())) {
+            throw new NotWhole("it is of cluster " + head.cluster().clusterId() + ", not of " + cluster.clusterId());
+        }
     }
 
     /** Whether the replicas that a backup names have signed for its checkpoint. */
