@@ -6,6 +6,7 @@ import io.pbft.checkpoint.JournalFormat.RecordHead;
 import io.pbft.checkpoint.JournalFormat.SegmentHead;
 import io.pbft.checkpoint.JournalMark.Mark;
 import io.pbft.crypto.Bytes;
+import io.pbft.protocol.Era;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -336,7 +337,8 @@ final class JournalScan {
                     segment,
                     path,
                     number,
-                    place.kind() + " of sequence number " + place.seq() + " in view " + place.view() + " is damaged",
+                    place.kind() + " of sequence number " + place.seq() + " in view " + Era.text(place.view())
+                            + " is damaged",
                     Optional.of(place)));
         }
         if (group.cut()) {

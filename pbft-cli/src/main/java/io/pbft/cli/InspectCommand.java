@@ -5,6 +5,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.google.errorprone.annotations.FormatMethod;
 import io.pbft.protocol.Checkpoint;
 import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.Era;
 import io.pbft.protocol.NodeId;
 import io.pbft.replica.server.FolderInspection;
 import io.pbft.replica.server.ReplicaFolder;
@@ -73,6 +74,7 @@ final class InspectCommand implements Callable<Integer> {
         document.put("id", id).put("folder", folder.path().toString());
         document.put("neverStarted", found.neverStarted()).put("rejoining", found.rejoining());
         document.put("view", found.view()).put("viewLeftFor", found.viewLeftFor());
+        document.put("era", Era.of(found.view())).put("viewInEra", Era.within(found.view()));
         document.putObject("window").put("low", found.stable().seq()).put("high", high);
         ObjectNode stable = document.putObject("stable");
         stable.put("seq", found.stable().seq())
@@ -110,9 +112,9 @@ final class InspectCommand implements Callable<Integer> {
         line(out, "replica %d in %s%s", id, folder.path(), note(found));
         line(
                 out,
-                "view      %d%s",
-                found.view(),
-                found.viewLeftFor() > found.view() ? ", left for view " + found.viewLeftFor() : "");
+                "view      %s%s",
+                Era.text(found.view()),
+                found.viewLeftFor() > found.view() ? ", left for view " + Era.text(found.viewLeftFor()) : "");
         line(
                 out,
                 "stable    %d, state root %s, signed by replicas %s",

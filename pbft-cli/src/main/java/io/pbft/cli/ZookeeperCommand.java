@@ -2,6 +2,7 @@ package io.pbft.cli;
 
 import io.pbft.client.ClientConfig;
 import io.pbft.crypto.NativeProvider;
+import io.pbft.protocol.Addresses;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.NodeId;
 import io.pbft.zookeeper.ZookeeperFrontEnd;
@@ -67,8 +68,10 @@ final class ZookeeperCommand implements Callable<Integer> {
                 () -> {
                     try (ZookeeperFrontEnd frontEnd = start(config, address)) {
                         PrintWriter out = spec.commandLine().getOut();
-                        out.println("programs that speak ZooKeeper's protocol connect to " + asked.getHostString() + ":"
-                                + frontEnd.address().getPort());
+                        out.println("programs that speak ZooKeeper's protocol connect to "
+                                + Addresses.format(
+                                        asked.getHostString(),
+                                        frontEnd.address().getPort()));
                         out.flush();
                         var unused = frontEnd.ended()
                                 .whenComplete((done, why) -> end.complete(why == null ? Exit.OK : failed(why)));
@@ -98,8 +101,8 @@ final class ZookeeperCommand implements Callable<Integer> {
             return ZookeeperFrontEnd.start(config, address);
         } catch (IOException e) {
             throw CliException.usage(
-                    "--listen: cannot listen on " + address.getHostString() + ":" + address.getPort() + ": "
-                            + e.getMessage() + "; where another program serves there, choose another port",
+                    "--listen: cannot listen on " + Addresses.format(address) + ": " + e.getMessage()
+                            + "; where another program serves there, choose another port",
                     e);
         }
     }

@@ -1,6 +1,7 @@
 package io.pbft.client;
 
 import io.pbft.client.core.ClientReport;
+import io.pbft.protocol.Era;
 import java.util.Map;
 import java.util.TreeMap;
 
@@ -46,6 +47,6 @@ public final class ClientStatus {
 
     @Override
     public String toString() {
-        return "view " + view() + ", " + waiting() + " waiting, " + outstanding() + " outstanding";
+        return "view " + Era.text(view()) + ", " + waiting() + " waiting, " + outstanding() + " outstanding";
     }
 }

@@ -235,7 +235,7 @@ public final class Recovery {
 
     private void requirePlace(JournalEntry entry, long seq, long view) {
         if (entry.seq() != seq || entry.view() != view) {
-            throw damaged(name(entry), "it is about sequence number " + seq + " in view " + view);
+            throw damaged(name(entry), "it is about sequence number " + seq + " in view " + Era.text(view));
         }
     }
 
@@ -248,7 +248,7 @@ public final class Recovery {
     }
 
     private static String name(JournalEntry entry) {
-        return entry.kind() + " at sequence number " + entry.seq() + ", view " + entry.view();
+        return entry.kind() + " at sequence number " + entry.seq() + ", view " + Era.text(entry.view());
     }
 
     private StorageFailure damaged(String what, String why) {

@@ -47,7 +47,7 @@ public record ClusterConfig(
     /** A replica, where it listens, and the key that it signs and authenticates with. */
     public record ReplicaInfo(int id, String host, int port, PublicKey publicKey) {
         public String address() {
-            return host + ":" + port;
+            return Addresses.format(host, port);
         }
     }
 

@@ -68,13 +68,14 @@ final class ClusterConfigRules {
                 throw new ConfigException(
                         file, path + ".port", "expected a port from 1 to 65535, found " + replica.port());
             }
-            String twin = addresses.putIfAbsent(replica.address(), path);
+            // Plans are checked during execution, so this rule and its message must be the same in every version.
+            String address = replica.host() + ":" + replica.port();
+            String twin = addresses.putIfAbsent(address, path);
             if (twin != null) {
                 throw new ConfigException(
                         file,
                         path,
-                        "expected an address of its own, found " + replica.address() + ", which is also " + twin
-                                + "'s");
+                        "expected an address of its own, found " + address + ", which is also " + twin + "'s");
             }
             key(file, path, keys, replica.publicKey());
         }

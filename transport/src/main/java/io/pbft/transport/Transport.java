@@ -17,6 +17,7 @@ import io.netty.handler.ssl.SslHandler;
 import io.netty.util.concurrent.GlobalEventExecutor;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.PublicKey;
+import io.pbft.protocol.Addresses;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.NodeId;
 import java.net.InetAddress;
@@ -349,8 +350,7 @@ public final class Transport implements AutoCloseable {
                 ? "the host name cannot be resolved"
                 : String.valueOf(cause.getMessage());
         return new TransportException(
-                config.self() + " cannot listen on " + address.getHostString() + ":" + address.getPort() + ": " + reason
-                        + ". " + advice,
+                config.self() + " cannot listen on " + Addresses.format(address) + ": " + reason + ". " + advice,
                 cause);
     }
 

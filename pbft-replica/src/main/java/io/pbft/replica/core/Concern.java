@@ -1,5 +1,6 @@
 package io.pbft.replica.core;
 
+import io.pbft.protocol.Era;
 import java.util.Locale;
 
 /**
@@ -42,10 +43,11 @@ public record Concern(Kind kind, int replica, long amount) {
                         Math.abs(amount) / 1_000.0,
                         amount > 0 ? "ahead of" : "behind");
             case LEFT_ALONE ->
-                "replica " + replica + " left its view alone: it has no vote until the others reach view " + amount;
+                "replica " + replica + " left its view alone: it has no vote until the others reach view "
+                        + Era.text(amount);
             case STATE_DIFFERS ->
                 "replica " + replica + " has another state at checkpoint " + amount + ", and no quorum has one";
-            case SLOW -> "replica " + replica + " was slow as the primary of view " + amount;
+            case SLOW -> "replica " + replica + " was slow as the primary of view " + Era.text(amount);
             case AWAITED -> "replica " + replica + " is to join, and has not said that it has the state";
         };
     }

@@ -2,6 +2,7 @@ package io.pbft.replica.core;
 
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.Batch;
+import io.pbft.protocol.Era;
 import io.pbft.protocol.NewView;
 import io.pbft.protocol.PrePrepare;
 import io.pbft.protocol.PreparedCertificate;
@@ -110,7 +111,7 @@ final class ViewChanger {
             }
         }
         if (count >= state.quorum.weak() && state.status() != ReplicaReport.Status.REJOINING) {
-            state.note(out, CoreEvent.JOINED_VIEW_CHANGE, state.lastExecuted, "view " + smallest);
+            state.note(out, CoreEvent.JOINED_VIEW_CHANGE, state.lastExecuted, "view " + Era.text(smallest));
             leaveView(smallest, "f + 1 replicas want a later view", out);
         }
     }
@@ -248,7 +249,10 @@ final class ViewChanger {
         if (!proposes(newView, plan)) {
             state.ignore("NEW-VIEW that does not follow from its VIEW-CHANGEs");
             state.note(
-                    out, CoreEvent.PRIMARY_SUSPECTED, state.lastExecuted, "wrong NEW-VIEW for view " + newView.view());
+                    out,
+                    CoreEvent.PRIMARY_SUSPECTED,
+                    state.lastExecuted,
+                    "wrong NEW-VIEW for view " + Era.text(newView.view()));
             if (state.status() != ReplicaReport.Status.REJOINING) {
                 leaveView(newView.view() + 1, "the NEW-VIEW does not follow from its VIEW-CHANGEs", out);
             }
@@ -425,7 +429,7 @@ final class ViewChanger {
     private void watchViewChange(Effects out) {
         String reason = newViewTimer.expired();
         if (reason != null) {
-            state.note(out, CoreEvent.VIEW_CHANGE_TIMED_OUT, state.lastExecuted, "view " + state.view());
+            state.note(out, CoreEvent.VIEW_CHANGE_TIMED_OUT, state.lastExecuted, "view " + Era.text(state.view()));
             leaveView(state.view() + 1, reason, out);
         }
     }

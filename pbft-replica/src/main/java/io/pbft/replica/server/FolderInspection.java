@@ -131,7 +131,7 @@ public record FolderInspection(
         void read(JournalEntry entry) {
             Range none = new Range(0, Long.MAX_VALUE, 0);
             promises.put(entry.kind(), promises.getOrDefault(entry.kind(), none).with(entry.seq()));
-            String name = entry.kind() + " of sequence number " + entry.seq() + " in view " + entry.view();
+            String name = entry.kind() + " of sequence number " + entry.seq() + " in view " + Era.text(entry.view());
             try {
                 take(entry).ifPresent(rejected -> damages.add(name + " does not verify: " + rejected.reason()));
             } catch (MalformedMessage | ClassCastException e) {

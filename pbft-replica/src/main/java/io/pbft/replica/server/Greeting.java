@@ -65,7 +65,8 @@ final class Greeting {
     static Greeting of(ClusterConfig cluster, Terms now, Founders founders) {
         Map<String, String> values = new TreeMap<>();
         for (ReplicaInfo replica : cluster.replicas()) {
-            values.put("replica." + replica.id(), replica.address());
+            // Replicas of every version compare this text, so an IPv6 address has no brackets here.
+            values.put("replica." + replica.id(), replica.host() + ":" + replica.port());
         }
         for (RecordComponent parameter : ProtocolParameters.class.getRecordComponents()) {
             values.put("parameters." + parameter.getName(), value(cluster.parameters(), parameter));

@@ -6,6 +6,7 @@ import io.pbft.protocol.Checkpoint;
 import io.pbft.protocol.CheckpointCertificate;
 import io.pbft.protocol.Commit;
 import io.pbft.protocol.Decision;
+import io.pbft.protocol.Era;
 import io.pbft.protocol.Message;
 import io.pbft.protocol.MessageType;
 import io.pbft.protocol.NewView;
@@ -143,12 +144,12 @@ public final class OwnVotes {
 
     private void check(NewView newView) {
         if (newView.replica() == self && newView.view() > viewBegun) {
-            throw lost("a NEW-VIEW of its own for view " + newView.view());
+            throw lost("a NEW-VIEW of its own for view " + Era.text(newView.view()));
         }
         for (Signed<ViewChange> part : newView.viewChanges()) {
             ViewChange viewChange = part.statement();
             if (viewChange.replica() == self && viewChange.view() > viewAsked) {
-                throw lost("a VIEW-CHANGE of its own for view " + viewChange.view());
+                throw lost("a VIEW-CHANGE of its own for view " + Era.text(viewChange.view()));
             }
             check(viewChange);
         }
@@ -184,7 +185,7 @@ public final class OwnVotes {
         }
         TreeMap<Long, Long> votes = known.get(type);
         if (votes == null || votes.getOrDefault(seq, -1L) < view) {
-            throw lost("a " + type + " of its own for sequence number " + seq + " in view " + view);
+            throw lost("a " + type + " of its own for sequence number " + seq + " in view " + Era.text(view));
         }
     }
 

@@ -1,5 +1,6 @@
 package io.pbft.replica.server;
 
+import io.pbft.protocol.Addresses;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ConfigException;
 import java.io.IOException;
@@ -154,11 +155,8 @@ public record ReplicaFolder(Path path) {
             return Optional.empty();
         }
         try {
-            String address = Files.readString(joins()).strip();
-            int colon = address.lastIndexOf(':');
-            return Optional.of(InetSocketAddress.createUnresolved(
-                    address.substring(0, colon), Integer.parseInt(address.substring(colon + 1))));
-        } catch (IOException | IllegalArgumentException | IndexOutOfBoundsException e) {
+            return Optional.of(Addresses.parse(Files.readString(joins()).strip()));
+        } catch (IOException | IllegalArgumentException e) {
             throw new ConfigException(
                     joins().toString(), "", "expected the replica's host and port, such as 10.0.0.5:7000: " + e);
         }
