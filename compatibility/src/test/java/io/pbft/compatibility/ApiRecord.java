@@ -1,14 +1,15 @@
 package io.pbft.compatibility;
 
-import io.pbft.simulator.junit.SimulatedCluster;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
-import java.io.UncheckedIOException;
+import java.net.JarURLConnection;
 import java.net.URISyntaxException;
+import java.net.URL;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.LocalDateTime;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -28,24 +29,14 @@ import org.objectweb.asm.MethodVisitor;
 import org.objectweb.asm.Opcodes;
 
 /**
- * The signatures of a release: what is promised and the types that it mentions, without code and without what is private, in one
- * jar that a compiler and a comparing tool take like the real ones.
- *
- * <p>{@code main} makes one of the classes that it runs with, when a release is made.
+ * Reads and writes the API baseline of a release. A baseline is a jar with the API types and the types that their signatures
+ * mention, stripped of code and private members. Both javac and japicmp accept it in place of the real jars.
  */
 final class ApiRecord {
-    /** The release from which on programs go on working. */
-    static final String FIRST_RELEASE = "api-0.1.0.jar";
+    /** The releases that have a baseline, oldest first. */
+    static final List<String> RELEASES = List.of("0.1.0", "0.2.0");
 
-    /** A class of each library. */
-    private static final List<Class<?>> LIBRARIES = List.of(
-            io.pbft.crypto.Bytes.class,
-            io.pbft.protocol.ClusterConfig.class,
-            io.pbft.transport.Transport.class,
-            io.pbft.checkpoint.State.class,
-            io.pbft.replica.StateMachine.class,
-            io.pbft.client.PbftClient.class,
-            SimulatedCluster.class);
+    private static final String ROOT_PACKAGE = "io/pbft/";
 
     /** A type of ours in a descriptor or a generic signature. */
     private static final Pattern TYPE = Pattern.compile("L(io/pbft/[\\w/$]+)");
@@ -54,9 +45,16 @@ final class ApiRecord {
 
     private ApiRecord() {}
 
-    /** Writes the signatures of today's libraries into the file that the only argument names. */
+    /**
+     * Writes a baseline. The first argument names the output file. The remaining arguments are the release's jars or class
+     * directories; without them, the class path is recorded.
+     */
     public static void main(String[] args) throws IOException {
-        Files.write(Path.of(args[0]), jar(signatures(todaysClasses(), Set.of())));
+        Map<String, byte[]> classes = args.length == 1 ? todaysClasses() : new TreeMap<>();
+        for (int i = 1; i < args.length; i++) {
+            classes.putAll(read(Path.of(args[i])));
+        }
+        Files.write(Path.of(args[0]), jar(signatures(classes, Set.of())));
     }
 
     /**
@@ -76,35 +74,35 @@ final class ApiRecord {
         return signatures;
     }
 
-    /** Name of the entry -> class file, of all libraries, out of their jars or folders, wherever this runs. */
-    static Map<String, byte[]> todaysClasses() {
+    /** Returns the project's class files on the class path, by entry name. */
+    static Map<String, byte[]> todaysClasses() throws IOException {
         Map<String, byte[]> classes = new TreeMap<>();
-        for (Class<?> library : LIBRARIES) {
+        for (URL root : Collections.list(ApiRecord.class.getClassLoader().getResources(ROOT_PACKAGE))) {
             try {
-                Path place = Path.of(library.getProtectionDomain()
-                        .getCodeSource()
-                        .getLocation()
-                        .toURI());
-                classes.putAll(Files.isDirectory(place) ? inFolder(place) : inJar(Files.newInputStream(place)));
-            } catch (IOException e) {
-                throw new UncheckedIOException(e);
+                classes.putAll(read(
+                        root.openConnection() instanceof JarURLConnection jar
+                                ? Path.of(jar.getJarFileURL().toURI())
+                                : Path.of(root.toURI().resolve("../.."))));
             } catch (URISyntaxException e) {
-                throw new IllegalStateException(e);
+                throw new IOException(e);
             }
         }
         return classes;
     }
 
-    static Map<String, byte[]> recorded() {
-        try {
-            InputStream in = ApiRecord.class.getResourceAsStream(FIRST_RELEASE);
-            if (in == null) {
-                throw new IllegalStateException("the record " + FIRST_RELEASE + " is missing");
-            }
-            return inJar(in);
-        } catch (IOException e) {
-            throw new UncheckedIOException(e);
+    static Map<String, byte[]> recorded(String release) throws IOException {
+        String name = "api-" + release + ".jar";
+        InputStream in = ApiRecord.class.getResourceAsStream(name);
+        if (in == null) {
+            throw new IOException("The API baseline " + name + " is missing.");
         }
+        return inJar(in);
+    }
+
+    private static Map<String, byte[]> read(Path jarOrDirectory) throws IOException {
+        return Files.isDirectory(jarOrDirectory)
+                ? inFolder(jarOrDirectory)
+                : inJar(Files.newInputStream(jarOrDirectory));
     }
 
     /** The types that signatures of promised types name, promised or not, as binary names. */
@@ -185,7 +183,7 @@ final class ApiRecord {
         Map<String, byte[]> classes = new TreeMap<>();
         try (ZipInputStream in = new ZipInputStream(jar)) {
             for (ZipEntry entry = in.getNextEntry(); entry != null; entry = in.getNextEntry()) {
-                if (isOurs(entry.getName())) {
+                if (entry.getName().startsWith(ROOT_PACKAGE) && isOurs(entry.getName())) {
                     classes.put(entry.getName(), in.readAllBytes());
                 }
             }

@@ -17,6 +17,9 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
+import org.junit.jupiter.params.provider.ValueSource;
 import org.objectweb.asm.ClassReader;
 import org.objectweb.asm.ClassVisitor;
 import org.objectweb.asm.ClassWriter;
@@ -24,33 +27,58 @@ import org.objectweb.asm.MethodVisitor;
 import org.objectweb.asm.Opcodes;
 
 /**
- * A program that was written against a release compiles and runs with what is here. When this fails, a signature of that release
- * has changed: leave it as it was, and add the new one beside it.
+ * Checks that programs written against any release still compile and link. If this test fails, restore the old signature and
+ * add the new one alongside it.
  */
 class ApiTest {
     private static final Pattern ROW = Pattern.compile("^\\| `(?<package>io\\.pbft[\\w.]*)` \\| (?<types>[^|]*)\\|");
-    private static final Pattern ANNOUNCEMENT = Pattern.compile("^- `(?<package>io\\.pbft[\\w.]*)`: (?<types>.*)");
     private static final Pattern NAME = Pattern.compile("`(\\w+)`");
     private static final Pattern IMPORT =
             Pattern.compile("^import (?:static )?(io\\.pbft\\.[a-z.]+[A-Z]\\w+)", Pattern.MULTILINE);
 
-    @Test
-    void nothingOfTheFirstReleaseHasChanged() throws IOException {
-        assertThat(ApiComparison.breaks(ApiRecord.recorded(), ApiRecord.todaysClasses()))
+    static List<String> releases() {
+        return ApiRecord.RELEASES;
+    }
+
+    @ParameterizedTest
+    @MethodSource("releases")
+    void releasedApiIsUnchanged(String release) throws IOException {
+        assertThat(ApiComparison.breaks(ApiRecord.recorded(release), ApiRecord.todaysClasses()))
                 .isEmpty();
     }
 
-    /** Readers are told what the comparison holds. */
+    /** An entry that is misspelled, or whose module is not on the class path, would never reach a baseline. */
     @Test
-    void thePromiseIsWhatTheDocumentationSays() throws IOException {
-        assertThat(documented(ROW)).isEqualTo(PublicApi.PROMISED);
-        assertThat(documented(ANNOUNCEMENT)).isEqualTo(PublicApi.ANNOUNCED);
+    void everyListedTypeExists() throws IOException {
+        Set<String> found = ApiRecord.promised(ApiRecord.todaysClasses());
+        PublicApi.PROMISED.forEach((name, types) -> {
+            assertThat(found).as(name).anyMatch(type -> type.matches(Pattern.quote(name) + "\\.[^.]+"));
+            types.forEach(type -> assertThat(found).contains(name + "." + type));
+        });
     }
 
-    private static Map<String, Set<String>> documented(Pattern pattern) throws IOException {
+    @ParameterizedTest
+    @ValueSource(
+            strings = {
+                "io.pbft.replica.Releases",
+                "io.pbft.protocol.Emitted",
+                "io.pbft.protocol.Era",
+                "io.pbft.spring.PbftProperties",
+                "io.pbft.micrometer.ReplicaMetrics",
+                "io.pbft.testing.TestCluster",
+                "io.pbft.zookeeper.ZookeeperFrontEnd"
+            })
+    void removalOfATypeAddedInTheSecondReleaseIsDetected(String type) throws IOException {
+        Map<String, byte[]> classes = ApiRecord.todaysClasses();
+        classes.remove(type.replace('.', '/') + ".class");
+        assertThat(ApiComparison.breaks(ApiRecord.recorded("0.2.0"), classes)).contains(type + ": CLASS_REMOVED");
+    }
+
+    @Test
+    void documentationListsTheCheckedTypes() throws IOException {
         Map<String, Set<String>> documented = new TreeMap<>();
         for (String line : Files.readAllLines(Path.of("..", "docs", "compatibility.md"))) {
-            Matcher row = pattern.matcher(line);
+            Matcher row = ROW.matcher(line);
             if (row.find()) {
                 Set<String> types = new TreeSet<>();
                 Matcher names = NAME.matcher(row.group("types"));
@@ -60,12 +88,11 @@ class ApiTest {
                 documented.put(row.group("package"), types);
             }
         }
-        return documented;
+        assertThat(documented).isEqualTo(PublicApi.PROMISED);
     }
 
-    /** Whoever begins with the examples uses nothing that may change. */
     @Test
-    void whatTheExamplesShowIsPromisedOrAnnounced() throws IOException {
+    void examplesUseOnlyThePublicApi() throws IOException {
         Set<String> used = new TreeSet<>();
         Path examples = Path.of("..", "examples", "src");
         for (Path shown : List.of(examples.resolve("main"), examples.resolve("modular"), Path.of("..", "README.md"))) {
@@ -79,9 +106,7 @@ class ApiTest {
             }
         }
         used.removeIf(type -> type.startsWith("io.pbft.examples."));
-        assertThat(used)
-                .contains("io.pbft.testing.TestCluster")
-                .allMatch(type -> PublicApi.promises(type) || PublicApi.announces(type));
+        assertThat(used).contains("io.pbft.testing.TestCluster").allMatch(PublicApi::promises);
     }
 
     @Test
@@ -136,6 +161,6 @@ class ApiTest {
             new ClassReader(bytes).accept(change, 0);
             return ((ClassWriter) change.getDelegate()).toByteArray();
         });
-        return ApiComparison.breaks(ApiRecord.recorded(), classes);
+        return ApiComparison.breaks(ApiRecord.recorded("0.1.0"), classes);
     }
 }

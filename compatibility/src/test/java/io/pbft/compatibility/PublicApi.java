@@ -5,26 +5,27 @@ import java.util.Set;
 import java.util.TreeMap;
 
 /**
- * What is promised to programs: these packages, whole or in part. {@code docs/compatibility.md} has the same list for readers,
- * and {@code ApiTest} compares the two.
- *
- * <p>A type is added here when the first release that has it is recorded. What stands here is never taken out.
+ * The types that make up the public API. {@code docs/compatibility.md} has the same list, and {@code ApiTest} compares the two.
+ * A type is protected from the first release whose baseline contains it. Never remove an entry.
  */
 final class PublicApi {
-    /** A package of which every public type is promised. */
+    /** Selects every public type of a package. */
     private static final Set<String> WHOLE = Set.of();
 
-    /** Package -> the types of it that are promised, with what is nested in them; {@link #WHOLE}: all that are public. */
+    /** The API types of each package. Nested types are included. */
     static final Map<String, Set<String>> PROMISED = new TreeMap<>(Map.ofEntries(
             Map.entry("io.pbft.client", WHOLE),
             Map.entry("io.pbft.client.kv", WHOLE),
-            Map.entry("io.pbft.replica", Set.of("Operation", "StateMachine")),
+            Map.entry("io.pbft.client.service", WHOLE),
+            Map.entry("io.pbft.replica", Set.of("Operation", "Releases", "StateMachine")),
+            Map.entry("io.pbft.replica.service", WHOLE),
             Map.entry("io.pbft.replica.kv", WHOLE),
             Map.entry(
                     "io.pbft.replica.server",
                     Set.of(
                             "Corruption",
                             "DiskStatus",
+                            "NewCluster",
                             "ReplicaFolder",
                             "ReplicaServer",
                             "ReplicaStatus",
@@ -35,14 +36,18 @@ final class PublicApi {
                     Set.of(
                             "ClusterConfig",
                             "ConfigException",
+                            "Emitted",
                             "Limits",
                             "NodeId",
                             "Outcome",
+                            "Place",
                             "ProtocolParameters",
                             "Quorum",
                             "Rejection",
                             "ReplyLeaf",
-                            "ReplyRoot")),
+                            "ReplyRoot",
+                            "Rights")),
+            Map.entry("io.pbft.protocol.service", WHOLE),
             Map.entry("io.pbft.protocol.kv", WHOLE),
             Map.entry(
                     "io.pbft.crypto",
@@ -52,21 +57,14 @@ final class PublicApi {
                             "Ed25519",
                             "KeyFiles",
                             "MerkleTree",
+                            "NativeProvider",
                             "PublicKey",
                             "Signature",
                             "SignatureScheme",
                             "Signer")),
-            Map.entry("io.pbft.simulator.junit", WHOLE)));
-
-    /** What the next release adds to them. */
-    static final Map<String, Set<String>> ANNOUNCED = new TreeMap<>(Map.ofEntries(
-            Map.entry("io.pbft.client.service", WHOLE),
-            Map.entry("io.pbft.crypto", Set.of("NativeProvider")),
             Map.entry("io.pbft.micrometer", WHOLE),
-            Map.entry("io.pbft.protocol", Set.of("Place", "Rights")),
-            Map.entry("io.pbft.protocol.service", WHOLE),
-            Map.entry("io.pbft.replica.server", Set.of("NewCluster")),
-            Map.entry("io.pbft.replica.service", WHOLE),
+            Map.entry("io.pbft.spring", WHOLE),
+            Map.entry("io.pbft.simulator.junit", WHOLE),
             Map.entry("io.pbft.testing", WHOLE),
             Map.entry("io.pbft.zookeeper", WHOLE),
             Map.entry("io.pbft.zookeeper.tree", Set.of("TreeMachine", "TreeRequest"))));
@@ -75,16 +73,8 @@ final class PublicApi {
 
     /** @param type a binary name, such as {@code io.pbft.client.Receipt$Verdict} */
     static boolean promises(String type) {
-        return names(PROMISED, type);
-    }
-
-    static boolean announces(String type) {
-        return names(ANNOUNCED, type);
-    }
-
-    private static boolean names(Map<String, Set<String>> packages, String type) {
         int dot = type.lastIndexOf('.');
-        Set<String> types = packages.get(type.substring(0, Math.max(dot, 0)));
+        Set<String> types = PROMISED.get(type.substring(0, Math.max(dot, 0)));
         return types != null
                 && (types.isEmpty() || types.contains(type.substring(dot + 1).split("\\$", 2)[0]));
     }

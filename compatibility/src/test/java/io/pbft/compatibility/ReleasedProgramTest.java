@@ -29,8 +29,8 @@ class ReleasedProgramTest {
     /** It is started as its users start it: without a flag for the JVM. */
     @Test
     void aProgramCompiledAgainstTheFirstReleaseRuns() throws Exception {
-        Path released = folder.resolve(ApiRecord.FIRST_RELEASE);
-        Files.write(released, ApiRecord.jar(ApiRecord.recorded()));
+        Path released = folder.resolve("api.jar");
+        Files.write(released, ApiRecord.jar(ApiRecord.recorded("0.1.0")));
         compile(released.toString());
         Path output = folder.resolve("output");
         Process program = new ProcessBuilder(
