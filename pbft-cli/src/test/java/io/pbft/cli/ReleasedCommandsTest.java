@@ -8,15 +8,17 @@ import io.pbft.simulator.SimOptions;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
-import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import picocli.CommandLine.ParseResult;
 
-/** Scripts go on working: every command, option and form of a value that version 0.1.0 had is still understood. */
+/** Checks that every command, option and value syntax of each release is still accepted. */
 class ReleasedCommandsTest {
-    @Test
-    void whatWasReleasedIsStillUnderstood() throws IOException {
+    @ParameterizedTest
+    @ValueSource(strings = {"0.1.0", "0.2.0"})
+    void releasedCommandLinesStillParse(String release) throws IOException {
         List<String> lines;
-        try (var released = ReleasedCommandsTest.class.getResourceAsStream("/commands-0.1.0.txt")) {
+        try (var released = ReleasedCommandsTest.class.getResourceAsStream("/commands-" + release + ".txt")) {
             assertThat(released).isNotNull();
             lines = new String(released.readAllBytes(), StandardCharsets.UTF_8)
                     .lines()

@@ -1,0 +1,161 @@
+package io.pbft.cli;
+
+import io.pbft.crypto.Ed25519;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.replica.kv.KvStateMachine;
+import io.pbft.replica.server.ReplicaServer;
+import io.pbft.replica.server.ServerOptions;
+import java.io.IOException;
+import java.io.InputStream;
+import java.net.HttpURLConnection;
+import java.net.URI;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+import java.util.stream.Stream;
+
+/**
+ * Runs the steps of an {@code output-RELEASE.txt} file against four replicas in this process. In such a file, a line that starts
+ * with {@code $} is a step, and the lines below it are the {@link OutputFacts} that the release produced. A step is a
+ * {@code pbft} command line, {@code GET /route}, {@code start replicas} or {@code stop replicas}. {@code {T}} stands for a
+ * temporary directory and {@code {PORT}} for a free port.
+ */
+final class OutputScenario implements AutoCloseable {
+    private static final int REPLICAS = 4;
+    private static final int DEFAULT_PORT = 7_000;
+    private static final long TIMEOUT_SECONDS = 60;
+
+    private final Path temp;
+    private final List<Integer> ports = FreePorts.on("127.0.0.1", REPLICAS + 1);
+    private final List<ReplicaServer> servers = new ArrayList<>();
+
+    record Step(String command, List<String> facts) {}
+
+    OutputScenario(Path temp) {
+        this.temp = temp;
+    }
+
+    /** Rewrites the file that the first argument names with this build's facts. The second argument is an empty directory. */
+    public static void main(String[] args) throws IOException {
+        Path file = Path.of(args[0]);
+        List<String> lines = new ArrayList<>();
+        try (OutputScenario scenario = new OutputScenario(Path.of(args[1]))) {
+            for (Step step : parse(Files.readString(file))) {
+                lines.add("$ " + step.command());
+                lines.addAll(scenario.run(step.command()));
+            }
+        }
+        Files.write(file, lines);
+    }
+
+    static List<Step> parse(String text) {
+        return Arrays.stream(text.split("(?m)^\\$ "))
+                .skip(1)
+                .map(section -> section.lines().toList())
+                .map(lines -> new Step(lines.get(0), lines.subList(1, lines.size())))
+                .toList();
+    }
+
+    Set<String> run(String step) throws IOException {
+        if (step.equals("start replicas")) {
+            start();
+            return Set.of();
+        }
+        if (step.equals("stop replicas")) {
+            close();
+            return Set.of();
+        }
+        awaitIdle();
+        return step.startsWith("GET ") ? get(step.substring("GET ".length())) : command(step);
+    }
+
+    private Set<String> command(String line) throws IOException {
+        CommandRun run = CommandRun.of(Arrays.stream(line.split(" "))
+                .map(word -> word.replace("{T}", temp.toString()).replace("{PORT}", "" + ports.get(REPLICAS)))
+                .toArray());
+        Set<String> facts = OutputFacts.ofJson(run.out());
+        facts.add("exit " + run.exit());
+        return facts;
+    }
+
+    private Set<String> get(String route) throws IOException {
+        HttpURLConnection connection = open(servers.get(0), route);
+        try (InputStream in = connection.getInputStream()) {
+            String body = new String(in.readAllBytes(), StandardCharsets.UTF_8);
+            String type = connection.getContentType();
+            Set<String> facts = new TreeSet<>(Set.of("HTTP " + connection.getResponseCode() + " " + type));
+            facts.addAll(type.startsWith("application/json") ? OutputFacts.ofJson(body) : OutputFacts.ofMetrics(body));
+            return facts;
+        } finally {
+            connection.disconnect();
+        }
+    }
+
+    private static HttpURLConnection open(ReplicaServer server, String route) throws IOException {
+        return (HttpURLConnection) URI.create("http://127.0.0.1:" + server.adminPort() + route)
+                .toURL()
+                .openConnection();
+    }
+
+    private void start() throws IOException {
+        Path dir = temp.resolve("c");
+        movePorts(dir, DEFAULT_PORT, ports);
+        ClusterConfig cluster = ClusterConfig.read(dir.resolve("cluster.json"), new Ed25519());
+        for (int id = 0; id < REPLICAS; id++) {
+            servers.add(ReplicaServer.start(
+                    cluster, id, dir.resolve("replica-" + id), new KvStateMachine(), ServerOptions.DEFAULT));
+        }
+    }
+
+    /** Replaces the consecutive ports that start at {@code firstPort} in every configuration file below {@code dir}. */
+    static void movePorts(Path dir, int firstPort, List<Integer> ports) throws IOException {
+        try (Stream<Path> files = Files.walk(dir)) {
+            for (Path file :
+                    files.filter(path -> path.toString().endsWith(".json")).toList()) {
+                String text = Files.readString(file);
+                for (int id = 0; id < ports.size(); id++) {
+                    // The result has no space after the colon, so a later round cannot replace it again.
+                    text = text.replace("\"port\" : " + (firstPort + id) + ",", "\"port\":" + ports.get(id) + ",");
+                }
+                Files.writeString(file, text);
+            }
+        }
+    }
+
+    /** Waits until all replicas are ready and have executed the same requests, so that their reports are predictable. */
+    private void awaitIdle() throws IOException {
+        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(TIMEOUT_SECONDS);
+        while (!isIdle()) {
+            if (System.nanoTime() - deadline > 0) {
+                throw new IOException("The replicas did not become ready within " + TIMEOUT_SECONDS + " seconds.");
+            }
+            LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(10));
+        }
+    }
+
+    private boolean isIdle() throws IOException {
+        for (ReplicaServer server : servers) {
+            HttpURLConnection ready = open(server, "/health/ready");
+            int code = ready.getResponseCode();
+            ready.disconnect();
+            if (code == HttpURLConnection.HTTP_UNAVAILABLE
+                    || server.status().lastExecuted() != servers.get(0).status().lastExecuted()) {
+                return false;
+            }
+        }
+        return true;
+    }
+
+    @Override
+    public void close() {
+        servers.forEach(ReplicaServer::close);
+        servers.clear();
+    }
+}

@@ -1,0 +1,202 @@
+package io.pbft.cli;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.pbft.client.ClientConfig;
+import io.pbft.crypto.Bytes;
+import io.pbft.replica.server.ReplicaServer;
+import io.pbft.replica.server.ServerOptions;
+import io.pbft.zookeeper.ZookeeperFrontEnd;
+import io.pbft.zookeeper.jute.JuteReader;
+import io.pbft.zookeeper.jute.JuteWriter;
+import java.io.DataInputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.net.InetSocketAddress;
+import java.net.Socket;
+import java.nio.channels.Channels;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.zip.ZipEntry;
+import java.util.zip.ZipInputStream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * Opens data written by release 0.2.0. {@code version-2.zip} contains a cluster that was killed at sequence number 452, after
+ * replica 4 had replaced replica 3. It also contains a backup taken before the last write, and a receipt from each era. Never
+ * regenerate the archive. Its private keys protect nothing else.
+ */
+@Timeout(180)
+class ReleasedDataTest {
+    private static final int FIRST_PORT = 28_100;
+    private static final int GET_DATA = 4;
+    private static final int GET_CHILDREN = 8;
+
+    @TempDir
+    private Path temp;
+
+    private final List<ReplicaServer> servers = new ArrayList<>();
+
+    /** The operator's configuration, which still describes era 0. */
+    private Path firstEra;
+
+    private Path secondEra;
+
+    @BeforeEach
+    void unpack() throws IOException {
+        InputStream archive = Objects.requireNonNull(getClass().getResourceAsStream("/version-2.zip"));
+        try (ZipInputStream in = new ZipInputStream(archive)) {
+            for (ZipEntry entry = in.getNextEntry(); entry != null; entry = in.getNextEntry()) {
+                Path file = temp.resolve(entry.getName());
+                Files.createDirectories(file.getParent());
+                Files.copy(in, file);
+                Files.setPosixFilePermissions(file, PosixFilePermissions.fromString("rw-------"));
+            }
+        }
+        firstEra = temp.resolve("c/cluster.json");
+        secondEra = temp.resolve("c/replica-4/cluster.era.json");
+    }
+
+    @AfterEach
+    void stopReplicas() {
+        servers.forEach(ReplicaServer::close);
+    }
+
+    @Test
+    void killedClusterRestartsWithItsDataAndPermissions() throws IOException {
+        Path dir = temp.resolve("c");
+        // Clients that start in era 0 would adopt the original ports from the signed reconfiguration.
+        Files.copy(secondEra, firstEra, StandardCopyOption.REPLACE_EXISTING);
+        OutputScenario.movePorts(dir, FIRST_PORT, FreePorts.on("127.0.0.1", 5));
+        start(dir, 0, 1, 2, 4);
+
+        Map<String, String> expected = entriesInBackup();
+        expected.put("last-before-kill", "alpha");
+        assertThat(entries(run("export", "--dir", dir))).isEqualTo(expected);
+        assertZookeeperTree(dir);
+
+        assertThat(run("get", "--dir", dir, "--client", 1, "bill/1")).isEqualTo("paid");
+        assertThat(CommandRun.of("get", "--dir", dir, "--client", 1, "greeting").exit())
+                .isEqualTo(Exit.DOES_NOT_HOLD);
+        assertThat(run("get", "--dir", dir, "--client", 2, "visits")).isEqualTo("41");
+        assertThat(CommandRun.of("incr", "--dir", dir, "--client", 2, "visits").exit())
+                .isEqualTo(Exit.DOES_NOT_HOLD);
+        assertThat(run("config", "--dir", dir)).containsPattern("client-3 .*revoked");
+
+        // With replica 0 stopped, every quorum includes the replica that joined in era 1.
+        servers.get(0).close();
+        assertThat(run("incr", "--dir", dir, "visits")).isEqualTo("42");
+    }
+
+    @Test
+    void backupVerifiesExportsAndRestores() throws IOException {
+        Path backup = temp.resolve("cluster.backup");
+        run("verify", "--config", secondEra, backup);
+        Files.copy(secondEra, firstEra, StandardCopyOption.REPLACE_EXISTING);
+        assertThat(entries(run("export", "--dir", temp.resolve("c"), "--backup", backup)))
+                .isEqualTo(entriesInBackup());
+
+        Path dir = temp.resolve("restored");
+        List<Object> restore = new ArrayList<>(List.of("restore", "--dir", dir, "--config", secondEra, backup));
+        FreePorts.on("127.0.0.1", 4).forEach(port -> restore.addAll(List.of("--replica", "127.0.0.1:" + port)));
+        run(restore.toArray());
+        start(dir, 0, 1, 2, 3);
+        assertThat(entries(run("export", "--dir", dir))).isEqualTo(entriesInBackup());
+        assertZookeeperTree(dir);
+    }
+
+    @Test
+    void receiptsVerifyInTheirEraAndCorruptionIsDetected() throws IOException {
+        run("verify", "--config", firstEra, temp.resolve("era-0.receipt"));
+        Path receipt = temp.resolve("era-1.receipt");
+        run("verify", "--config", secondEra, receipt);
+
+        byte[] corrupt = Files.readAllBytes(receipt);
+        corrupt[corrupt.length - 1] ^= 1;
+        Files.write(receipt, corrupt);
+        assertThat(CommandRun.of("verify", "--config", secondEra, receipt).exit())
+                .isEqualTo(Exit.DOES_NOT_HOLD);
+    }
+
+    private static Map<String, String> entriesInBackup() {
+        Map<String, String> entries = new TreeMap<>(Map.of(
+                "greeting", "hello-alpha",
+                "visits", "41",
+                "größe/ключ 鍵", "wert é alpha",
+                "big", "x".repeat(120_000),
+                "bill/1", "paid",
+                "after-replace", "yes"));
+        for (int i = 0; i < 3_000; i++) {
+            entries.put("user/" + String.valueOf(10_000 + i).substring(1), "alpha-" + i);
+        }
+        entries.remove("user/0007");
+        return entries;
+    }
+
+    /** Returns the entries with text keys. An export of a backup also has the binary keys of the ZooKeeper tree. */
+    private static Map<String, String> entries(String export) {
+        Map<String, String> entries = new TreeMap<>();
+        export.lines()
+                .map(Json::parse)
+                .filter(line -> line.has("key"))
+                .forEach(line -> entries.put(
+                        line.path("key").asText(), line.path("value").asText()));
+        return entries;
+    }
+
+    private static void assertZookeeperTree(Path dir) throws IOException {
+        try (ZookeeperFrontEnd frontEnd = ZookeeperFrontEnd.start(
+                        ClientConfig.fromDirectory(dir, 0), new InetSocketAddress("127.0.0.1", 0));
+                Socket socket = new Socket("127.0.0.1", frontEnd.address().getPort())) {
+            exchange(
+                    socket,
+                    new JuteWriter().i32(0).i64(0).i32(40_000).i64(0).buffer(Optional.of(Bytes.wrap(new byte[16]))));
+            assertThat(readApp(socket, GET_DATA).buffer()).contains(Bytes.utf8("config-alpha"));
+            JuteReader children = readApp(socket, GET_CHILDREN);
+            assertThat(children.i32()).isEqualTo(2);
+            assertThat(List.of(
+                            children.buffer().orElseThrow().toUtf8(),
+                            children.buffer().orElseThrow().toUtf8()))
+                    .containsExactlyInAnyOrder("job-0000000000", "job-0000000001");
+        }
+    }
+
+    private static JuteReader readApp(Socket socket, int opcode) throws IOException {
+        JuteReader reply = exchange(
+                socket, new JuteWriter().i32(opcode).i32(opcode).string("/app").bool(false));
+        reply.i32();
+        reply.i64();
+        assertThat(reply.i32()).as("error code").isZero();
+        return reply;
+    }
+
+    private static JuteReader exchange(Socket socket, JuteWriter request) throws IOException {
+        Channels.newChannel(socket.getOutputStream()).write(request.frame());
+        DataInputStream in = new DataInputStream(socket.getInputStream());
+        return new JuteReader(in.readNBytes(in.readInt()));
+    }
+
+    private void start(Path dir, int... ids) {
+        for (int id : ids) {
+            servers.add(ReplicaServer.fromDirectory(dir, id, ReplicaCommand.services(), ServerOptions.DEFAULT));
+        }
+    }
+
+    private static String run(Object... words) {
+        CommandRun run = CommandRun.of(words);
+        assertThat(run.exit()).as(List.of(words) + ": " + run.err()).isZero();
+        return run.out().strip();
+    }
+}
