@@ -20,7 +20,7 @@ import java.util.TreeMap;
  * @param obstacles for each replica that keeps version {@link Versions#PROTOCOL} away: why
  */
 record UpgradeSight(int inForce, List<Sighting> replicas, Map<Integer, String> obstacles) {
-    private static final String ROW = "%-8s %-12s %-7s %-9s %-9s %-20s %s";
+    private static final String ROW = "%-8s %-15s %-7s %-9s %-9s %-20s %s";
 
     /** @throws CliException when nobody here may ask */
     static UpgradeSight of(ClusterFolder folder, ClusterConfig cluster) {
@@ -43,7 +43,7 @@ record UpgradeSight(int inForce, List<Sighting> replicas, Map<Integer, String> o
     private static String obstacle(Sighting seen) {
         ReplicaNews news = seen.news();
         if (news == null) {
-            return seen.silent() ? "it runs a build that speaks version 1 alone, or is busy" : seen.problem();
+            return seen.silent() ? "it is busy, or runs release 0.1.0, which sends no status" : seen.problem();
         }
         if (news.versions().protocol() < Versions.PROTOCOL) {
             return "its build speaks version " + news.versions().protocol() + " alone";

@@ -31,6 +31,10 @@ public record ReplicaNews(
         Nuisances nuisances) {
     /** A build that says nothing of liars knows of none, and one that says nothing of versions has the first. */
     public ReplicaNews {
+        // Release 0.2.0 reports the number 0.1.0. The real 0.1.0 sends no such status, so the number is unambiguous.
+        if ("0.1.0".equals(version)) {
+            version = "0.2.0";
+        }
         liars = List.copyOf(Objects.requireNonNullElse(liars, List.of()));
         nuisances = Objects.requireNonNullElse(nuisances, Nuisances.NONE);
         versions = Objects.requireNonNullElse(versions, Versions.FIRST);
