@@ -12,27 +12,33 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.spi.ToolProvider;
 
 /**
- * A cluster of the released version becomes one of today's while clients of both work, all in processes of their own: three
- * released replicas and one of today's agree; the three are replaced, one after the other; then the new version of the
- * protocol is activated. It fails where an operation was refused, lost or done twice.
+ * Upgrades a cluster of real processes from a release to the current build, one replica at a time, and then activates the newest
+ * protocol version. A client of each build keeps working throughout. The trial fails if an operation is rejected, lost or
+ * executed twice.
  *
- * <p>From the root of a clone, which has the released commit in its history:
+ * <p>Run it from the root of a clone that has the released commits in its history:
  *
  * <pre>
- *   java compatibility/src/released/java/io/pbft/compatibility/trial/RollingUpgrade.java
+ *   java compatibility/src/released/java/io/pbft/compatibility/trial/RollingUpgrade.java [RELEASE [OLD_JAR NEW_JAR]]
  * </pre>
  *
- * <p>It needs nothing but the JDK, git and Maven. With two arguments, the class paths of the released command and of today's, it
- * builds nothing.
+ * <p>Without arguments, it upgrades from every release in turn. It builds the jars with git and Maven unless they are given. A
+ * class path may replace either jar.
  */
 final class RollingUpgrade {
-    private static final String RELEASED = "6cda222";
+    private static final Map<String, String> COMMITS = new TreeMap<>(Map.of("0.1.0", "6cda222", "0.2.0", "cf2f71c7"));
+
+    /** This release has no status protocol and no administrators. */
+    private static final String FIRST_RELEASE = "0.1.0";
+
     private static final Path LOAD = Path.of("compatibility/src/released/java/io/pbft/compatibility/trial/Load.java");
     private static final int REPLICAS = 4;
     private static final int BASE_PORT = 23_400;
@@ -41,6 +47,8 @@ final class RollingUpgrade {
     private static final long READY_MILLIS_MAX = 300_000;
     private static final Pattern PORT = Pattern.compile("\"port\":([0-9]+)");
     private static final Pattern SINCE = Pattern.compile("slowest ([0-9]+) ms, ([0-9]+) rounds");
+    private static final Pattern BUILD = Pattern.compile("\"build\":\"?([^\",]+)");
+    private static final Pattern IN_FORCE = Pattern.compile("\"inForce\":([0-9]+),\"newest\":([0-9]+)");
     private static final Pattern ROUNDS = Pattern.compile("([0-9]+) rounds in all");
 
     /** Their standard output is what they say to this trial. */
@@ -54,6 +62,7 @@ final class RollingUpgrade {
             </configuration>
             """;
 
+    private final String release;
     private final String released;
     private final String today;
     private final Path work;
@@ -61,7 +70,8 @@ final class RollingUpgrade {
     private final List<Process> replicas = new ArrayList<>();
     private final List<Client> clients = new ArrayList<>();
 
-    private RollingUpgrade(String released, String today) throws IOException {
+    private RollingUpgrade(String release, String released, String today) throws IOException {
+        this.release = release;
         this.released = released;
         this.today = today;
         this.work = Files.createTempDirectory("rolling-upgrade");
@@ -109,25 +119,37 @@ final class RollingUpgrade {
     }
 
     public static void main(String[] args) throws Exception {
-        RollingUpgrade upgrade = args.length == 2
-                ? new RollingUpgrade(args[0], args[1])
-                : new RollingUpgrade(buildReleased(), build(Path.of("").toAbsolutePath()));
+        if (args.length == 2 || args.length > 3 || (args.length > 0 && !COMMITS.containsKey(args[0]))) {
+            System.err.println(
+                    "Usage: RollingUpgrade [RELEASE [OLD_JAR NEW_JAR]], with a RELEASE from " + COMMITS.keySet());
+            System.exit(2);
+        }
+        boolean prebuilt = args.length == 3;
+        String today = prebuilt ? args[2] : build(Path.of("").toAbsolutePath());
+        for (String release : args.length == 0 ? COMMITS.keySet() : List.of(args[0])) {
+            System.out.println("Upgrading from " + release);
+            trial(new RollingUpgrade(release, prebuilt ? args[1] : buildReleased(release), today));
+        }
+    }
+
+    private static void trial(RollingUpgrade upgrade) throws Exception {
         try {
             upgrade.run();
             System.out.println("No operation was refused, lost or done twice.");
         } finally {
             upgrade.clients.forEach(client -> client.process.destroyForcibly());
-            upgrade.replicas.forEach(Process::destroyForcibly);
-            System.out.println("What replicas and clients logged is in " + upgrade.work);
+            // The next trial uses the same ports.
+            upgrade.replicas.forEach(replica -> replica.destroyForcibly().onExit().join());
+            System.out.println("The logs are in " + upgrade.work);
         }
     }
 
-    /** Out of this clone's history. */
-    private static String buildReleased() throws Exception {
-        Path tree = Path.of("compatibility/target/released").toAbsolutePath();
+    /** Builds a release from this clone's history. */
+    private static String buildReleased(String release) throws Exception {
+        Path tree = Path.of("compatibility/target/released-" + release).toAbsolutePath();
         if (!Files.exists(tree)) {
             run(Path.of("").toAbsolutePath(), "git", "clone", "--quiet", "--no-checkout", ".", tree.toString());
-            run(tree, "git", "checkout", "--quiet", RELEASED);
+            run(tree, "git", "checkout", "--quiet", COMMITS.get(release));
         }
         return build(tree);
     }
@@ -166,6 +188,7 @@ final class RollingUpgrade {
         clients.add(client("released", released, 0));
         clients.add(client("today's", today, 1));
         step("three released replicas and one of today's");
+        checkMixedCluster();
         for (int id = 0; id < REPLICAS - 1; id++) {
             Process before = replicas.get(id);
             before.destroy();
@@ -174,12 +197,50 @@ final class RollingUpgrade {
             awaitReady(id);
             step("replica " + id + " replaced");
         }
-        System.out.println(command(today, "upgrade", "status", "--dir", cluster.toString()));
-        System.out.println(command(today, "upgrade", "activate", "--dir", cluster.toString()));
-        step("version 2 activated");
-        System.out.println(command(today, "upgrade", "status", "--dir", cluster.toString()));
+        activate();
         System.out.println("new client: " + command(today, "client", "add", "--dir", cluster.toString()));
         end();
+    }
+
+    /** Checks that the current command distinguishes the builds, and that the released command reads a current replica. */
+    private void checkMixedCluster() throws Exception {
+        System.out.println(command(today, "upgrade", "status", "--dir", cluster.toString()));
+        List<String> builds = builds(today);
+        String expected = release.equals(FIRST_RELEASE) ? "null" : release;
+        require(
+                builds.size() == REPLICAS
+                        && builds.lastIndexOf(expected) == REPLICAS - 2
+                        && builds.stream().distinct().count() == 2,
+                "upgrade status does not distinguish the builds: " + builds);
+        command(released, "status", "--dir", cluster.toString());
+        if (!release.equals(FIRST_RELEASE)) {
+            require(!builds(released).contains("null"), "the released command cannot read every replica's status");
+        }
+    }
+
+    private List<String> builds(String version) throws Exception {
+        return BUILD.matcher(upgradeStatus(version)).results().map(found -> found.group(1)).toList();
+    }
+
+    private String upgradeStatus(String version) throws Exception {
+        return command(version, "upgrade", "status", "--dir", cluster.toString(), "--json");
+    }
+
+    /** Activates the newest protocol version, unless the release already runs it. */
+    private void activate() throws Exception {
+        if (!runsNewestProtocol()) {
+            System.out.println(command(today, "upgrade", "activate", "--dir", cluster.toString()));
+            step("newest protocol version activated");
+            require(runsNewestProtocol(), "the newest protocol version is not active");
+        }
+        System.out.println(command(today, "upgrade", "status", "--dir", cluster.toString()));
+    }
+
+    private boolean runsNewestProtocol() throws Exception {
+        String status = upgradeStatus(today);
+        Matcher versions = IN_FORCE.matcher(status);
+        require(versions.find(), "upgrade status lacks the protocol versions: " + status);
+        return versions.group(1).equals(versions.group(2));
     }
 
     private void end() throws Exception {
