@@ -4,13 +4,12 @@ import io.pbft.checkpoint.State;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Limits;
 import io.pbft.replica.StateMachine;
-import java.io.ByteArrayInputStream;
-import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
-import java.io.ObjectInputStream;
-import java.io.ObjectOutputStream;
-import java.io.ObjectStreamClass;
+import java.lang.invoke.MethodHandleInfo;
+import java.lang.invoke.SerializedLambda;
+import java.lang.reflect.Constructor;
+import java.lang.reflect.Method;
 import java.security.CodeSource;
 import java.util.ArrayList;
 import java.util.List;
@@ -24,7 +23,7 @@ import org.slf4j.LoggerFactory;
  *
  * <p>An enum constant, a {@code Class} or a singleton keeps its identity hash code for the life of a JVM, so all simulated
  * replicas would iterate over a {@code HashMap} with such keys in the same order. Real replicas do not. A new class loader
- * creates these objects again, with new hash codes. The factory reaches the new loader through serialization.
+ * creates these objects again, with new hash codes.
  */
 final class ReloadedMachines {
     /** All copies iterate over two keys in the same order with a probability below 1%. */
@@ -46,18 +45,16 @@ final class ReloadedMachines {
     /** Returns one instance per class loader, or none if the factory cannot be reloaded. */
     static List<StateMachine> of(Supplier<? extends StateMachine> factory) {
         try {
-            ByteArrayOutputStream serialized = new ByteArrayOutputStream();
-            try (ObjectOutputStream out = new ObjectOutputStream(serialized)) {
-                out.writeObject(factory);
-            }
+            // The JVM gives each serializable lambda this method, which describes the code behind it.
+            Method describe = factory.getClass().getDeclaredMethod("writeReplace");
+            describe.setAccessible(true);
+            SerializedLambda lambda = (SerializedLambda) describe.invoke(factory);
             List<StateMachine> copies = new ArrayList<>();
             for (int i = 0; i < COPIES; i++) {
-                copies.add(create(
-                        serialized.toByteArray(),
-                        new Reloader(factory.getClass().getClassLoader())));
+                copies.add(create(lambda, new Reloader(factory.getClass().getClassLoader())));
             }
             return copies;
-        } catch (IOException | ClassNotFoundException | RuntimeException | LinkageError e) {
+        } catch (ReflectiveOperationException | RuntimeException | LinkageError e) {
             LOG.warn(
                     "Cannot reload the classes of the state machine ({}), so the simulation will not detect hash tables"
                             + " with enum keys. Pass a constructor reference or a lambda that captures nothing directly"
@@ -67,15 +64,20 @@ final class ReloadedMachines {
         }
     }
 
-    private static StateMachine create(byte[] factory, ClassLoader loader) throws IOException, ClassNotFoundException {
-        try (ObjectInputStream in = new ObjectInputStream(new ByteArrayInputStream(factory)) {
-            @Override
-            protected Class<?> resolveClass(ObjectStreamClass type) throws ClassNotFoundException {
-                return Class.forName(type.getName(), false, loader);
-            }
-        }) {
-            return (StateMachine) ((Supplier<?>) in.readObject()).get();
+    private static StateMachine create(SerializedLambda lambda, ClassLoader loader)
+            throws ReflectiveOperationException {
+        if (lambda.getCapturedArgCount() > 0) {
+            throw new IllegalArgumentException("the factory captures variables");
         }
+        Class<?> owner = loader.loadClass(lambda.getImplClass().replace('/', '.'));
+        if (lambda.getImplMethodKind() == MethodHandleInfo.REF_newInvokeSpecial) {
+            Constructor<?> constructor = owner.getDeclaredConstructor();
+            constructor.setAccessible(true);
+            return (StateMachine) constructor.newInstance();
+        }
+        Method method = owner.getDeclaredMethod(lambda.getImplMethodName());
+        method.setAccessible(true);
+        return (StateMachine) method.invoke(null);
     }
 
     /** Defines its own copy of every application class. */

@@ -60,8 +60,8 @@ public final class SimulatedCluster {
     }
 
     /**
-     * Creates a new state machine on each call. The simulator serializes the factory to reload the application's classes,
-     * so use a constructor reference or a lambda that captures only serializable values.
+     * Creates a new state machine on each call. Use a constructor reference or a lambda that captures nothing,
+     * so that the simulator can call it in other class loaders. It is serializable only to make its code discoverable.
      */
     @FunctionalInterface
     public interface Factory extends Supplier<StateMachine>, Serializable {}
@@ -95,7 +95,7 @@ public final class SimulatedCluster {
         return new SimulatedCluster(machines);
     }
 
-    /** Like {@link #of(Factory)}, but cannot detect hash tables with enum keys unless the supplier is serializable. */
+    /** Like {@link #of(Factory)}, but cannot detect hash tables with enum keys. */
     public static SimulatedCluster of(Supplier<? extends StateMachine> machines) {
         return new SimulatedCluster(machines);
     }
