@@ -61,7 +61,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "{{ $labels.instance }} finds that the replicas have different states: soon nothing more will be answered."
-          todo: "pbft doctor --dir D; they ran different versions of the application."
+          todo: "pbft doctor --dir D; the application is not deterministic, or its builds differ."
       - alert: PbftConfigurationsDiffer
         expr: count by (cluster) (count by (cluster, configuration) (pbft_build_info)) > 1
         for: 15m

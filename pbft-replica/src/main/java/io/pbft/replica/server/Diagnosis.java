@@ -393,8 +393,9 @@ public final class Diagnosis {
                         false,
                         Kind.REPLICA_DIVERGES.about(seen.id()),
                         "Since its start it had to replace its state " + wrong + " times.",
-                        "See whether it runs another version of the application. Where not, its memory or disk fails:"
-                                + " replace the machine.");
+                        "Check whether it runs a different build of the application. If not, the state machine may not"
+                                + " be deterministic; test it with SimulatedCluster. Otherwise its memory or disk is"
+                                + " failing, and the machine should be replaced.");
             }
         }
         if (!same.isEmpty()) {
@@ -406,8 +407,10 @@ public final class Diagnosis {
                                     .map(replicas -> "replicas " + replicas + " have one state")
                                     .collect(Collectors.joining(", "))
                             + "; it takes " + quorum.quorum() + " that have the same.",
-                    "They ran different versions of the application. Decide which is right, and start the others again"
-                            + " with it, one after the other: they go back to the last certified checkpoint.");
+                    "Either the state machine is not deterministic, or the replicas ran different builds of it. If the"
+                            + " builds are the same, look for clocks, random numbers, mutable fields and iteration"
+                            + " over hash tables, for example with SimulatedCluster. Then restart the replicas one at a"
+                            + " time with the correct build. They return to the last certified checkpoint.");
         }
     }
 

@@ -258,6 +258,7 @@ class DiagnosisTest {
         assertThat(Diagnosis.headline(cluster, seen)).startsWith("The cluster will soon answer nobody");
         assertThat(findings.get(0).how())
                 .contains("At checkpoint 256", "replicas [0, 1] have one state", "replicas [2, 3] have one state");
+        assertThat(findings.get(0).todo()).contains("not deterministic", "different builds");
     }
 
     @Test
