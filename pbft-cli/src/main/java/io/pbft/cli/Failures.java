@@ -7,6 +7,7 @@ import io.pbft.client.OperationFailedException;
 import io.pbft.client.PbftException;
 import io.pbft.client.RejectedException;
 import io.pbft.crypto.KeyFiles.KeyFileException;
+import io.pbft.protocol.ProtocolParameters;
 import io.pbft.transport.TransportException;
 import java.io.IOException;
 import java.io.PrintWriter;
@@ -40,6 +41,10 @@ final class Failures implements IExecutionExceptionHandler, IParameterExceptionH
     public int handleExecutionException(Exception error, CommandLine command, ParseResult parsed) {
         PrintWriter err = command.getErr();
         err.println("pbft: " + sentence(error));
+        if (isResultTooLarge(error)) {
+            err.println("If this persists, raise the limit: pbft params set --dir D resultBytesMax=BYTES (default "
+                    + ProtocolParameters.NEW_CLUSTER.resultBytesMax() + ").");
+        }
         if (PbftCommand.isVerbose(command)) {
             err.println(StackTraces.of(error));
         } else if (isUnexpected(error)) {
@@ -47,6 +52,12 @@ final class Failures implements IExecutionExceptionHandler, IParameterExceptionH
         }
         err.flush();
         return exitCode(error);
+    }
+
+    /** Whether the replicas rejected a request because its result exceeds the budget set by {@code resultBytesMax}. */
+    static boolean isResultTooLarge(Throwable error) {
+        return error instanceof RejectedException rejected
+                && rejected.reason() == RejectedException.Reason.RESULTS_FULL;
     }
 
     static int exitCode(Throwable error) {
