@@ -31,12 +31,45 @@ public interface Format<T> {
     }
 
     /**
-     * Records and what they consist of, as JSON. A sealed interface stands for the records that it permits: {@code "type"} says
-     * which one it is. No annotation is needed; a record's own constructor refuses what must not be, with an {@link
-     * IllegalArgumentException}.
+     * Returns a JSON format for a record or a sealed interface of records. Prefer it to {@link #json} for new services.
+     *
+     * <p>Components may be primitives, strings, enums, arrays, lists, sets, maps, {@link Bytes}, {@link
+     * java.util.Optional}, the {@code java.time} types without a time zone, other records and sealed interfaces. The
+     * {@code "type"} property holds the simple name of the record that implements a sealed interface. A component may
+     * be null only if it is annotated with {@code @Nullable}. Equal sets produce equal bytes.
+     *
+     * <p>To validate input, throw an {@link IllegalArgumentException} from the record's constructor. Its message
+     * reaches the client.
+     *
+     * <p>This format reads the records that {@link #json} wrote, but it accepts more input and may order sets
+     * differently. In a running cluster, switch to it with a new version of the service.
+     *
+     * @throws IllegalArgumentException naming a component that cannot be encoded and decoded
+     */
+    static <T> Format<T> canonicalJson(Class<T> type) {
+        return JsonFormat.canonical(type);
+    }
+
+    /**
+     * Returns the JSON format of version 0.2.0, which supports fewer types than {@link #canonicalJson}: records of
+     * primitives, strings, enums, arrays, collections and other records, optionally below one sealed interface.
+     *
+     * <p>A null component is written but rejected when decoding. A set is written in its iteration order, except that
+     * sets from {@link java.util.Set#of} and hash sets of enums are sorted.
+     *
+     * @throws IllegalArgumentException naming a component that cannot be encoded and decoded
      */
     static <T> Format<T> json(Class<T> type) {
-        return new JsonFormat<>(type);
+        return JsonFormat.original(type);
+    }
+
+    /**
+     * Returns the format of {@link #json} without checking the components of the type, so it may write values that it
+     * cannot read. Use it only to upgrade a running cluster whose type {@code json} rejects: upgraded replicas then
+     * produce the same results as their peers until you activate a service version that uses {@link #canonicalJson}.
+     */
+    static <T> Format<T> uncheckedJson(Class<T> type) {
+        return JsonFormat.unchecked(type);
     }
 
     /**

@@ -3,52 +3,95 @@ package io.pbft.protocol.service;
 import com.fasterxml.jackson.annotation.JsonCreator;
 import com.fasterxml.jackson.annotation.JsonTypeInfo;
 import com.fasterxml.jackson.core.JsonProcessingException;
+import com.fasterxml.jackson.core.StreamWriteFeature;
 import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.MapperFeature;
 import com.fasterxml.jackson.databind.ObjectReader;
 import com.fasterxml.jackson.databind.ObjectWriter;
 import com.fasterxml.jackson.databind.SerializationFeature;
 import com.fasterxml.jackson.databind.annotation.JsonDeserialize;
+import com.fasterxml.jackson.databind.exc.ValueInstantiationException;
 import com.fasterxml.jackson.databind.json.JsonMapper;
 import com.fasterxml.jackson.databind.jsontype.NamedType;
 import io.pbft.crypto.Bytes;
 import java.io.IOException;
 import java.lang.reflect.Executable;
+import java.util.List;
 import java.util.stream.Stream;
 
-/** Values as JSON. Thread-safe. */
+/**
+ * Encodes values as JSON, in the original or the canonical dialect. Thread-safe.
+ *
+ * <p>State machines call formats, so the bytes that a dialect writes, the input that it accepts and the text of its
+ * failures are all replicated. Changing any of them makes replicas diverge during a rolling upgrade. New behavior
+ * therefore needs a new dialect, which an application adopts with a new version of its service.
+ */
 final class JsonFormat<T> implements Format<T> {
     private final String what;
     private final ObjectReader reader;
     private final ObjectWriter writer;
+    private final boolean canonical;
 
-    /** Says of a sealed interface that "type" tells its records apart. */
+    /** A mix-in that adds the "type" property to the subtypes of a sealed type. */
     @JsonTypeInfo(use = JsonTypeInfo.Id.NAME, property = "type")
     private interface Named {}
 
-    JsonFormat(Class<T> type) {
+    private JsonFormat(Class<T> type, JsonMapper mapper, boolean canonical) {
+        this.what = type.getSimpleName();
+        this.reader = mapper.readerFor(type);
+        this.writer = mapper.writerFor(type);
+        this.canonical = canonical;
+    }
+
+    static <T> JsonFormat<T> original(Class<T> type) {
+        JsonFormat<T> format = unchecked(type);
+        JsonTypeCheck.original(type, strictMapper().build());
+        return format;
+    }
+
+    static <T> JsonFormat<T> unchecked(Class<T> type) {
         requireReadable(type);
-        JsonMapper.Builder mapper = JsonMapper.builder()
+        JsonMapper.Builder mapper = strictMapper()
+                .enable(DeserializationFeature.FAIL_ON_NULL_CREATOR_PROPERTIES)
+                .addModule(OrderedSetSerializer.forUnstableSets());
+        if (type.isSealed()) {
+            List<Class<?>> permitted = List.of(type.getPermittedSubclasses());
+            permitted.forEach(JsonFormat::requireReadable);
+            addSubtypes(mapper, type, permitted);
+        }
+        return new JsonFormat<>(type, mapper.build(), false);
+    }
+
+    static <T> JsonFormat<T> canonical(Class<T> type) {
+        JsonMapper.Builder mapper = canonicalMapper();
+        JsonTypeCheck.canonical(type, canonicalMapper().build())
+                .forEach((parent, subtypes) -> addSubtypes(mapper, parent, subtypes));
+        return new JsonFormat<>(type, mapper.build(), true);
+    }
+
+    private static JsonMapper.Builder strictMapper() {
+        return JsonMapper.builder()
                 .enable(DeserializationFeature.FAIL_ON_TRAILING_TOKENS)
                 .enable(DeserializationFeature.FAIL_ON_NULL_FOR_PRIMITIVES)
-                .enable(DeserializationFeature.FAIL_ON_NULL_CREATOR_PROPERTIES)
                 .enable(DeserializationFeature.FAIL_ON_MISSING_CREATOR_PROPERTIES)
                 .disable(DeserializationFeature.ACCEPT_FLOAT_AS_INT)
                 .disable(MapperFeature.ALLOW_COERCION_OF_SCALARS)
                 .enable(SerializationFeature.ORDER_MAP_ENTRIES_BY_KEYS);
-        if (type.isSealed()) {
-            mapper.addMixIn(type, Named.class);
-            for (Class<?> permitted : type.getPermittedSubclasses()) {
-                requireReadable(permitted);
-                mapper.registerSubtypes(new NamedType(permitted, permitted.getSimpleName()));
-            }
-        }
-        this.what = type.getSimpleName();
-        this.reader = mapper.build().readerFor(type);
-        this.writer = mapper.build().writerFor(type);
     }
 
-    /** Otherwise every single operation would be refused as no value of its type. */
+    private static JsonMapper.Builder canonicalMapper() {
+        return strictMapper()
+                // Double.toString prints some values differently before and after JDK 19.
+                .enable(StreamWriteFeature.USE_FAST_DOUBLE_WRITER)
+                .accessorNaming(JsonRecords.componentsOnly())
+                .addModules(JsonRecords.nullChecks(), JsonValues.module(), OrderedSetSerializer.forAllSets());
+    }
+
+    private static void addSubtypes(JsonMapper.Builder mapper, Class<?> parent, List<Class<?>> subtypes) {
+        mapper.addMixIn(parent, Named.class);
+        subtypes.forEach(subtype -> mapper.registerSubtypes(new NamedType(subtype, subtype.getSimpleName())));
+    }
+
     private static void requireReadable(Class<?> type) {
         boolean readable = type.isRecord()
                 || type.isEnum()
@@ -71,10 +114,16 @@ final class JsonFormat<T> implements Format<T> {
 
     @Override
     public Bytes encode(T value) {
+        if (canonical && value == null) {
+            throw new IllegalArgumentException("Cannot encode null as " + what + ".");
+        }
         try {
             return Bytes.wrap(writer.writeValueAsBytes(value));
         } catch (JsonProcessingException e) {
-            throw new IllegalArgumentException("this " + what + " cannot be written as JSON", e);
+            String why = e.getCause() instanceof JsonRecords.NullComponentException missing
+                    ? missing.getMessage()
+                    : "this " + what + " cannot be written as JSON";
+            throw new IllegalArgumentException(why, e);
         }
     }
 
@@ -86,8 +135,8 @@ final class JsonFormat<T> implements Format<T> {
                 return value;
             }
         } catch (IOException e) {
-            // A constructor's own words are the application's. Jackson's may be another version's on the next replica.
-            Throwable cause = e.getCause();
+            // Only the application's messages are passed on, because another replica may run another Jackson or JDK.
+            Throwable cause = canonical && !(e instanceof ValueInstantiationException) ? null : e.getCause();
             String why = cause != null && cause.getClass() == IllegalArgumentException.class
                     ? cause.getMessage()
                     : "this is no " + what;

@@ -1,0 +1,165 @@
+package io.pbft.protocol.service;
+
+import com.fasterxml.jackson.core.JsonGenerator;
+import com.fasterxml.jackson.core.JsonParser;
+import com.fasterxml.jackson.core.JsonToken;
+import com.fasterxml.jackson.databind.BeanDescription;
+import com.fasterxml.jackson.databind.DeserializationConfig;
+import com.fasterxml.jackson.databind.DeserializationContext;
+import com.fasterxml.jackson.databind.JavaType;
+import com.fasterxml.jackson.databind.JsonDeserializer;
+import com.fasterxml.jackson.databind.JsonSerializer;
+import com.fasterxml.jackson.databind.KeyDeserializer;
+import com.fasterxml.jackson.databind.SerializationConfig;
+import com.fasterxml.jackson.databind.SerializerProvider;
+import com.fasterxml.jackson.databind.deser.Deserializers;
+import com.fasterxml.jackson.databind.jsontype.TypeSerializer;
+import com.fasterxml.jackson.databind.module.SimpleModule;
+import com.fasterxml.jackson.databind.ser.Serializers;
+import io.pbft.crypto.Bytes;
+import java.io.IOException;
+import java.time.DateTimeException;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.LocalDate;
+import java.time.LocalDateTime;
+import java.time.LocalTime;
+import java.time.OffsetDateTime;
+import java.time.OffsetTime;
+import java.time.Period;
+import java.util.Base64;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+
+/** Adds {@link Bytes}, {@link Optional} and {@code java.time} values to canonical JSON. */
+final class JsonValues {
+    /** ZonedDateTime and ZoneId are absent because parsing them depends on each JDK's time zone database. */
+    private static final List<Text<?>> TEXTS = List.of(
+            new Text<>(
+                    Bytes.class,
+                    bytes -> Base64.getEncoder().encodeToString(bytes.toByteArray()),
+                    text -> Bytes.wrap(Base64.getDecoder().decode(text))),
+            new Text<>(Instant.class, Instant::toString, Instant::parse),
+            new Text<>(Duration.class, Duration::toString, Duration::parse),
+            new Text<>(Period.class, Period::toString, Period::parse),
+            new Text<>(LocalDate.class, LocalDate::toString, LocalDate::parse),
+            new Text<>(LocalTime.class, LocalTime::toString, LocalTime::parse),
+            new Text<>(LocalDateTime.class, LocalDateTime::toString, LocalDateTime::parse),
+            new Text<>(OffsetTime.class, OffsetTime::toString, OffsetTime::parse),
+            new Text<>(OffsetDateTime.class, OffsetDateTime::toString, OffsetDateTime::parse));
+
+    private JsonValues() {}
+
+    /** Returns whether canonical JSON adds support for this type, as a string. */
+    static boolean isText(Class<?> type) {
+        return TEXTS.stream().anyMatch(text -> text.type() == type);
+    }
+
+    static SimpleModule module() {
+        SimpleModule module = new SimpleModule("pbft-values") {
+            @Override
+            public void setupModule(SetupContext context) {
+                super.setupModule(context);
+                context.addSerializers(new OptionalSerializers());
+                context.addDeserializers(new OptionalDeserializers());
+            }
+        };
+        TEXTS.forEach(text -> text.addTo(module));
+        return module;
+    }
+
+    /** A type that is written as a string, both as a value and as a map key. */
+    private record Text<T>(Class<T> type, Function<T, String> print, Function<String, T> parse) {
+        void addTo(SimpleModule module) {
+            module.addSerializer(type, new JsonSerializer<T>() {
+                @Override
+                public void serialize(T value, JsonGenerator out, SerializerProvider provider) throws IOException {
+                    out.writeString(print.apply(value));
+                }
+            });
+            module.addKeySerializer(type, new JsonSerializer<T>() {
+                @Override
+                public void serialize(T key, JsonGenerator out, SerializerProvider provider) throws IOException {
+                    out.writeFieldName(print.apply(key));
+                }
+            });
+            module.addDeserializer(type, new JsonDeserializer<T>() {
+                @Override
+                public T deserialize(JsonParser in, DeserializationContext context) throws IOException {
+                    if (!in.hasToken(JsonToken.VALUE_STRING)) {
+                        throw context.wrongTokenException(in, type, JsonToken.VALUE_STRING, "");
+                    }
+                    return read(in.getText(), context);
+                }
+            });
+            module.addKeyDeserializer(type, new KeyDeserializer() {
+                @Override
+                public Object deserializeKey(String key, DeserializationContext context) throws IOException {
+                    return read(key, context);
+                }
+            });
+        }
+
+        private T read(String text, DeserializationContext context) throws IOException {
+            try {
+                return parse.apply(text);
+            } catch (DateTimeException | ArithmeticException | IllegalArgumentException e) {
+                throw context.weirdStringException(text, type, e.toString());
+            }
+        }
+    }
+
+    /** Writes an Optional as its content, or as null if it is empty. */
+    private static final class OptionalSerializers extends Serializers.Base {
+        @Override
+        public @Nullable JsonSerializer<?> findSerializer(
+                SerializationConfig config, JavaType type, BeanDescription bean) {
+            if (!type.hasRawClass(Optional.class)) {
+                return null;
+            }
+            JavaType declared = type.containedTypeOrUnknown(0);
+            return new JsonSerializer<Optional<?>>() {
+                @Override
+                public void serialize(Optional<?> optional, JsonGenerator out, SerializerProvider provider)
+                        throws IOException {
+                    if (optional.isEmpty()) {
+                        out.writeNull();
+                        return;
+                    }
+                    Object content = optional.get();
+                    JsonSerializer<Object> serializer = provider.findContentValueSerializer(
+                            provider.constructSpecializedType(declared, content.getClass()), null);
+                    TypeSerializer typed = provider.findTypeSerializer(declared);
+                    if (typed == null) {
+                        serializer.serialize(content, out, provider);
+                    } else {
+                        serializer.serializeWithType(content, out, provider, typed);
+                    }
+                }
+            };
+        }
+    }
+
+    private static final class OptionalDeserializers extends Deserializers.Base {
+        @Override
+        public @Nullable JsonDeserializer<?> findBeanDeserializer(
+                JavaType type, DeserializationConfig config, BeanDescription bean) {
+            if (!type.hasRawClass(Optional.class)) {
+                return null;
+            }
+            return new JsonDeserializer<Optional<?>>() {
+                @Override
+                public Optional<?> deserialize(JsonParser in, DeserializationContext context) throws IOException {
+                    return Optional.ofNullable(context.readValue(in, type.containedTypeOrUnknown(0)));
+                }
+
+                @Override
+                public Optional<?> getNullValue(DeserializationContext context) {
+                    return Optional.empty();
+                }
+            };
+        }
+    }
+}
