@@ -1,7 +1,6 @@
 package io.pbft.transport;
 
 import io.netty.channel.EventLoopGroup;
-import io.netty.channel.MultiThreadIoEventLoopGroup;
 import io.netty.util.concurrent.DefaultThreadFactory;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.LinkedBlockingQueue;
@@ -30,8 +29,7 @@ public final class TransportThreads implements AutoCloseable {
      * @param eventLoops how many event loops, at least 1
      */
     public TransportThreads(String name, int eventLoops) {
-        this.eventLoops = new MultiThreadIoEventLoopGroup(
-                eventLoops, new DefaultThreadFactory(name + "-net", true), Sockets.ioHandler());
+        this.eventLoops = Sockets.eventLoops(eventLoops, new DefaultThreadFactory(name + "-net", true));
         this.resolver = onDemand(name + "-dns");
         this.handshaker = onDemand(name + "-tls");
     }
