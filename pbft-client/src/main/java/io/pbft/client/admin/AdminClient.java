@@ -1,0 +1,179 @@
+package io.pbft.client.admin;
+
+import io.pbft.client.ClientConfig;
+import io.pbft.client.admin.internal.AdminConnection;
+import io.pbft.client.admin.internal.ClientChanges;
+import io.pbft.client.admin.internal.PendingPlan;
+import io.pbft.client.admin.internal.Reconfiguration;
+import io.pbft.client.admin.internal.ServiceActivation;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Ed25519;
+import io.pbft.crypto.KeyFiles;
+import io.pbft.crypto.PublicKey;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.ClusterConfig.ReplicaInfo;
+import io.pbft.protocol.Plan;
+import io.pbft.protocol.ProtocolParameters;
+import io.pbft.protocol.Rights;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.OptionalInt;
+
+/**
+ * Changes a running cluster, with the same checks as the {@code pbft} command.
+ *
+ * <pre>{@code
+ *   try (AdminClient admin = AdminClient.fromDirectory(directory)) {
+ *       int id = admin.addClient(publicKey, "billing", new Rights(false, List.of(Bytes.utf8("bill/"))));
+ *       admin.activateService("bank", 2);
+ *       ClusterConfig updated = admin.config();
+ *   }
+ * }</pre>
+ *
+ * <p>Every method blocks, and reports failure with an {@link AdminException}. The client writes no files and needs only the
+ * public keys of new clients and replicas. It is thread-safe, but concurrent changes can fail with
+ * {@link AdminException.Reason#CONFLICT}.
+ */
+public final class AdminClient implements AutoCloseable {
+    private final AdminConnection connection;
+
+    private AdminClient(AdminConnection connection) {
+        this.connection = connection;
+    }
+
+    /**
+     * Connects with {@code cluster.json} and {@code admin-0/key.pem} from a cluster directory.
+     *
+     * @throws io.pbft.protocol.ConfigException if {@code cluster.json} is missing or invalid
+     * @throws KeyFiles.KeyFileException if the key cannot be read
+     */
+    public static AdminClient fromDirectory(Path directory) {
+        return connect(
+                ClusterConfig.read(directory.resolve("cluster.json"), new Ed25519()),
+                List.of(KeyFiles.readPrivate(directory.resolve("admin-0").resolve(ClientConfig.KEY_FILE))));
+    }
+
+    /**
+     * Connects with a request timeout of {@link ClientConfig#DEADLINE}.
+     *
+     * @param privateKeys the keys of the administrators who sign each change; the first also authenticates the connection
+     */
+    public static AdminClient connect(ClusterConfig cluster, List<Bytes> privateKeys) {
+        return connect(cluster, privateKeys, ClientConfig.DEADLINE);
+    }
+
+    /** Connects with a timeout for each request. A method may send several requests. */
+    public static AdminClient connect(ClusterConfig cluster, List<Bytes> privateKeys, Duration timeout) {
+        return new AdminClient(new AdminConnection(cluster, privateKeys, timeout));
+    }
+
+    /** Returns the active configuration. New clients and replicas need it as their {@code cluster.json}. */
+    public ClusterConfig config() {
+        return connection.updatedConfig();
+    }
+
+    /** Returns all clients in order of their IDs, including revoked ones. */
+    public List<RegisteredClient> clients() {
+        return connection.configuration().clients().stream()
+                .map(client -> new RegisteredClient(
+                        client.id(), client.key(), client.name(), client.rights(), !client.active()))
+                .toList();
+    }
+
+    /** Registers a client and returns its ID. The client can connect immediately. */
+    public int addClient(PublicKey key, String name, Rights rights) {
+        return new ClientChanges(connection).add(key, name, rights).id();
+    }
+
+    /** Replaces a client's permissions. They apply to every operation that is ordered after this call. */
+    public void setRights(int clientId, Rights rights) {
+        new ClientChanges(connection).setRights(clientId, rights);
+    }
+
+    /** Replaces a client's key. Replicas no longer execute requests signed with the old key. */
+    public void rotateClientKey(int clientId, PublicKey key) {
+        new ClientChanges(connection).rotateKey(clientId, key);
+    }
+
+    /** Permanently revokes a client's access. Revoking a client again has no effect. */
+    public void revokeClient(int clientId) {
+        new ClientChanges(connection).revoke(clientId, false);
+    }
+
+    /** Returns the active version of a service. Every replica must be reachable and have the service installed. */
+    public int serviceVersion(String service) {
+        return new ServiceActivation(connection, service).activeVersion();
+    }
+
+    /**
+     * Activates a later version of a service and waits for its migrations. This cannot be undone. Every replica must be
+     * reachable and have all versions up to the requested one installed.
+     */
+    public void activateService(String service, int version) {
+        new ServiceActivation(connection, service).activate(version, false);
+    }
+
+    /**
+     * Adds a replica to the pending membership change, and returns without waiting. The change takes effect once all of its new
+     * replicas have started and copied the state. Clients of release 0.1.0 do not follow membership changes, so upgrade them
+     * first.
+     *
+     * @param joining the new replica, with an ID that no member or joining replica has
+     * @see #awaitMembers
+     */
+    public void addMember(ReplicaInfo joining) {
+        Reconfiguration change = reconfiguration();
+        change.stage(change.with(joining, OptionalInt.empty()));
+    }
+
+    /** Works like {@link #addMember}, and removes another replica at the moment when the new one becomes a member. */
+    public void replaceMember(int leavingId, ReplicaInfo joining) {
+        Reconfiguration change = reconfiguration();
+        change.stage(change.with(joining, OptionalInt.of(leavingId)));
+    }
+
+    /** Removes a member and waits until it no longer votes, or withdraws a replica that has not joined yet. */
+    public void removeMember(int replicaId) {
+        reconfiguration().remove(replicaId);
+    }
+
+    /** Returns the members that the cluster will have after the pending membership change, if there is one. */
+    public Optional<List<ReplicaInfo>> pendingMembers() {
+        return reconfiguration().pending().map(PendingPlan::plan).map(Plan::replicas);
+    }
+
+    /** Cancels the pending membership change, if there is one. */
+    public void cancelPendingMembers() {
+        Reconfiguration change = reconfiguration();
+        if (change.pending().isPresent()) {
+            change.cancelPending();
+        }
+    }
+
+    /**
+     * Waits until no membership change is pending, and returns the active configuration.
+     *
+     * @throws AdminException with {@code OUTCOME_UNKNOWN} if the change is still pending after the timeout, or with
+     *     {@code CONFLICT} if a joining replica is withdrawn during the wait
+     */
+    public ClusterConfig awaitMembers(Duration timeout) {
+        return reconfiguration().awaitPending(timeout);
+    }
+
+    /** Replaces the protocol parameters and waits until they are active. */
+    public void setParameters(ProtocolParameters parameters) {
+        Reconfiguration change = reconfiguration();
+        change.apply(change.before().replicas(), parameters);
+    }
+
+    private Reconfiguration reconfiguration() {
+        return new Reconfiguration(connection, new Reconfiguration.Listener() {});
+    }
+
+    @Override
+    public void close() {
+        connection.close();
+    }
+}

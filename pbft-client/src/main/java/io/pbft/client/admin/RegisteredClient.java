@@ -1,0 +1,12 @@
+package io.pbft.client.admin;
+
+import io.pbft.crypto.PublicKey;
+import io.pbft.protocol.Rights;
+
+/**
+ * A client in the cluster's replicated registry.
+ *
+ * @param name a label for operators, which may be empty and need not be unique
+ * @param revoked whether the client has permanently lost its access
+ */
+public record RegisteredClient(int id, PublicKey key, String name, Rights rights, boolean revoked) {}

@@ -1,0 +1,330 @@
+package io.pbft.client.admin.internal;
+
+import io.pbft.client.ClientConfig;
+import io.pbft.client.ClosedException;
+import io.pbft.client.OperationFailedException;
+import io.pbft.client.PbftClient;
+import io.pbft.client.PbftException;
+import io.pbft.client.ReadMode;
+import io.pbft.client.RejectedException;
+import io.pbft.client.admin.AdminException;
+import io.pbft.client.admin.AdminException.Reason;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Ed25519;
+import io.pbft.crypto.PublicKey;
+import io.pbft.crypto.Signer;
+import io.pbft.protocol.AdminOperation;
+import io.pbft.protocol.AdminResult;
+import io.pbft.protocol.AdminResult.Verdict;
+import io.pbft.protocol.Administrators;
+import io.pbft.protocol.Change;
+import io.pbft.protocol.CheckpointCertificate;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.ClusterConfig.ClientInfo;
+import io.pbft.protocol.ClusterConfig.ReplicaInfo;
+import io.pbft.protocol.Era;
+import io.pbft.protocol.Plan;
+import io.pbft.protocol.Registration;
+import io.pbft.protocol.ReplicaSummary;
+import io.pbft.protocol.ServiceChange;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.IntFunction;
+import java.util.stream.Stream;
+
+/** Signs administrative requests and sends them to a running cluster. Thread-safe. */
+public class AdminConnection implements AutoCloseable {
+    /** The timeout of one attempt in a polling loop. */
+    protected static final Duration POLL_TIMEOUT = Duration.ofSeconds(2);
+
+    private static final Duration CLOSE_TIMEOUT = Duration.ofMillis(200);
+
+    /** Signed changes expire, so that a delayed copy cannot take effect much later. */
+    private static final long VALID_MILLIS = 3_600_000;
+
+    private final ClusterConfig cluster;
+    private final List<Signer> signers = new ArrayList<>();
+    private final ClientConfig identity;
+    private final PbftClient client;
+
+    /** @param privateKeys the keys that sign each change; the first also authenticates the connection */
+    public AdminConnection(ClusterConfig cluster, List<Bytes> privateKeys, Duration timeout) {
+        List<PublicKey> known = cluster.administrators().keys();
+        if (known.isEmpty()) {
+            throw new AdminException(
+                    Reason.INVALID_REQUEST,
+                    "cluster.json names no administrators. To create one, run: pbft upgrade activate");
+        }
+        if (privateKeys.isEmpty()) {
+            throw new AdminException(Reason.INVALID_REQUEST, "at least one administrator's key is required");
+        }
+        for (Bytes key : privateKeys) {
+            Signer signer = new Ed25519().signer(key);
+            String name = "key " + (signers.size() + 1) + " of " + privateKeys.size();
+            if (!known.contains(signer.publicKey())) {
+                throw new AdminException(
+                        Reason.INVALID_REQUEST, name + " is not the key of an administrator in cluster.json");
+            }
+            if (signers.stream().anyMatch(other -> other.publicKey().equals(signer.publicKey()))) {
+                throw new AdminException(Reason.INVALID_REQUEST, name + " is given twice, but counts only once");
+            }
+            signers.add(signer);
+        }
+        int id = Administrators.FIRST_ID + known.indexOf(signers.get(0).publicKey());
+        this.cluster = cluster;
+        this.identity = ClientConfig.of(cluster, id, privateKeys.get(0))
+                .withDeadline(timeout)
+                .withCloseTimeout(CLOSE_TIMEOUT);
+        this.client = PbftClient.connect(identity);
+    }
+
+    /** Returns the configuration that this connection was opened with. */
+    public ClusterConfig cluster() {
+        return cluster;
+    }
+
+    protected ClientConfig identity() {
+        return identity;
+    }
+
+    protected <R extends AdminResult> R call(AdminOperation operation, Class<R> type) {
+        AdminResult result;
+        try {
+            result = AdminResult.decode(client.call(operation.encode()).result());
+        } catch (RejectedException | ClosedException e) {
+            throw e;
+        } catch (OperationFailedException e) {
+            throw new AdminException(
+                    Reason.REJECTED,
+                    "the replicas rejected the change: " + e.getMessage() + ". Nothing was changed",
+                    e);
+        } catch (PbftException e) {
+            throw new AdminException(
+                    Reason.OUTCOME_UNKNOWN, "no answer that enough replicas agree on: " + e.getMessage(), e);
+        }
+        if (!type.isInstance(result)) {
+            throw new AdminException(
+                    Reason.REJECTED,
+                    "administrators are not active in this cluster yet. Finish the upgrade with: pbft upgrade activate");
+        }
+        return type.cast(result);
+    }
+
+    /** Reads the current registry. */
+    public Configuration configuration() {
+        return readPages(AdminOperation.Registered::new);
+    }
+
+    /** Reads an earlier registry. The result has no entries if that number never existed. */
+    public Configuration configuration(long number) {
+        return readPages(from -> new AdminOperation.RegisteredAt(number, from));
+    }
+
+    private Configuration readPages(IntFunction<AdminOperation> query) {
+        List<Registration> registered = new ArrayList<>();
+        AdminResult.Page page;
+        do {
+            int from = registered.isEmpty()
+                    ? 0
+                    : registered.get(registered.size() - 1).id() + 1;
+            page = call(query.apply(from), AdminResult.Page.class);
+            registered.addAll(page.registered());
+        } while (page.more());
+        return new Configuration(page.number(), page.needed(), registered);
+    }
+
+    /** Returns the signed change that created a configuration, as a {@code Proof} or a {@code PlanProof}. */
+    public AdminResult proof(long number) {
+        return call(new AdminOperation.Proof(number), AdminResult.class);
+    }
+
+    /** Returns the plans that were signed for the given era, oldest first. That era must be the next one. */
+    List<Plan> plansFor(long era) {
+        List<Plan> plans = new ArrayList<>();
+        for (long number = configuration().number(); number > 1; number--) {
+            if (proof(number) instanceof AdminResult.PlanProof proof) {
+                if (proof.plan().plan().era() < era) {
+                    break;
+                }
+                plans.add(0, proof.plan().plan());
+            }
+        }
+        return plans;
+    }
+
+    /** Reads the active era and any reconfiguration that is pending or committed. */
+    public AdminResult.Standing standing() {
+        return call(new AdminOperation.Standing(), AdminResult.Standing.class);
+    }
+
+    /**
+     * Reads a recently active era, or returns empty if too few replicas agree. The read is not ordered, because a new era may
+     * be unable to order requests until one of its new replicas has started.
+     */
+    Optional<AdminResult.Standing> recentStanding() {
+        try {
+            Bytes query = new AdminOperation.Standing().encode();
+            Bytes result = PbftClient.await(client.read(query, ReadMode.STALE, POLL_TIMEOUT))
+                    .result();
+            return Optional.of((AdminResult.Standing) AdminResult.decode(result));
+        } catch (ClosedException e) {
+            throw e;
+        } catch (PbftException e) {
+            return Optional.empty();
+        }
+    }
+
+    /**
+     * Returns the members and parameters of an era. The local configuration takes precedence if it describes that era, because
+     * operators can edit its addresses and timeouts without a reconfiguration.
+     */
+    public ClusterConfig inForce(AdminResult.Standing standing) {
+        if (cluster.era().number() == standing.number()) {
+            return cluster;
+        }
+        return standing.plan()
+                .map(Plan.Approved::plan)
+                .map(plan -> new ClusterConfig(
+                        cluster.clusterId(),
+                        plan.replicas(),
+                        cluster.clients(),
+                        plan.parameters(),
+                        cluster.administrators(),
+                        new Era(
+                                standing.number(),
+                                standing.id(),
+                                new CheckpointCertificate(standing.base(), standing.root(), List.of()),
+                                plan.members(),
+                                standing.leader())))
+                .orElse(cluster);
+    }
+
+    /** Returns what {@code cluster.json} would contain if it were updated now. */
+    public ClusterConfig updatedConfig() {
+        return config(configuration(), standing());
+    }
+
+    /** Combines a registry and an era into the content of {@code cluster.json}. */
+    public ClusterConfig config(Configuration registry, AdminResult.Standing standing) {
+        ClusterConfig active = inForce(standing);
+        return new ClusterConfig(
+                active.clusterId(),
+                active.replicas(),
+                registry.clients().stream()
+                        .map(entry -> new ClientInfo(entry.id(), entry.key()))
+                        .toList(),
+                active.parameters(),
+                new Administrators(registry.needed(), registry.administratorKeys(), Math.toIntExact(registry.number())),
+                active.era());
+    }
+
+    /** Queries every member directly, and returns the replies by replica ID. Unreachable replicas have no entry. */
+    Map<Integer, ReplicaSummary> summaries(ClusterConfig active) {
+        return StatusProbe.queryAll(active, identity);
+    }
+
+    /** Signs and submits a change to one registration. */
+    public AdminResult.Made make(Registration next) {
+        Change change = new Change(next, validUntilMillis());
+        return call(new AdminOperation.Make(change.approve(cluster.clusterId(), signers)), AdminResult.Made.class);
+    }
+
+    /** Submits a plan that takes effect at a coming checkpoint, and returns the new configuration number. */
+    long adopt(Plan plan) {
+        return submit(new AdminOperation.Adopt(plan.approve(cluster.clusterId(), signers)));
+    }
+
+    /** Submits a plan that waits until its new replicas have the state, and returns the new configuration number. */
+    long stage(Plan plan) {
+        return submit(new AdminOperation.Await(plan.approveWaiting(cluster.clusterId(), signers)));
+    }
+
+    /** Submits a service change, and returns the version that is active afterwards. */
+    int serve(ServiceChange change) {
+        return Math.toIntExact(submit(new AdminOperation.Serve(change.approve(cluster.clusterId(), signers))));
+    }
+
+    private long submit(AdminOperation operation) {
+        AdminResult.Made made = call(operation, AdminResult.Made.class);
+        if (made.verdict() != Verdict.DONE) {
+            throw refused(made.verdict(), configuration());
+        }
+        return made.number();
+    }
+
+    /** Returns the expiry time for a change that is signed now. */
+    static long validUntilMillis() {
+        return System.currentTimeMillis() + VALID_MILLIS;
+    }
+
+    /** Rejects a change locally if it has too few signatures, so that a dry run fails as the real change would. */
+    public void requireSignatures(Configuration registry) {
+        if (signers.size() < registry.needed()) {
+            throw refused(Verdict.NOT_APPROVED, registry);
+        }
+    }
+
+    /** Rejects a key that is invalid, or that belongs to a client, an administrator, a member or a joining replica. */
+    public void requireUnused(PublicKey key, Configuration registry) {
+        try {
+            // Replicas drop a request that contains an invalid key, so the caller would only see a timeout.
+            new Ed25519().publicKey(key.encoded());
+        } catch (IllegalArgumentException e) {
+            throw new AdminException(Reason.INVALID_REQUEST, "not a valid Ed25519 public key: " + e.getMessage(), e);
+        }
+        AdminResult.Standing standing = standing();
+        Stream<PublicKey> replicaKeys = Stream.concat(
+                        inForce(standing).replicas().stream(),
+                        standing.awaited().stream().flatMap(pending -> pending.plan().replicas().stream()))
+                .map(ReplicaInfo::publicKey);
+        if (Stream.concat(replicaKeys, registry.registered().stream().map(Registration::key))
+                .anyMatch(key::equals)) {
+            throw refused(Verdict.KEY_IN_USE, registry);
+        }
+    }
+
+    /** Explains why the replicas did not apply a change. */
+    public AdminException refused(Verdict verdict, Configuration registry) {
+        return switch (verdict) {
+            case DONE -> throw new IllegalArgumentException("the change succeeded");
+            case OUTDATED ->
+                new AdminException(
+                        Reason.CONFLICT,
+                        "another administrator changed the same setting. Review the configuration and retry");
+            case TOO_LATE ->
+                new AdminException(
+                        Reason.REJECTED,
+                        "the change expired, because this machine's clock is more than an hour behind the cluster's."
+                                + " Correct the clock and retry");
+            case NOT_APPROVED ->
+                new AdminException(
+                        Reason.NOT_ENOUGH_SIGNATURES,
+                        "a change needs the signatures of " + registry.needed() + " administrators, but "
+                                + signers.size() + " signed");
+            case KEY_IN_USE ->
+                new AdminException(
+                        Reason.KEY_IN_USE, "this key is already in use, and each client and replica needs its own");
+            case NOT_POSSIBLE ->
+                new AdminException(
+                        Reason.REJECTED,
+                        "the subject of the change does not exist, or the cluster has reached its limit of clients");
+            case BORDER_AHEAD ->
+                new AdminException(
+                        Reason.CONFLICT,
+                        "another change of the replicas or parameters is in progress. Retry in a moment");
+            case TOO_FEW_STAY ->
+                new AdminException(
+                        Reason.UNSAFE,
+                        "too many replicas would change at once. A quorum of the new members must already be members"
+                                + " with the same keys, so change one replica at a time");
+        };
+    }
+
+    @Override
+    public void close() {
+        client.close();
+    }
+}

@@ -1,0 +1,125 @@
+package io.pbft.client.admin.internal;
+
+import io.pbft.client.admin.AdminException;
+import io.pbft.client.admin.AdminException.Reason;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.PublicKey;
+import io.pbft.protocol.AdminResult;
+import io.pbft.protocol.AdminResult.Verdict;
+import io.pbft.protocol.Limits;
+import io.pbft.protocol.Registration;
+import io.pbft.protocol.Rights;
+import java.util.function.IntConsumer;
+import java.util.function.IntFunction;
+
+/** Adds, modifies and revokes clients in the replicated registry. */
+public final class ClientChanges {
+    /** Client IDs are consecutive, so concurrent additions compete for the same ID. */
+    private static final int ATTEMPTS = 10;
+
+    private final AdminConnection connection;
+
+    /** @param configuration the number of the configuration that last changed the client */
+    public record Result(int id, long configuration, boolean changed) {}
+
+    public ClientChanges(AdminConnection connection) {
+        this.connection = connection;
+    }
+
+    /** Checks that a client can be added to this registry, and returns the ID that it would get. */
+    public int nextId(Configuration registry) {
+        connection.requireSignatures(registry);
+        int id = registry.clients().size();
+        if (id >= Limits.CLIENTS_MAX) {
+            throw connection.refused(Verdict.NOT_POSSIBLE, registry);
+        }
+        return id;
+    }
+
+    public Result add(PublicKey key, String name, Rights rights) {
+        connection.requireUnused(key, connection.configuration());
+        return add(id -> key, id -> {}, name, rights);
+    }
+
+    /**
+     * Registers a client whose key is stored under its ID.
+     *
+     * @param createKey creates the key for a candidate ID
+     * @param discardKey deletes that key after the replicas rejected it; it is not called if the outcome is unknown
+     */
+    public Result add(IntFunction<PublicKey> createKey, IntConsumer discardKey, String name, Rights rights) {
+        if (Bytes.utf8(name).size() > Registration.NAME_BYTES_MAX) {
+            throw new AdminException(
+                    Reason.INVALID_REQUEST, "a client's name has at most " + Registration.NAME_BYTES_MAX + " bytes");
+        }
+        for (int attempt = 0; attempt < ATTEMPTS; attempt++) {
+            Configuration registry = connection.configuration();
+            int id = nextId(registry);
+            AdminResult.Made made = connection.make(new Registration(id, createKey.apply(id), name, rights, true, 0));
+            if (made.verdict() == Verdict.DONE) {
+                return new Result(id, made.number(), true);
+            }
+            discardKey.accept(id);
+            if (made.verdict() != Verdict.OUTDATED) {
+                throw connection.refused(made.verdict(), registry);
+            }
+        }
+        throw new AdminException(Reason.CONFLICT, "other clients are being added at the same time. Retry later");
+    }
+
+    public Result revoke(int id, boolean dryRun) {
+        Configuration registry = connection.configuration();
+        Registration client = find(registry, id);
+        if (client.active()) {
+            connection.requireSignatures(registry);
+        }
+        return client.active() && !dryRun
+                ? submit(
+                        registry,
+                        new Registration(id, client.key(), client.name(), client.rights(), false, client.number()))
+                : new Result(id, client.number(), false);
+    }
+
+    public void setRights(int id, Rights rights) {
+        Configuration registry = connection.configuration();
+        Registration client = findActive(registry, id);
+        submit(registry, new Registration(id, client.key(), client.name(), rights, true, client.number()));
+    }
+
+    /** Does nothing if the client already has the key, so that a call with an unknown outcome can be repeated. */
+    public void rotateKey(int id, PublicKey key) {
+        Configuration registry = connection.configuration();
+        Registration client = findActive(registry, id);
+        if (!client.key().equals(key)) {
+            connection.requireUnused(key, registry);
+            submit(registry, new Registration(id, key, client.name(), client.rights(), true, client.number()));
+        }
+    }
+
+    private Result submit(Configuration registry, Registration next) {
+        AdminResult.Made made = connection.make(next);
+        if (made.verdict() != Verdict.DONE) {
+            throw connection.refused(made.verdict(), registry);
+        }
+        return new Result(next.id(), made.number(), true);
+    }
+
+    private static Registration find(Configuration registry, int id) {
+        return registry.find(id)
+                .filter(entry -> !entry.isAdministrator())
+                .orElseThrow(() -> new AdminException(
+                        Reason.INVALID_REQUEST,
+                        "there is no client " + id + "; client IDs are below "
+                                + registry.clients().size()));
+    }
+
+    private static Registration findActive(Configuration registry, int id) {
+        Registration client = find(registry, id);
+        if (!client.active()) {
+            throw new AdminException(
+                    Reason.INVALID_REQUEST,
+                    "client " + id + " is revoked, which is permanent. Add a new client instead");
+        }
+        return client;
+    }
+}

@@ -1,0 +1,345 @@
+package io.pbft.client.admin.internal;
+
+import io.pbft.client.admin.AdminException;
+import io.pbft.client.admin.AdminException.Reason;
+import io.pbft.protocol.AdminResult;
+import io.pbft.protocol.AdminResult.Verdict;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.ClusterConfig.ReplicaInfo;
+import io.pbft.protocol.Plan;
+import io.pbft.protocol.ProtocolParameters;
+import io.pbft.protocol.Quorum;
+import io.pbft.protocol.ReplicaSummary;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/**
+ * Performs one change of a running cluster's members or parameters. An instance reads the active era once, so create a new one
+ * for each change. Methods that submit a change return the new configuration number.
+ */
+public final class Reconfiguration {
+    private static final Duration ERA_TIMEOUT = Duration.ofSeconds(60);
+
+    /** Receives the progress of a change, on the calling thread. */
+    public interface Listener {
+        /** Called after the checks have passed, also in a dry run, if the replicas or their keys are going to change. */
+        default void membersWillChange() {}
+
+        /** Called after each step that the replicas accepted. */
+        default void configChanged(ClusterConfig config) {}
+
+        /** Called with the whole pending change after it was signed, including parts that were pending before. */
+        default void pendingSigned(PendingPlan pending) {}
+
+        /** Called for each replica that will no longer join. */
+        default void withdrawn(int replicaId) {}
+    }
+
+    private final AdminConnection connection;
+    private final Listener listener;
+    private final AdminResult.Standing standing;
+    private final ClusterConfig before;
+
+    public Reconfiguration(AdminConnection connection, Listener listener) {
+        this.connection = connection;
+        this.listener = listener;
+        this.standing = connection.standing();
+        this.before = connection.inForce(standing);
+    }
+
+    /** Returns the configuration that is active before the change. */
+    public ClusterConfig before() {
+        return before;
+    }
+
+    /** Returns the members after the pending change, or the current members if no change is pending. */
+    public List<ReplicaInfo> planned() {
+        return pending().map(pending -> pending.plan().replicas()).orElse(before.replicas());
+    }
+
+    public Optional<PendingPlan> pending() {
+        return standing.awaited().map(approved -> new PendingPlan(approved, before));
+    }
+
+    /** Returns whether a plan is committed but its era has not begun. Such a plan can no longer be cancelled. */
+    public boolean isUnderWay() {
+        return standing.border() > 0;
+    }
+
+    /** Returns whether a member or a joining replica has this ID. */
+    public boolean hasReplica(int id) {
+        return known().anyMatch(replica -> replica.id() == id);
+    }
+
+    /** Returns the member or joining replica with this ID. */
+    public ReplicaInfo find(int id) {
+        return known().filter(replica -> replica.id() == id)
+                .findFirst()
+                .orElseThrow(() -> new AdminException(
+                        Reason.INVALID_REQUEST,
+                        "there is no replica " + id + "; the members are " + ids(before.replicas())));
+    }
+
+    private Stream<ReplicaInfo> known() {
+        return Stream.concat(before.replicas().stream(), planned().stream());
+    }
+
+    /** Returns the planned members with a new replica, which optionally replaces another. */
+    public List<ReplicaInfo> with(ReplicaInfo joining, OptionalInt leavingId) {
+        if (hasReplica(joining.id())) {
+            throw new AdminException(
+                    Reason.INVALID_REQUEST, "replica " + joining.id() + " already exists. Choose an unused ID");
+        }
+        connection.requireUnused(joining.publicKey(), connection.configuration());
+        List<ReplicaInfo> replicas = new ArrayList<>(planned());
+        if (leavingId.isPresent()) {
+            int id = find(leavingId.getAsInt()).id();
+            if (!replicas.removeIf(replica -> replica.id() == id)) {
+                throw new AdminException(
+                        Reason.INVALID_REQUEST,
+                        "replica " + id + " is already being replaced. Start its replacement, or replace one of the"
+                                + " joining replicas "
+                                + ids(pending().orElseThrow().joining()));
+            }
+        }
+        replicas.add(joining);
+        replicas.sort(Comparator.comparingInt(ReplicaInfo::id));
+        return replicas;
+    }
+
+    /** Returns the current members without a member, or the planned members without a joining replica. */
+    public List<ReplicaInfo> without(int id) {
+        if (before.replica(find(id).id()).isPresent()) {
+            return before.replicas().stream()
+                    .filter(replica -> replica.id() != id)
+                    .toList();
+        }
+        PendingPlan pending = pending().orElseThrow();
+        return pending.withdraw(id, () -> connection.plansFor(pending.plan().era()))
+                .orElseThrow(() -> new AdminException(
+                        Reason.PENDING_CHANGE,
+                        "cannot withdraw only replica " + id + ": the pending change does not record which member it"
+                                + " replaces (" + pending.describe() + "). To repeat only the parts that you want, first"
+                                + " cancel the whole change"));
+    }
+
+    /** Removes a member or withdraws a joining replica. */
+    public long remove(int id) {
+        List<ReplicaInfo> remaining = without(id);
+        if (before.replica(id).isPresent()) {
+            return apply(remaining, before.parameters());
+        }
+        long number = stage(remaining);
+        listener.withdrawn(id);
+        return number;
+    }
+
+    /** Runs the checks of a change without submitting it, and returns the resulting quorum. */
+    public Quorum check(List<ReplicaInfo> replicas, ProtocolParameters parameters) {
+        return checkedPlan(replicas, parameters).members().quorum();
+    }
+
+    /** Submits a change that adds no replica, and waits until its era begins. A pending change is carried over to that era. */
+    public long apply(List<ReplicaInfo> replicas, ProtocolParameters parameters) {
+        Plan plan = checkedPlan(replicas, parameters);
+        Configuration registry = connection.configuration();
+        long number = connection.adopt(plan);
+        AdminResult.Standing next = awaitEra(plan.era());
+        report(registry, number, next);
+        if (standing.awaited().isEmpty()) {
+            return number;
+        }
+        try {
+            Plan later = plan(plan.era() + 1, replicas, carriedOver(replicas), parameters);
+            number = connection.stage(later);
+            reportPending(later, connection.inForce(next));
+        } catch (AdminException e) {
+            if (e.reason() == Reason.OUTCOME_UNKNOWN) {
+                throw e;
+            }
+            throw new AdminException(
+                    Reason.INCOMPLETE,
+                    "the change took effect, but the pending membership change was dropped: " + e.getMessage()
+                            + ". Add the joining replicas again",
+                    e);
+        }
+        report(registry, number, next);
+        return number;
+    }
+
+    /** Submits a change that takes effect once its new replicas have the state, and returns without waiting. */
+    public long stage(List<ReplicaInfo> replicas) {
+        Plan plan = checkedPlan(replicas, before.parameters());
+        long number = submitPending(plan);
+        reportPending(plan, before);
+        return number;
+    }
+
+    /** Cancels the pending change by replacing it with a plan that has no new replicas. */
+    public long cancelPending() {
+        long number = submitPending(new Plan(
+                standing.number() + 1,
+                before.replicas(),
+                before.parameters(),
+                before.era().leader(),
+                AdminConnection.validUntilMillis()));
+        pending().orElseThrow().joining().forEach(replica -> listener.withdrawn(replica.id()));
+        return number;
+    }
+
+    /**
+     * Signs the pending change with the current keys. A client whose {@code cluster.json} has an administrator's new key does
+     * not accept a plan signed with the old one.
+     */
+    public void signPendingAgain() {
+        Plan pending = pending().orElseThrow().plan();
+        submitPending(new Plan(
+                pending.era(),
+                pending.replicas(),
+                pending.parameters(),
+                pending.leader(),
+                Math.max(pending.validUntilMillis() + 1, AdminConnection.validUntilMillis())));
+    }
+
+    /** Waits until the era of the committed plan begins. */
+    public ClusterConfig awaitCommitted() {
+        Configuration registry = connection.configuration();
+        AdminResult.Standing next = awaitEra(standing.number() + 1);
+        report(registry, registry.number(), next);
+        return connection.inForce(next);
+    }
+
+    /** Waits until no change is pending or committed, and returns the active configuration. */
+    public ClusterConfig awaitPending(Duration timeout) {
+        Poll poll = new Poll();
+        AdminResult.Standing now = standing;
+        while (now.awaited().isPresent() || now.border() > 0) {
+            if (!poll.pause(timeout)) {
+                throw new AdminException(
+                        Reason.OUTCOME_UNKNOWN,
+                        "the membership change is still pending after " + timeout.toSeconds()
+                                + " s. Check that the new replicas are running");
+            }
+            now = connection.standing();
+        }
+        ClusterConfig active = connection.config(connection.configuration(), now);
+        listener.configChanged(active);
+        List<ReplicaInfo> missing = pending().stream()
+                .flatMap(pending -> pending.joining().stream())
+                .filter(replica -> active.replica(replica.id()).isEmpty())
+                .toList();
+        if (!missing.isEmpty()) {
+            throw new AdminException(
+                    Reason.CONFLICT, "replicas " + ids(missing) + " were withdrawn before they joined");
+        }
+        return active;
+    }
+
+    private long submitPending(Plan plan) {
+        Configuration registry = connection.configuration();
+        long number = connection.stage(plan);
+        report(registry, number, standing);
+        return number;
+    }
+
+    private void report(Configuration registry, long number, AdminResult.Standing era) {
+        listener.configChanged(
+                connection.config(new Configuration(number, registry.needed(), registry.registered()), era));
+    }
+
+    private void reportPending(Plan plan, ClusterConfig active) {
+        PendingPlan signed = new PendingPlan(new Plan.Approved(plan, List.of()), active);
+        if (!signed.joining().isEmpty()) {
+            listener.pendingSigned(signed);
+        }
+    }
+
+    /** Builds the plan for the next era. Dry runs and real changes both pass through these checks. */
+    private Plan checkedPlan(List<ReplicaInfo> replicas, ProtocolParameters parameters) {
+        Configuration registry = connection.configuration();
+        connection.requireSignatures(registry);
+        if (isUnderWay()) {
+            throw connection.refused(Verdict.BORDER_AHEAD, registry);
+        }
+        Optional<PendingPlan> orphaned =
+                pending().filter(pending -> !pending.isApprovedBy(registry.administratorKeys(), registry.needed()));
+        if (orphaned.isPresent()) {
+            throw new AdminException(
+                    Reason.PENDING_CHANGE,
+                    "a membership change signed with a retired administrator key is pending: "
+                            + orphaned.get().describe() + ". Cancel it first");
+        }
+        Plan plan = plan(standing.number() + 1, before.replicas(), replicas, parameters);
+        if (!replicas.equals(before.replicas())) {
+            listener.membersWillChange();
+        }
+        return plan;
+    }
+
+    /** New replicas have no state yet, so the retained replicas that are available now must form the next quorum. */
+    private Plan plan(long era, List<ReplicaInfo> members, List<ReplicaInfo> replicas, ProtocolParameters parameters) {
+        Map<Integer, ReplicaSummary> summaries = connection.summaries(before);
+        Map<Boolean, List<Integer>> retained = replicas.stream()
+                .filter(replica -> members.stream()
+                        .anyMatch(member -> member.id() == replica.id()
+                                && member.publicKey().equals(replica.publicKey())))
+                .map(ReplicaInfo::id)
+                .collect(Collectors.partitioningBy(
+                        id -> summaries.containsKey(id) && summaries.get(id).serving()));
+        List<Integer> available = retained.getOrDefault(true, List.of());
+        List<Integer> unavailable = retained.getOrDefault(false, List.of());
+        try {
+            int quorum = new Quorum(replicas.size()).quorum();
+            if (available.size() < quorum) {
+                throw new AdminException(
+                        Reason.UNSAFE,
+                        "cannot reconfigure the cluster: the new configuration needs a quorum of " + quorum
+                                + ", but only " + available.size() + " of the retained replicas are available. "
+                                + (unavailable.isEmpty()
+                                        ? "Change one replica at a time"
+                                        : "Bring replicas " + unavailable + " back online and retry"));
+            }
+            return new Plan(era, replicas, parameters, available.get(0), AdminConnection.validUntilMillis());
+        } catch (IllegalArgumentException e) {
+            throw new AdminException(Reason.INVALID_REQUEST, String.valueOf(e.getMessage()), e);
+        }
+    }
+
+    /** Applies the pending additions and replacements to the members of the next era. */
+    private List<ReplicaInfo> carriedOver(List<ReplicaInfo> members) {
+        List<ReplicaInfo> all = new ArrayList<>();
+        for (ReplicaInfo replica : planned()) {
+            members.stream()
+                    .filter(member -> member.id() == replica.id())
+                    .findFirst()
+                    .or(() -> before.replica(replica.id()).isPresent() ? Optional.empty() : Optional.of(replica))
+                    .ifPresent(all::add);
+        }
+        return all;
+    }
+
+    private AdminResult.Standing awaitEra(long era) {
+        Poll poll = new Poll();
+        do {
+            Optional<AdminResult.Standing> now = connection.recentStanding();
+            if (now.isPresent() && now.get().number() >= era) {
+                return now.get();
+            }
+        } while (poll.pause(ERA_TIMEOUT));
+        throw new AdminException(
+                Reason.OUTCOME_UNKNOWN,
+                "the change was committed, but has not taken effect after " + ERA_TIMEOUT.toSeconds()
+                        + " s. Check that a quorum of the new members is running");
+    }
+
+    private static List<Integer> ids(List<ReplicaInfo> replicas) {
+        return replicas.stream().map(ReplicaInfo::id).toList();
+    }
+}

@@ -1,0 +1,89 @@
+package io.pbft.client.admin.internal;
+
+import io.pbft.client.admin.AdminException;
+import io.pbft.client.admin.AdminException.Reason;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.ClusterConfig.ReplicaInfo;
+import io.pbft.protocol.ReplicaSummary;
+import io.pbft.protocol.ServiceChange;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+
+/** Activates a version of a service after checking that every replica has it. A replica without it would halt. */
+public final class ServiceActivation {
+    private final AdminConnection connection;
+    private final String service;
+    private final ClusterConfig active;
+    private final Map<Integer, ReplicaSummary> summaries;
+
+    public ServiceActivation(AdminConnection connection, String service) {
+        this.connection = connection;
+        this.service = service;
+        this.active = connection.inForce(connection.standing());
+        this.summaries = connection.summaries(active);
+    }
+
+    public int activeVersion() {
+        return activeVersion("the version of " + service + " cannot be read");
+    }
+
+    private int activeVersion(String failure) {
+        // Replicas that do not know the service would answer differently, and the answer is replicated state.
+        requireInstalled(0, 0, failure);
+        return connection.serve(ServiceChange.query(service, AdminConnection.validUntilMillis()));
+    }
+
+    /** Activates the version, or only checks it in a dry run, and returns the version that was active before. */
+    public int activate(int version, boolean dryRun) {
+        String failure = "version " + version + " of " + service + " cannot be activated";
+        int before = activeVersion(failure);
+        if (version <= before) {
+            throw new AdminException(
+                    Reason.INVALID_REQUEST,
+                    failure + ", because version " + before + " is already active and versions can only increase");
+        }
+        requireInstalled(before, version, failure);
+        if (!dryRun) {
+            connection.serve(new ServiceChange(service, before, version, AdminConnection.validUntilMillis()));
+        }
+        return before;
+    }
+
+    /** Fails unless every replica reports the service with all versions above {@code after}, up to {@code last}. */
+    private void requireInstalled(int after, int last, String failure) {
+        List<String> problems = new ArrayList<>();
+        for (ReplicaInfo replica : active.replicas()) {
+            ReplicaSummary summary = summaries.get(replica.id());
+            String name = "replica " + replica.id();
+            if (summary == null) {
+                problems.add(name + " did not respond");
+                continue;
+            }
+            List<Integer> installed = summary.services().get(service);
+            if (installed == null) {
+                problems.add(name + " has " + describe(summary.services()));
+            } else {
+                IntStream.rangeClosed(after + 1, last)
+                        .filter(version -> !installed.contains(version))
+                        .findFirst()
+                        .ifPresent(version -> problems.add(
+                                name + " has " + service + " " + installed + " but needs version " + version));
+            }
+        }
+        if (!problems.isEmpty()) {
+            throw new AdminException(
+                    Reason.UNSAFE, failure + ": " + String.join("; ", problems) + ". Nothing was changed");
+        }
+    }
+
+    private static String describe(Map<String, List<Integer>> services) {
+        return services.isEmpty()
+                ? "no versioned service"
+                : services.entrySet().stream()
+                        .map(entry -> entry.getKey() + " " + entry.getValue())
+                        .collect(Collectors.joining(", "));
+    }
+}
