@@ -7,6 +7,7 @@ module io.pbft.client {
     requires static transitive org.jspecify;
 
     exports io.pbft.client;
+    exports io.pbft.client.admin;
     exports io.pbft.client.kv;
     exports io.pbft.client.service;
     // The type of PbftClient.report().

@@ -15,6 +15,7 @@ final class PublicApi {
     /** The API types of each package. Nested types are included. */
     static final Map<String, Set<String>> PROMISED = new TreeMap<>(Map.ofEntries(
             Map.entry("io.pbft.client", WHOLE),
+            Map.entry("io.pbft.client.admin", WHOLE),
             Map.entry("io.pbft.client.kv", WHOLE),
             Map.entry("io.pbft.client.service", WHOLE),
             Map.entry("io.pbft.replica", Set.of("Operation", "Releases", "StateMachine")),
