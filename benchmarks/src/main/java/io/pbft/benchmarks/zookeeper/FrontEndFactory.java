@@ -7,6 +7,7 @@ import io.pbft.testing.TestCluster;
 import io.pbft.zookeeper.ZookeeperFrontEnd;
 import io.pbft.zookeeper.tree.TreeRequest;
 import java.io.IOException;
+import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
 import java.util.List;
@@ -48,7 +49,10 @@ public final class FrontEndFactory extends ServerCnxnFactory {
         if (encrypted) {
             throw new IOException("pbft's front end has no TLS");
         }
-        address = addr;
+        // ZooKeeper's tests listen on all interfaces, but connect only through the loopback interface.
+        address = addr.getAddress().isAnyLocalAddress()
+                ? new InetSocketAddress(InetAddress.getLoopbackAddress(), addr.getPort())
+                : addr;
     }
 
     @Override

@@ -171,13 +171,10 @@ public final class SuiteCommand implements Callable<Integer> {
                 "-Djava.io.tmpdir=" + folder,
                 "-Dzookeeper.admin.enableServer=false",
                 "-Dzookeeper.extendedTypesEnabled=true"));
-        if (!theirs) {
-            command.add("-Dzookeeper.serverCnxnFactory=" + FrontEndFactory.class.getName());
-        }
         command.addAll(List.of(
                 "-cp",
                 System.getProperty("java.class.path"),
-                "org.junit.platform.console.ConsoleLauncher",
+                theirs ? SuiteLauncher.JUNIT : SuiteLauncher.class.getName(),
                 "execute",
                 "--disable-banner",
                 "--disable-ansi-colors",
