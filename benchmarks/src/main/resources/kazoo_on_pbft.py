@@ -36,8 +36,8 @@ class FrontEnd:
     def serves(self):
         try:
             with socket.create_connection(("127.0.0.1", self.client_port), SECONDS) as connection:
-                connection.sendall(b"ruok")
-                return connection.recv(4) == b"imok"
+                connection.sendall(b"isro")
+                return connection.recv(4) == b"rw"
         except OSError:
             return False
 

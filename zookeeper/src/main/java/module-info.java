@@ -2,6 +2,7 @@
 module io.pbft.zookeeper {
     requires transitive io.pbft.client;
     requires transitive io.pbft.replica;
+    requires jdk.management;
     requires org.slf4j;
     requires static com.google.errorprone.annotations;
     requires static transitive org.jspecify;

@@ -1,5 +1,6 @@
 package io.pbft.zookeeper;
 
+import com.sun.management.UnixOperatingSystemMXBean;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.EventsEndedException;
 import io.pbft.client.Follower;
@@ -13,11 +14,13 @@ import io.pbft.protocol.Place;
 import io.pbft.protocol.service.Service;
 import io.pbft.zookeeper.core.Effects;
 import io.pbft.zookeeper.core.FrontEnd;
+import io.pbft.zookeeper.core.ProcessInfo;
 import io.pbft.zookeeper.tree.Notice;
 import io.pbft.zookeeper.tree.Sessions;
 import io.pbft.zookeeper.tree.TreeRequest;
 import java.io.Closeable;
 import java.io.IOException;
+import java.lang.management.ManagementFactory;
 import java.net.InetSocketAddress;
 import java.net.StandardSocketOptions;
 import java.nio.ByteBuffer;
@@ -78,6 +81,7 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
     private final AtomicBoolean closed = new AtomicBoolean();
     private final CompletableFuture<Void> ended = new CompletableFuture<>();
     private final Thread thread;
+    private final long startedMillis = now();
     private long connections;
 
     private ZookeeperFrontEnd(ClientConfig config, InetSocketAddress listen) throws IOException {
@@ -221,7 +225,7 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
         ProgramSocket socket = new ProgramSocket(++connections, channel, key);
         key.attach(socket);
         sockets.put(socket.number, socket);
-        core.connected(socket.number, from.getAddress().getHostAddress());
+        core.connected(socket.number, from.getAddress().getHostAddress(), from.getPort(), now());
     }
 
     private void read(ProgramSocket socket) {
@@ -231,12 +235,33 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
                 core.received(socket.number, frame, now());
             }
             if (!incoming.word().isEmpty()) {
-                socket.send(ByteBuffer.wrap(core.word(incoming.word(), now()).getBytes(StandardCharsets.UTF_8)));
+                String response = core.word(incoming.word(), processInfo(), now());
+                socket.send(ByteBuffer.wrap(response.getBytes(StandardCharsets.UTF_8)));
                 socket.end();
             }
         } catch (IOException e) {
             LOG.debug("connection {}: {}", socket.number, e.getMessage());
             drop(socket);
+        }
+    }
+
+    private ProcessInfo processInfo() {
+        int port = address().getPort();
+        long wallMillis = System.currentTimeMillis();
+        long uptimeMillis = now() - startedMillis;
+        if (ManagementFactory.getOperatingSystemMXBean() instanceof UnixOperatingSystemMXBean unix) {
+            return new ProcessInfo(
+                    port, wallMillis, uptimeMillis, () -> openFiles(unix), unix.getMaxFileDescriptorCount());
+        }
+        return new ProcessInfo(port, wallMillis, uptimeMillis, () -> -1, -1);
+    }
+
+    private static long openFiles(UnixOperatingSystemMXBean unix) {
+        try {
+            return unix.getOpenFileDescriptorCount();
+        } catch (InternalError e) {
+            // The JDK needs a free descriptor to count the open ones, and throws this error if there is none.
+            return unix.getMaxFileDescriptorCount();
         }
     }
 
@@ -283,6 +308,14 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
             if (socket != null) {
                 socket.end();
                 touched.add(socket);
+            }
+        }
+
+        @Override
+        public void abort(long connection) {
+            ProgramSocket socket = sockets.remove(connection);
+            if (socket != null) {
+                socket.close();
             }
         }
 

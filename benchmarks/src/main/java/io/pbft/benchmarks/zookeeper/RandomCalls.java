@@ -153,8 +153,14 @@ final class RandomCalls {
             case 1 -> ZooDefs.Ids.CREATOR_ALL_ACL;
             case 2 -> Collections.singletonList(new ACL(ZooDefs.Perms.ALL, new Id("ip", "127.0.0.0/8")));
             case 3 -> Collections.singletonList(new ACL(ZooDefs.Perms.ALL, new Id("nobody", "knows")));
+            case 4 -> withoutPermission(1 << random.nextInt(5));
+            case 5, 6 -> withoutPermission(ZooDefs.Perms.READ);
             default -> ZooDefs.Ids.OPEN_ACL_UNSAFE;
         };
+    }
+
+    private static List<ACL> withoutPermission(int permission) {
+        return Collections.singletonList(new ACL(ZooDefs.Perms.ALL & ~permission, ZooDefs.Ids.ANYONE_ID_UNSAFE));
     }
 
     private Call choose(ZooKeeper zk, StringBuilder line) {

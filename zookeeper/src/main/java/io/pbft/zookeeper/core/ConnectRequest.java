@@ -13,8 +13,8 @@ import java.util.Optional;
  * @param readOnly whether it knows of read-only mode
  */
 record ConnectRequest(long seen, int timeoutMillis, long session, Bytes password, boolean readOnly) {
-    private static final int TIMEOUT_MILLIS_MIN = 4_000;
-    private static final int TIMEOUT_MILLIS_MAX = 40_000;
+    static final int TIMEOUT_MILLIS_MIN = 4_000;
+    static final int TIMEOUT_MILLIS_MAX = 40_000;
 
     /** @throws JuteReader.Malformed when it is none */
     static ConnectRequest read(byte[] frame) {

@@ -14,12 +14,19 @@ final class Connection {
     /** More than these are not read from it. */
     static final int REQUESTS_MAX = 1_000;
 
+    /** How long a client may take to send its connect request, or to read the last replies of a closing connection. */
+    static final int SESSIONLESS_MILLIS = 10_000;
+
     /** A request that waits for its turn to be answered. */
     static final class Request {
         final int xid;
         final int opcode;
 
         final byte[] frame;
+        final long receivedMillis;
+
+        /** The error to reply with in the request's turn, or 0. */
+        int error;
 
         /** The answer, where it is known before the request's turn. */
         @Nullable
@@ -31,7 +38,10 @@ final class Connection {
         /** For a sync: up to where the mirror has to be; negative where that is not known yet. */
         long zxid = -1;
 
-        Request(int xid, int opcode, byte[] frame) {
+        String syncPath = "";
+
+        Request(int xid, int opcode, byte[] frame, long receivedMillis) {
+            this.receivedMillis = receivedMillis;
             this.xid = xid;
             this.opcode = opcode;
             this.frame = frame;
@@ -47,6 +57,9 @@ final class Connection {
 
     final long number;
     final String address;
+    final int port;
+    final long connectedMillis;
+    final Traffic traffic = new Traffic();
 
     /** Frames that came while nothing may be answered, or before the session is there. */
     final ArrayDeque<byte[]> inbox = new ArrayDeque<>();
@@ -61,13 +74,29 @@ final class Connection {
     long session;
 
     boolean closing;
-    long received;
-    long sent;
 
-    Connection(long number, String address) {
+    /** When the connection is aborted. A connection with a session has no deadline, because the session times out instead. */
+    long deadlineMillis;
+
+    // Reported by the cons command.
+    int timeoutMillis;
+    int lastOpcode;
+    int lastXid = -1;
+    long lastZxid;
+    long lastReplyMillis;
+
+    Connection(long number, String address, int port, long nowMillis) {
+        this.port = port;
+        this.connectedMillis = nowMillis;
+        this.deadlineMillis = nowMillis + SESSIONLESS_MILLIS;
         this.number = number;
         this.address = address;
         ids.add(new Id(Id.IP, address));
+    }
+
+    void beginClosing(long nowMillis) {
+        closing = true;
+        deadlineMillis = nowMillis + SESSIONLESS_MILLIS;
     }
 
     Caller caller(int client) {

@@ -11,6 +11,9 @@ public interface Effects {
     /** Closes a connection once everything was sent. */
     void close(long connection);
 
+    /** Closes a connection immediately and discards any unsent data. */
+    void abort(long connection);
+
     /**
      * Has an operation of the tree ordered. The answer comes back as {@link FrontEnd#answered}, or {@link FrontEnd#failed}.
      *

@@ -1,103 +1,126 @@
 package io.pbft.zookeeper.core;
 
+import io.pbft.zookeeper.tree.Mirror;
+import java.util.Collection;
 import java.util.Map;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
-/** Answers to those who ask by four letters how a server is. */
-final class FourLetterWords {
-    /** The version whose protocol this is; clients compare it. */
+/**
+ * Formats the responses to ZooKeeper's four-letter monitoring commands. Tools parse these responses, so they must keep
+ * ZooKeeper's layout.
+ *
+ * @param programs null while the front end is not serving
+ * @param client the front end's client ID in the cluster
+ */
+record FourLetterWords(
+        @Nullable Programs programs,
+        Collection<Connection> connections,
+        Traffic total,
+        ProcessInfo process,
+        int client,
+        long zxid,
+        int outstanding,
+        long nowMillis) {
+    /** The ZooKeeper version whose protocol is implemented. Some clients enable features based on it. */
     private static final String VERSION = "3.9.6-pbft, built on 2026-12-18 00:00 UTC";
 
     private static final String NOT_SERVING = "This ZooKeeper instance is not currently serving requests\n";
 
-    private final FrontEnd.Settings settings;
-    private final @Nullable Programs programs;
-    private final TreeMap<Long, Connection> connections;
-    private final long zxid;
-    private final int outstanding;
-
-    /** @param programs none while nobody may be talked to */
-    FourLetterWords(
-            FrontEnd.Settings settings,
-            @Nullable Programs programs,
-            TreeMap<Long, Connection> connections,
-            long zxid,
-            int outstanding) {
-        this.settings = settings;
-        this.programs = programs;
-        this.connections = connections;
-        this.zxid = zxid;
-        this.outstanding = outstanding;
+    String answer(String word) {
+        return switch (word) {
+            // Liveness probes use ruok. If it depended on the cluster, an outage would restart every front end.
+            case "ruok" -> "imok";
+            case "isro" -> programs == null ? "null" : "rw";
+            case "envi" -> "Environment:\nzookeeper.version=" + VERSION + "\n";
+            case "srvr", "stat", "cons", "mntr", "conf" -> programs == null ? NOT_SERVING : report(word, programs);
+            default -> word + " is not executed because it is not in the whitelist.\n";
+        };
     }
 
-    String answer(String word) {
-        boolean offered = switch (word) {
-            case "ruok", "srvr", "stat", "cons", "mntr", "conf", "envi", "isro" -> true;
-            default -> false;
-        };
-        if (!offered) {
-            return word + " is not executed because it is not in the whitelist.\n";
-        }
-        if (programs == null) {
-            return NOT_SERVING;
-        }
+    private String report(String word, Programs serving) {
         return switch (word) {
-            case "ruok" -> "imok";
-            case "isro" -> "rw";
-            case "srvr" -> "Zookeeper version: " + VERSION + "\n" + server(programs);
-            case "stat" -> "Zookeeper version: " + VERSION + "\nClients:\n" + clients() + "\n" + server(programs);
-            case "cons" -> clients();
-            case "mntr" -> figures(programs);
-            case "envi" -> "Environment:\nzookeeper.version=" + VERSION + "\n";
-            default -> "clientOfCluster=" + settings.client() + "\nminSessionTimeout=4000\nmaxSessionTimeout=40000\n";
+            case "srvr" -> "Zookeeper version: " + VERSION + "\n" + server(serving);
+            case "stat" -> "Zookeeper version: " + VERSION + "\nClients:\n" + clients(false) + server(serving);
+            case "cons" -> clients(true);
+            case "mntr" -> metrics(serving);
+            default -> configuration();
         };
     }
 
     private String server(Programs serving) {
-        return "Latency min/avg/max: 0/0.0/0\nReceived: " + received() + "\nSent: " + sent() + "\nConnections: "
-                + connections.size() + "\nOutstanding: " + outstanding + "\nZxid: 0x" + Long.toHexString(zxid)
-                + "\nMode: observer\nNode count: " + serving.mirror().nodes() + "\n";
+        return "Latency min/avg/max: " + total.minLatency + "/" + total.averageLatency() + "/" + total.maxLatency
+                + "\nReceived: " + total.received
+                + "\nSent: " + total.sent
+                + "\nConnections: " + connections.size()
+                + "\nOutstanding: " + outstanding
+                + "\nZxid: 0x" + Long.toHexString(zxid)
+                + "\nMode: observer"
+                + "\nNode count: " + serving.mirror().nodes() + "\n";
     }
 
-    private String clients() {
+    private String clients(boolean withSessions) {
         StringBuilder text = new StringBuilder();
-        for (Connection connection : connections.values()) {
-            text.append(" /")
-                    .append(connection.address)
-                    .append("[1](queued=")
-                    .append(connection.requests.size())
-                    .append(",recved=")
-                    .append(connection.received)
-                    .append(",sent=")
-                    .append(connection.sent)
-                    .append(",sid=0x")
-                    .append(Long.toHexString(connection.session))
+        for (Connection connection : connections) {
+            String host = connection.address.contains(":") ? "[" + connection.address + "]" : connection.address;
+            text.append(" /" + host + ":" + connection.port + (connection.isFull() ? "[0]" : "[1]"))
+                    .append("(queued=" + connection.requests.size())
+                    .append(",recved=" + connection.traffic.received)
+                    .append(",sent=" + connection.traffic.sent)
+                    .append(withSessions && connection.session != 0 ? session(connection) : "")
                     .append(")\n");
         }
-        return text.toString();
+        return text.append('\n').toString();
     }
 
-    private String figures(Programs serving) {
+    private String session(Connection connection) {
+        long toWallClock = process.wallMillis() - nowMillis;
+        Traffic traffic = connection.traffic;
+        return ",sid=0x" + Long.toHexString(connection.session)
+                + ",lop=" + Opcodes.abbreviation(connection.lastOpcode)
+                + ",est=" + (connection.connectedMillis + toWallClock)
+                + ",to=" + connection.timeoutMillis
+                + (connection.lastXid < 0 ? "" : ",lcxid=0x" + Integer.toHexString(connection.lastXid))
+                + ",lzxid=0x" + Long.toHexString(connection.lastZxid)
+                + ",lresp=" + (connection.lastReplyMillis + toWallClock)
+                + ",llat=" + traffic.lastLatency
+                + ",minlat=" + traffic.minLatency
+                + ",avglat=" + (long) traffic.averageLatency()
+                + ",maxlat=" + traffic.maxLatency;
+    }
+
+    private String metrics(Programs serving) {
+        Mirror mirror = serving.mirror();
+        Map<String, Number> metrics = new TreeMap<>();
+        metrics.put("avg_latency", total.averageLatency());
+        metrics.put("min_latency", total.minLatency);
+        metrics.put("max_latency", total.maxLatency);
+        metrics.put("packets_received", total.received);
+        metrics.put("packets_sent", total.sent);
+        metrics.put("num_alive_connections", connections.size());
+        metrics.put("outstanding_requests", outstanding);
+        metrics.put("znode_count", mirror.nodes());
+        metrics.put("ephemerals_count", mirror.ephemeralCount());
+        metrics.put("approximate_data_size", mirror.contentBytes());
+        metrics.put("global_sessions", mirror.sessions());
+        metrics.put("watch_count", serving.watches().size());
+        metrics.put("open_file_descriptor_count", process.openFiles().getAsLong());
+        metrics.put("max_file_descriptor_count", process.maxFiles());
+        metrics.put("uptime", process.uptimeMillis());
         StringBuilder text = new StringBuilder("zk_version\t" + VERSION + "\nzk_server_state\tobserver\n");
-        Map<String, Long> figures = new TreeMap<>();
-        figures.put("zk_packets_received", received());
-        figures.put("zk_packets_sent", sent());
-        figures.put("zk_num_alive_connections", (long) connections.size());
-        figures.put("zk_outstanding_requests", (long) outstanding);
-        figures.put("zk_znode_count", (long) serving.mirror().nodes());
-        figures.put("zk_global_sessions", (long) serving.mirror().sessions());
-        figures.put("zk_watch_count", (long) serving.watches().size());
-        figures.forEach(
-                (name, value) -> text.append(name).append('\t').append(value).append('\n'));
+        metrics.forEach((name, value) -> text.append("zk_" + name + "\t" + value + "\n"));
         return text.toString();
     }
 
-    private long received() {
-        return connections.values().stream().mapToLong(each -> each.received).sum();
-    }
-
-    private long sent() {
-        return connections.values().stream().mapToLong(each -> each.sent).sum();
+    /** In ZooKeeper, the minimum session timeout is two ticks, and {@code maxClientCnxns=0} means no limit per host. */
+    private String configuration() {
+        return "clientPort=" + process.port()
+                + "\nsecureClientPort=-1"
+                + "\ntickTime=" + ConnectRequest.TIMEOUT_MILLIS_MIN / 2
+                + "\nmaxClientCnxns=0"
+                + "\nminSessionTimeout=" + ConnectRequest.TIMEOUT_MILLIS_MIN
+                + "\nmaxSessionTimeout=" + ConnectRequest.TIMEOUT_MILLIS_MAX
+                + "\nserverId=" + client
+                + "\nclientOfCluster=" + client + "\n";
     }
 }

@@ -74,12 +74,14 @@ public final class FrontEnd {
     private final WriteQueue writes;
     private final TreeMap<Long, Connection> connections = new TreeMap<>();
     private final TreeMap<Long, Question> questions = new TreeMap<>();
+    private final Traffic traffic = new Traffic();
+    private long sweptMillis = Long.MIN_VALUE / 2;
     private long question;
     private long number;
     private int speakers = 1;
     private boolean told;
-    private long lookedMillis;
-    private long silentMillis;
+    private long lookedMillis = Long.MIN_VALUE / 2;
+    private long silentMillis = Long.MIN_VALUE / 2;
     private String lastFailure = "";
 
     /** Empty until the tree is here. */
@@ -94,8 +96,8 @@ public final class FrontEnd {
     }
 
     /** @param address the program's, as text */
-    public void connected(long connection, String address) {
-        connections.put(connection, new Connection(connection, address));
+    public void connected(long connection, String address, int port, long nowMillis) {
+        connections.put(connection, new Connection(connection, address, port, nowMillis));
     }
 
     public void disconnected(long connection, long nowMillis) {
@@ -112,7 +114,12 @@ public final class FrontEnd {
         if (from == null) {
             return;
         }
-        from.received++;
+        if (from.traffic.received == 0 && !from.closing) {
+            // The session now depends on the cluster. No client waits for it longer than its session timeout.
+            from.deadlineMillis = nowMillis + ConnectRequest.TIMEOUT_MILLIS_MAX;
+        }
+        from.traffic.received++;
+        traffic.received++;
         openOrClose(nowMillis);
         if (gate.isOpen() && programs != null) {
             programs.received(from, frame);
@@ -150,7 +157,7 @@ public final class FrontEnd {
             }
             case PAGE -> {
                 if (!feed.page(TreeResult.Page.decode(result))) {
-                    beginAnew();
+                    beginAnew(nowMillis);
                 }
             }
             case SYNC -> {
@@ -221,6 +228,20 @@ public final class FrontEnd {
             silentMillis = nowMillis;
             programs.endSilent();
         }
+        if (nowMillis - sweptMillis >= SILENT_MILLIS) {
+            sweptMillis = nowMillis;
+            abortOverdue(nowMillis);
+        }
+    }
+
+    /** Bypasses the gate, so that connections without a session cannot accumulate during an outage. */
+    private void abortOverdue(long nowMillis) {
+        for (Connection connection : List.copyOf(connections.values())) {
+            if (nowMillis >= connection.deadlineMillis) {
+                disconnected(connection.number, nowMillis);
+                effects.abort(connection.number);
+            }
+        }
     }
 
     /**
@@ -257,12 +278,13 @@ public final class FrontEnd {
 
     private void begin(long nowMillis) {
         Mirror mirror = new Mirror(feed.takeEntries());
-        programs = new Programs(settings, secrets, gate, writes, connections, mirror, number, feed.place(), nowMillis);
+        programs = new Programs(
+                settings, secrets, gate, writes, connections, traffic, mirror, number, feed.place(), nowMillis);
         effects.note("the tree is here: " + mirror.nodes() + " nodes, " + mirror.sessions() + " sessions");
     }
 
     /** Events are lost, and with them watches and answers: programs connect again, and find their sessions. */
-    private void beginAnew() {
+    private void beginAnew(long nowMillis) {
         effects.note("this front end is too far behind the cluster, and reads the whole tree again");
         if (programs != null) {
             number = programs.lastNumber();
@@ -270,7 +292,7 @@ public final class FrontEnd {
         programs = null;
         gate.set(false);
         for (Connection connection : connections.values()) {
-            connection.closing = true;
+            connection.beginClosing(nowMillis);
             effects.close(connection.number);
         }
         feed.start();
@@ -318,9 +340,17 @@ public final class FrontEnd {
     }
 
     /** What a four-letter word is answered with. */
-    public String word(String word, long nowMillis) {
+    public String word(String word, ProcessInfo process, long nowMillis) {
         openOrClose(nowMillis);
-        return new FourLetterWords(settings, gate.isOpen() ? programs : null, connections, feed.place(), writes.size())
+        return new FourLetterWords(
+                        gate.isOpen() ? programs : null,
+                        connections.values(),
+                        traffic,
+                        process,
+                        settings.client(),
+                        feed.place(),
+                        writes.size(),
+                        nowMillis)
                 .answer(word);
     }
 }

@@ -44,6 +44,11 @@ final class Gate implements Effects {
     }
 
     @Override
+    public void abort(long connection) {
+        effects.abort(connection);
+    }
+
+    @Override
     public void order(long question, Bytes operation) {
         effects.order(question, operation);
     }

@@ -52,6 +52,7 @@ final class Programs {
     private final TreeSet<Long> syncing = new TreeSet<>();
 
     private final ReadRequests reads;
+    private final Traffic traffic;
     private final Mirror mirror;
     private long number;
     private long zxid;
@@ -70,6 +71,7 @@ final class Programs {
             Effects effects,
             WriteQueue writes,
             TreeMap<Long, Connection> connections,
+            Traffic traffic,
             Mirror mirror,
             long number,
             long zxid,
@@ -79,6 +81,7 @@ final class Programs {
         this.effects = effects;
         this.writes = writes;
         this.connections = connections;
+        this.traffic = traffic;
         this.mirror = mirror;
         this.number = number;
         this.zxid = zxid;
@@ -174,9 +177,9 @@ final class Programs {
 
     private void request(Connection connection, OwnSession session, byte[] frame) {
         JuteReader in = new JuteReader(frame);
-        Request request = new Request(in.i32(), in.i32(), frame);
+        Request request = new Request(in.i32(), in.i32(), frame, nowMillis);
         switch (request.opcode) {
-            case Opcodes.PING -> send(connection, Replies.header(Replies.PING_XID, zxid, Errors.OK));
+            case Opcodes.PING -> reply(connection, request, Replies.header(Replies.PING_XID, zxid, Errors.OK));
             case Opcodes.AUTH -> authenticate(connection, in);
             case Opcodes.SASL -> {
                 send(connection, Replies.header(request.xid, zxid, Errors.AUTH_FAILED));
@@ -191,22 +194,24 @@ final class Programs {
     }
 
     private void begin(Connection connection, OwnSession session, Request request) {
-        if (request.opcode == Opcodes.SYNC) {
-            syncs.add(request);
-            syncing.add(connection.number);
-        } else if (WriteRequests.isWrite(request.opcode)) {
-            try {
-                Write write = WriteRequests.read(request.opcode, request.content());
+        try {
+            if (request.opcode == Opcodes.SYNC) {
+                request.syncPath = request.content().string();
+                syncs.add(request);
+                syncing.add(connection.number);
+            } else if (WriteRequests.isWrite(request.opcode)) {
+                Write write =
+                        new AclLimit(connection.ids).enforce(WriteRequests.read(request.opcode, request.content()));
                 submit(
                         new SessionWrite(++number, session.id, session.turn, List.copyOf(connection.ids), write),
                         new Awaited(connection.number, request, null));
-            } catch (TreeError e) {
-                request.reply = Replies.header(request.xid, zxid, e.code());
-            } catch (JuteReader.Malformed e) {
-                request.reply = Replies.header(request.xid, zxid, Errors.MARSHALLING_ERROR);
+            } else {
+                request.isRead = true;
             }
-        } else {
-            request.isRead = true;
+        } catch (TreeError e) {
+            request.error = e.code();
+        } catch (JuteReader.Malformed e) {
+            request.error = Errors.MARSHALLING_ERROR;
         }
     }
 
@@ -231,18 +236,20 @@ final class Programs {
     private void answer(Connection connection) {
         while (!connection.requests.isEmpty() && !connection.closing) {
             Request first = connection.requests.element();
-            if (first.isRead) {
+            if (first.error != Errors.OK) {
+                first.reply = Replies.header(first.xid, zxid, first.error);
+            } else if (first.isRead) {
                 first.reply = read(connection, first);
             } else if (first.opcode == Opcodes.SYNC && first.zxid >= 0 && first.zxid <= zxid) {
-                String path = first.content().string();
-                first.reply =
-                        Replies.begin(first.xid, zxid, Errors.OK).string(path).frame();
+                first.reply = Replies.begin(first.xid, zxid, Errors.OK)
+                        .string(first.syncPath)
+                        .frame();
             }
             if (first.reply == null) {
                 return;
             }
             connection.requests.remove();
-            send(connection, first.reply);
+            reply(connection, first, first.reply);
             if (first.isRead && !ReadRequests.isKnown(first.opcode)) {
                 close(connection);
             }
@@ -270,7 +277,7 @@ final class Programs {
 
     /** The replicas have not answered for these. */
     void failed(List<Request> unanswered) {
-        unanswered.forEach(request -> request.reply = Replies.header(request.xid, zxid, Errors.CONNECTION_LOSS));
+        unanswered.forEach(request -> request.error = Errors.CONNECTION_LOSS);
     }
 
     /** Answers where a sync has become possible. */
@@ -288,11 +295,14 @@ final class Programs {
 
     /** Takes the next event: watchers hear of it, then the one who asked for it, then its session's reads are answered. */
     void apply(TreeEvent event) {
+        boolean own = event.speaker() == settings.speaker();
+        Awaited waits = own ? awaited.remove(event.number()) : null;
+        if (waits != null && waits.request() != null) {
+            answerAheadOf(waits.request(), connections.get(waits.connection()));
+        }
         zxid = event.zxid();
         changes.apply(event, mirror);
         boolean done = event.error() == Errors.OK;
-        boolean own = event.speaker() == settings.speaker();
-        Awaited waits = own ? awaited.remove(event.number()) : null;
         if (done && own && (event.opcode() == Write.OPEN_SESSION || event.opcode() == Write.MOVE_SESSION)) {
             adopt(event.session(), mirror.session(event.session()).orElseThrow());
         }
@@ -305,6 +315,27 @@ final class Programs {
         if (done && (moved || event.opcode() == Write.CLOSE_SESSION)) {
             lost(event.session());
         }
+    }
+
+    /**
+     * Replies to all requests that precede a write, before the write is applied, so that no earlier read can observe it.
+     *
+     * <p>A sync among them need not wait for the replicas any longer. The write was submitted after the sync arrived, so it was
+     * ordered after every write that had completed by then, and the mirror contains all of those writes.
+     */
+    private void answerAheadOf(Request write, @Nullable Connection connection) {
+        if (connection == null) {
+            return;
+        }
+        for (Request earlier : connection.requests) {
+            if (earlier == write) {
+                break;
+            }
+            if (earlier.opcode == Opcodes.SYNC) {
+                earlier.zxid = zxid;
+            }
+        }
+        answer(connection);
     }
 
     private void written(@Nullable Connection connection, Request request, TreeEvent event) {
@@ -365,6 +396,11 @@ final class Programs {
         }
         session.connection = number;
         connection.session = session.id;
+        connection.deadlineMillis = Long.MAX_VALUE;
+        connection.timeoutMillis = session.timeoutMillis;
+        connection.lastOpcode = Opcodes.CREATE_SESSION;
+        connection.lastZxid = zxid;
+        connection.lastReplyMillis = nowMillis;
         send(connection, Replies.greeting(session.timeoutMillis, session.id, greeting.password(), greeting.readOnly()));
         while (!connection.inbox.isEmpty()) {
             received(connection, connection.inbox.remove());
@@ -403,15 +439,26 @@ final class Programs {
 
     private void close(Connection connection) {
         if (!connection.closing) {
-            connection.closing = true;
+            connection.beginClosing(nowMillis);
             watches.removeAll(connection.number);
             effects.close(connection.number);
         }
     }
 
+    private void reply(Connection connection, Request request, ByteBuffer frame) {
+        traffic.recordLatency(nowMillis - request.receivedMillis);
+        connection.traffic.recordLatency(nowMillis - request.receivedMillis);
+        connection.lastOpcode = request.opcode;
+        connection.lastXid = request.xid < 0 ? connection.lastXid : request.xid;
+        connection.lastZxid = zxid;
+        connection.lastReplyMillis = nowMillis;
+        send(connection, frame);
+    }
+
     private void send(Connection connection, ByteBuffer frame) {
         if (!connection.closing) {
-            connection.sent++;
+            connection.traffic.sent++;
+            traffic.sent++;
             effects.send(connection.number, frame);
         }
     }

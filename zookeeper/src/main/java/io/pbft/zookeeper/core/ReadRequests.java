@@ -110,6 +110,7 @@ final class ReadRequests {
 
     private void exists(Connection connection, JuteReader in, JuteWriter out) {
         String path = in.string();
+        mirror.find(path).ifPresent(node -> require(connection, node, Acl.READ));
         if (in.bool()) {
             watches.add(connection.number, path, Watches.DATA);
         }

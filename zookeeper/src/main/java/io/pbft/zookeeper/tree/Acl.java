@@ -1,5 +1,6 @@
 package io.pbft.zookeeper.tree;
 
+import io.pbft.crypto.Bytes;
 import java.util.List;
 
 /** One entry of an access control list: what somebody may do with a node. */
@@ -10,6 +11,20 @@ public record Acl(int perms, Id id) {
     public static final int DELETE = 8;
     public static final int ADMIN = 16;
 
-    static final List<Acl> OPEN = List.of(new Acl(READ | WRITE | CREATE | DELETE | ADMIN, Id.ANYONE));
-    static final List<Acl> READ_ONLY = List.of(new Acl(READ, Id.ANYONE));
+    /**
+     * The maximum stored size of an ACL. With this ACL, the longest path and inline data, a node still fits into one state entry
+     * and into one {@link TreeResult.Page}.
+     */
+    public static final int STORED_BYTES_MAX = 256_000;
+
+    public static final List<Acl> OPEN = List.of(new Acl(READ | WRITE | CREATE | DELETE | ADMIN, Id.ANYONE));
+    public static final List<Acl> READ_ONLY = List.of(new Acl(READ, Id.ANYONE));
+
+    /** Returns the stored size of an ACL entry for the given identity. */
+    public static int storedBytes(Id id) {
+        return Long.BYTES
+                + 2 * Integer.BYTES
+                + Bytes.utf8(id.scheme()).size()
+                + Bytes.utf8(id.id()).size();
+    }
 }

@@ -39,7 +39,8 @@ public final class Mirror {
     private final TreeMap<Long, SessionRecord> sessions = new TreeMap<>();
     private final TreeMap<Long, TreeSet<String>> ephemerals = new TreeMap<>();
 
-    private long bytes;
+    private long pathChars;
+    private long dataBytes;
 
     /** Begins with the entries of one moment. */
     public Mirror(Collection<StateView.Entry> entries) {
@@ -96,7 +97,7 @@ public final class Mirror {
     }
 
     private void setData(Place place, Optional<Bytes> data) {
-        bytes += size(data) - size(place.data);
+        dataBytes += size(data) - size(place.data);
         place.data = data;
     }
 
@@ -112,7 +113,7 @@ public final class Mirror {
             made.children = before.children;
             disown(path, before.node);
         } else {
-            bytes += NODE_BYTES + 2L * path.length();
+            pathChars += path.length();
         }
         if (!node.hasDataApart()) {
             setData(made, node.data());
@@ -136,7 +137,8 @@ public final class Mirror {
         if (gone == null) {
             return;
         }
-        bytes -= NODE_BYTES + 2L * path.length() + size(gone.data);
+        pathChars -= path.length();
+        dataBytes -= size(gone.data);
         Place parent = places.get(Paths.parent(path));
         if (parent != null && parent.children != null) {
             parent.children.remove(name(path));
@@ -217,7 +219,16 @@ public final class Mirror {
 
     /** About as much memory as it takes. */
     public long bytes() {
-        return bytes;
+        return (long) NODE_BYTES * places.size() + 2 * pathChars + dataBytes;
+    }
+
+    /** Returns the total length of all paths and data, which ZooKeeper calls the approximate data size. */
+    public long contentBytes() {
+        return pathChars + dataBytes;
+    }
+
+    public int ephemeralCount() {
+        return ephemerals.values().stream().mapToInt(TreeSet::size).sum();
     }
 
     public int nodes() {

@@ -44,6 +44,11 @@ class FeedTest {
         }
 
         @Override
+        public void abort(long connection) {
+            close(connection);
+        }
+
+        @Override
         public void order(long question, Bytes operation) {
             tree.timeMillis = now;
             Bytes result = tree.apply(0, operation);

@@ -113,7 +113,7 @@ final class Program {
             create(counter(), Optional.of(Bytes.utf8("0")), 0);
             return;
         }
-        switch (world.random.nextInt(3)) {
+        switch (world.random.nextInt(4)) {
             case 0 -> {
                 written++;
                 send(begin(Opcodes.SET_DATA, written, 0, 0)
@@ -125,6 +125,7 @@ final class Program {
                 send(begin(Opcodes.GET_DATA, 0, Math.max(certain, lastOpenWrite()), written)
                         .string(counter())
                         .bool(false));
+            case 2 -> send(begin(Opcodes.SYNC, 0, 0, 0).string(counter()));
             default -> {
                 if (!locked) {
                     create(lock(), Optional.empty(), 1);
@@ -178,6 +179,7 @@ final class Program {
                 assertThat(error).as("program %s writes its counter", index).isZero();
                 certain = Math.max(certain, asked.value);
             }
+            case Opcodes.SYNC -> assertThat(error).as("client %s syncs", index).isZero();
             // Where it is there already, an earlier try has made it, whose answer was lost.
             case Opcodes.CREATE -> created = true;
             default -> locked = true;

@@ -131,6 +131,11 @@ final class World {
                         }
 
                         @Override
+                        public void abort(long connection) {
+                            close(connection);
+                        }
+
+                        @Override
                         public void order(long question, Bytes operation) {
                             ask(mine, question, () -> apply(client, operation));
                         }
@@ -199,7 +204,7 @@ final class World {
         Wire connect(Program program) {
             Wire wire = new Wire(this, program, ++connections);
             wires.put(wire.number, wire);
-            frontEnd.connected(wire.number, "127.0.0.1");
+            frontEnd.connected(wire.number, "127.0.0.1", 50_000, now);
             return wire;
         }
     }

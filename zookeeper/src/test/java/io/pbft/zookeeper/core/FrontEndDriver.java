@@ -1,0 +1,143 @@
+package io.pbft.zookeeper.core;
+
+import io.pbft.crypto.Bytes;
+import io.pbft.zookeeper.jute.JuteReader;
+import io.pbft.zookeeper.jute.JuteWriter;
+import io.pbft.zookeeper.tree.TreeDriver;
+import java.nio.ByteBuffer;
+import java.util.ArrayDeque;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.TreeSet;
+
+/** Runs one front end against one tree in virtual time. Tests control when the replicas respond. */
+final class FrontEndDriver implements Effects {
+    static final int PORT = 2_181;
+    static final long WALL_CLOCK_OFFSET = 1_800_000_000_000L;
+
+    /** A reply, with a reader that is positioned after the header. */
+    record Reply(int xid, long zxid, int error, JuteReader body) {}
+
+    final TreeDriver tree = new TreeDriver();
+    final FrontEnd frontEnd =
+            new FrontEnd(new FrontEnd.Settings(1, 0, Long.MAX_VALUE), () -> Bytes.wrap(new byte[16]), this);
+    final TreeSet<Long> closed = new TreeSet<>();
+    final TreeSet<Long> aborted = new TreeSet<>();
+
+    long now = 1_000_000;
+    boolean delayWrites;
+    boolean delayReads;
+
+    private final TreeMap<Long, ArrayDeque<JuteReader>> frames = new TreeMap<>();
+    private final ArrayDeque<Runnable> writes = new ArrayDeque<>();
+    private final ArrayDeque<Runnable> reads = new ArrayDeque<>();
+    private int xid;
+
+    long connect(String address) {
+        long connection = frames.size() + 1L;
+        frames.put(connection, new ArrayDeque<>());
+        frontEnd.connected(connection, address, 50_000 + (int) connection, now);
+        return connection;
+    }
+
+    void requestSession(long connection) {
+        deliver(connection, new JuteWriter().i32(0).i64(0).i32(40_000).i64(0).buffer(Optional.empty()));
+    }
+
+    /** Returns a new connection that has a session. */
+    long openSession() {
+        long connection = connect("127.0.0.1");
+        requestSession(connection);
+        advance(100);
+        frames.get(connection).remove();
+        return connection;
+    }
+
+    JuteWriter request(int opcode) {
+        return new JuteWriter().i32(++xid).i32(opcode);
+    }
+
+    void deliver(long connection, JuteWriter request) {
+        frontEnd.received(connection, withoutLength(request.frame()), now);
+    }
+
+    Reply call(long connection, JuteWriter request) {
+        deliver(connection, request);
+        settle();
+        return nextReply(connection);
+    }
+
+    boolean hasReply(long connection) {
+        return !frames.get(connection).isEmpty();
+    }
+
+    Reply nextReply(long connection) {
+        JuteReader in = frames.get(connection).remove();
+        return new Reply(in.i32(), in.i64(), in.i32(), in);
+    }
+
+    String word(String word) {
+        return frontEnd.word(word, new ProcessInfo(PORT, WALL_CLOCK_OFFSET + now, 5_000, () -> 33, 1_024), now);
+    }
+
+    void advance(int millis) {
+        for (long end = now + millis; now < end; ) {
+            now += 20;
+            frontEnd.tick(now);
+            settle();
+        }
+    }
+
+    /** Executes all pending operations that are not delayed. */
+    void settle() {
+        while (true) {
+            frontEnd.settle(now);
+            if (!delayWrites && !writes.isEmpty()) {
+                writes.remove().run();
+            } else if (!delayReads && !reads.isEmpty()) {
+                reads.remove().run();
+            } else {
+                return;
+            }
+        }
+    }
+
+    private static byte[] withoutLength(ByteBuffer frame) {
+        byte[] content = new byte[frame.remaining() - Integer.BYTES];
+        frame.position(Integer.BYTES).get(content);
+        return content;
+    }
+
+    @Override
+    public void send(long connection, ByteBuffer frame) {
+        frames.get(connection).add(new JuteReader(withoutLength(frame)));
+    }
+
+    @Override
+    public void close(long connection) {
+        closed.add(connection);
+    }
+
+    @Override
+    public void abort(long connection) {
+        aborted.add(connection);
+    }
+
+    @Override
+    public void order(long requestId, Bytes operation) {
+        writes.add(() -> {
+            tree.timeMillis = now;
+            frontEnd.answered(requestId, tree.apply(0, operation), now);
+        });
+    }
+
+    @Override
+    public void read(long requestId, Bytes operation, boolean upToDate) {
+        reads.add(() -> frontEnd.answered(requestId, tree.query(0, operation), now));
+    }
+
+    @Override
+    public void note(String message) {
+        // No test inspects the log.
+    }
+}
