@@ -43,6 +43,7 @@ import picocli.CommandLine.Spec;
             IncrCommand.class,
             ScanCommand.class,
             ZookeeperCommand.class,
+            ImportZookeeperCommand.class,
             WatchCommand.class,
             BackupCommand.class,
             RestoreCommand.class,

@@ -26,13 +26,16 @@ final class Paths {
 
     /** @throws TreeError when no node can have this path */
     static void check(String path) {
-        boolean valid = path.equals(ROOT)
+        if (!isValid(path)) {
+            throw new TreeError(Errors.BAD_ARGUMENTS);
+        }
+    }
+
+    static boolean isValid(String path) {
+        return path.equals(ROOT)
                 || (path.startsWith(ROOT)
                         && namesAreValid(path)
                         && Bytes.utf8(path).size() <= BYTES_MAX);
-        if (!valid) {
-            throw new TreeError(Errors.BAD_ARGUMENTS);
-        }
     }
 
     /** One pass without a string for each name: each creation comes by here. */
@@ -44,7 +47,7 @@ final class Paths {
                     return false;
                 }
                 begin = i + 1;
-            } else if (!isValid(path.charAt(i))) {
+            } else if (!isAllowed(path.charAt(i))) {
                 return false;
             }
         }
@@ -56,7 +59,7 @@ final class Paths {
         return to - from <= 2 && path.charAt(from) == '.' && path.charAt(to - 1) == '.';
     }
 
-    private static boolean isValid(int c) {
+    private static boolean isAllowed(int c) {
         return c > 0x1f && !(c >= 0x7f && c <= 0x9f) && !(c >= 0xd800 && c <= 0xf8ff) && c < 0xfff0;
     }
 }

@@ -82,14 +82,19 @@ final class Tree {
         }
         put(parentPath, parent.withChild(now.zxid()));
         Node made = Node.created(now.zxid(), now.timeMillis(), owner, create.data(), acl);
-        put(path, made);
-        putApart(path, 0, create.data());
-        if (made.isEphemeral()) {
-            draft.put(Keys.ephemerals(owner).concat(Bytes.utf8(path)), Bytes.EMPTY);
-        } else if (owner != 0) {
+        insert(path, made, create.data());
+        return new WriteOutcome(create.opcode(), Errors.OK, path, Optional.of(made));
+    }
+
+    /** Writes the entries of a new node, without updating its parent. */
+    void insert(String path, Node node, Optional<Bytes> data) {
+        put(path, node);
+        putApart(path, 0, data);
+        if (node.isEphemeral()) {
+            draft.put(Keys.ephemerals(node.owner()).concat(Bytes.utf8(path)), Bytes.EMPTY);
+        } else if (node.owner() != 0) {
             draft.put(Keys.fading(path), Bytes.EMPTY);
         }
-        return new WriteOutcome(create.opcode(), Errors.OK, path, Optional.of(made));
     }
 
     private static long owner(Write.Create create, long session) {

@@ -1,0 +1,73 @@
+package io.pbft.zookeeper.snapshot;
+
+import static io.pbft.zookeeper.snapshot.ImportException.hex;
+
+import io.pbft.zookeeper.jute.JuteReader;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.function.Consumer;
+
+/** Applies all transactions that follow a snapshot, and fails if any is missing in between. Not thread-safe. */
+final class LogReplay {
+    private final SourceTree tree;
+    private final long snapshotZxid;
+    private final Consumer<String> warnings;
+    private long lastZxid;
+    private long count;
+
+    LogReplay(SourceTree tree, long snapshotZxid, Consumer<String> warnings) {
+        this.tree = tree;
+        this.snapshotZxid = snapshotZxid;
+        this.lastZxid = snapshotZxid;
+        this.warnings = warnings;
+    }
+
+    /** @param logs oldest first */
+    void run(List<DataFile> logs) throws IOException, ImportException {
+        for (int i = 0; i < logs.size(); i++) {
+            boolean obsolete = i + 1 < logs.size() && logs.get(i + 1).zxid() <= snapshotZxid + 1;
+            if (!obsolete) {
+                replay(logs.get(i).path());
+            }
+        }
+    }
+
+    private void replay(Path file) throws IOException, ImportException {
+        try (LogReader log = new LogReader(file)) {
+            for (byte[] encoded = log.next(); encoded != null; encoded = log.next()) {
+                Transaction transaction = Transaction.decode(encoded);
+                if (transaction.zxid() > lastZxid) {
+                    requireNext(transaction.zxid(), file);
+                    transaction.applyTo(tree);
+                    lastZxid = transaction.zxid();
+                    count++;
+                }
+            }
+            if (log.isTorn()) {
+                warnings.accept(file + " ends with an incomplete transaction after " + hex(lastZxid)
+                        + ", which was ignored. This is expected only if the server crashed.");
+            }
+        } catch (JuteReader.Malformed e) {
+            throw new ImportException(
+                    "The transaction after " + hex(lastZxid) + " in " + file + " is malformed: " + e.getMessage(), e);
+        }
+    }
+
+    /** The upper half of a zxid is the leader's epoch. The lower half counts from 1 within each epoch. */
+    private void requireNext(long zxid, Path file) throws ImportException {
+        boolean startsEpoch = zxid >>> 32 > lastZxid >>> 32 && (int) zxid == 1;
+        if (zxid != lastZxid + 1 && !startsEpoch) {
+            throw new ImportException("The transactions between " + hex(lastZxid) + " and " + hex(zxid) + " in " + file
+                    + " are missing. Copy all log files of the server and retry.");
+        }
+    }
+
+    long lastZxid() {
+        return lastZxid;
+    }
+
+    long count() {
+        return count;
+    }
+}

@@ -1,0 +1,43 @@
+package io.pbft.zookeeper.snapshot;
+
+import io.pbft.crypto.Bytes;
+import io.pbft.zookeeper.tree.Acl;
+import io.pbft.zookeeper.tree.Node;
+import java.util.List;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+
+/** A node as ZooKeeper persists it. The fields have the same meaning as those of {@link Node}. */
+final class SourceNode {
+    /** ZooKeeper marks a TTL node by an owner that starts with these 24 bits. The other 40 bits are the TTL. */
+    private static final long TTL_PREFIX = 0xff_0000L;
+
+    Optional<Bytes> data = Optional.empty();
+
+    /** Null if the snapshot lacks the ACL. This happens if the ACL was first used while the snapshot was being written. */
+    @Nullable
+    List<Acl> acl;
+
+    long czxid;
+    long mzxid;
+    long pzxid;
+    long ctime;
+    long mtime;
+    int version;
+    int creations;
+    int aversion;
+    long owner;
+    int children;
+
+    static long ttlOwner(long ttlMillis) {
+        return TTL_PREFIX << 40 | ttlMillis;
+    }
+
+    boolean isEphemeral() {
+        return owner != 0 && owner != Node.CONTAINER && owner >>> 40 != TTL_PREFIX;
+    }
+
+    long newestZxid() {
+        return Math.max(czxid, Math.max(mzxid, pzxid));
+    }
+}
