@@ -1,4 +1,4 @@
-/** ZooKeeper's tree as a service, and a front end for programs that speak its protocol. */
+/** ZooKeeper's tree as a replicated service, and a front end for ZooKeeper clients. */
 module io.pbft.zookeeper {
     requires transitive io.pbft.client;
     requires transitive io.pbft.replica;

@@ -13,30 +13,29 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Takes the connections of programs, all that wait at once. Where one cannot be taken, as the process has no files left, those
- * that are there go on, and the others wait for some of them to end. NOT thread-safe.
+ * Accepts client connections. If accepting fails, typically because the process has no free file descriptors, it backs
+ * off while the existing connections continue to be served. Not thread-safe.
  */
 final class Acceptor {
     /**
-     * Connections that may wait to be taken; the system may have a lower limit. Whoever comes when there is no room tries again
-     * after a second, and then after two: all programs of a front end that has ended come to the next one at once.
+     * The listen backlog; the operating system may cap it. It is large because all clients of a failed front end
+     * reconnect at the same time, and a client that finds the backlog full retries only after one or two seconds.
      */
     static final int WAITING_MAX = 4_096;
 
-    /** How long it rests after a failure. */
     static final long REST_MILLIS = 500;
 
     private static final long TOLD_AGAIN_MILLIS = 60_000;
 
     private static final Logger LOG = LoggerFactory.getLogger(Acceptor.class);
 
-    /** Where connections wait. */
+    /** The listening socket. Tests replace it to inject failures. */
     interface Door {
-        /** The next one, or null. */
+        /** Returns the next pending connection, or null if there is none. */
         @Nullable
         SocketChannel next() throws IOException;
 
-        /** Whether to say when somebody waits. */
+        /** Enables or disables readiness notifications. */
         void watch(boolean on);
     }
 
@@ -50,7 +49,7 @@ final class Acceptor {
         this.door = door;
     }
 
-    /** Listens, and has {@code selector} say when somebody waits. */
+    /** Binds the channel and registers it with {@code selector}. */
     static Acceptor of(ServerSocketChannel listener, InetSocketAddress address, Selector selector) throws IOException {
         listener.setOption(StandardSocketOptions.SO_REUSEADDR, true);
         listener.bind(address, WAITING_MAX);
@@ -69,7 +68,7 @@ final class Acceptor {
         });
     }
 
-    /** Hands over all that wait; no more than may wait, so that the programs that are there have their turn. */
+    /** Accepts the pending connections, but at most one full backlog, so that connected clients do not starve. */
     void takeAll(Consumer<SocketChannel> to, long nowMillis) {
         for (int taken = 0; taken < WAITING_MAX && !rests; taken++) {
             SocketChannel channel = take(nowMillis);
@@ -91,15 +90,14 @@ final class Acceptor {
                 told = true;
                 toldMillis = nowMillis;
                 LOG.warn(
-                        "programs that connect now have to wait: {}. Give this process more files (ulimit -n), or"
-                                + " start another front end",
+                        "Cannot accept new connections: {}. Raise the open file limit (ulimit -n) or start another" + " front end.",
                         e.getMessage());
             }
             return null;
         }
     }
 
-    /** Goes on after a rest. */
+    /** Resumes accepting if the backoff has elapsed. */
     void tick(long nowMillis) {
         if (rests && nowMillis >= restsUntilMillis) {
             rests = false;

@@ -9,12 +9,14 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 
-/** The connection of one program: frames with an i32 length in front, both ways. NOT thread-safe. */
+/** A non-blocking client socket that reads and writes length-prefixed frames. Not thread-safe. */
 final class ProgramSocket {
-    /** As ZooKeeper's {@code jute.maxbuffer}: a longer frame ends the connection. */
+    /**
+     * The frame limit, which follows ZooKeeper's default {@code jute.maxbuffer}. A longer frame closes the connection.
+     */
     static final int FRAME_BYTES_MAX = 0xfffff - 1;
 
-    /** With more that it does not read, nothing is read from it. */
+    /** Reading from a client stops while this many bytes are waiting to be sent to it. */
     private static final int UNSENT_BYTES_MAX = 4 << 20;
 
     private static final int FIRST_BYTES = 1_024;
@@ -38,19 +40,23 @@ final class ProgramSocket {
         this.key = key;
     }
 
-    /** What a program sent: frames, or four letters in the place of the first length. */
+    /**
+     * The result of one read.
+     *
+     * @param word a four-letter command that arrived instead of the first frame, or an empty string
+     */
     record Incoming(List<byte[]> frames, String word) {}
 
     /**
-     * Reads what is there.
+     * Reads the available bytes and returns the frames that they complete.
      *
-     * @param buffer for anything, lent for the call
-     * @throws IOException when the connection is over, or the program sends what is no frame
+     * @param buffer scratch space, used only during this call
+     * @throws IOException if the client closed the connection or sent an invalid frame length
      */
     Incoming read(ByteBuffer buffer) throws IOException {
         buffer.clear();
         if (channel.read(buffer) < 0) {
-            throw new IOException("the program has closed the connection");
+            throw new IOException("The client closed the connection");
         }
         buffer.flip();
         List<byte[]> frames = new ArrayList<>();
@@ -88,7 +94,7 @@ final class ProgramSocket {
 
     private void begin(int announced) throws IOException {
         if (announced < 0 || announced > FRAME_BYTES_MAX) {
-            throw new IOException("a frame of " + announced + " bytes; at most " + FRAME_BYTES_MAX + " are taken");
+            throw new IOException("Invalid frame length " + announced + " (the limit is " + FRAME_BYTES_MAX + " bytes)");
         }
         first = false;
         length = announced;
@@ -96,7 +102,7 @@ final class ProgramSocket {
         frame = new byte[Math.min(length, FIRST_BYTES)];
     }
 
-    /** Memory grows with what has come, not with what was announced. */
+    /** Grows the frame as bytes arrive, so that a client cannot reserve memory just by announcing a large frame. */
     private void take(ByteBuffer buffer) {
         int count = Math.min(buffer.remaining(), length - filled);
         if (filled + count > frame.length) {
@@ -111,12 +117,12 @@ final class ProgramSocket {
         unsentBytes += content.remaining();
     }
 
-    /** Closes the connection once everything is sent. */
+    /** Stops reading. The connection closes after all queued data has been sent. */
     void end() {
         ending = true;
     }
 
-    /** Sends as much as goes. Whether the connection is over. */
+    /** Writes as much as the socket accepts, and returns whether the connection should now be closed. */
     boolean flush() throws IOException {
         while (!unsent.isEmpty()) {
             long sent = channel.write(unsent.toArray(ByteBuffer[]::new), 0, Math.min(unsent.size(), 64));
@@ -131,7 +137,11 @@ final class ProgramSocket {
         return ending;
     }
 
-    /** @param full whether the program has asked for more than is answered */
+    /**
+     * Updates the selector's interest set.
+     *
+     * @param full whether the client has too many outstanding requests
+     */
     void listen(boolean full) {
         boolean reads = !full && !ending && unsentBytes < UNSENT_BYTES_MAX;
         key.interestOps((reads ? SelectionKey.OP_READ : 0) | (unsent.isEmpty() ? 0 : SelectionKey.OP_WRITE));
@@ -142,7 +152,7 @@ final class ProgramSocket {
         try {
             channel.close();
         } catch (IOException e) {
-            // It is gone either way.
+            // The socket is unusable even if closing it failed.
             unsent.clear();
         }
     }

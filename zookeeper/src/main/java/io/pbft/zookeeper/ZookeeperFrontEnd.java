@@ -45,23 +45,25 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Serves programs that speak ZooKeeper's protocol, as a client of a cluster whose replicas run {@link
- * io.pbft.zookeeper.tree.TreeMachine} under the name {@value TreeRequest#SERVICE}. It believes what f + 1 replicas agree on,
- * and the programs believe it; so it belongs on their machine, or into their process.
+ * A server for ZooKeeper clients that is backed by a pbft cluster. The replicas must run {@link
+ * io.pbft.zookeeper.tree.TreeMachine} as the service {@value TreeRequest#SERVICE}.
  *
- * <p>One thread does everything but the client's own work. Thread-safe.
+ * <p>The front end accepts a result only if f + 1 replicas agree on it. ZooKeeper clients cannot verify this and must
+ * trust the front end, so run it on their machine or in their process.
+ *
+ * <p>This class is thread-safe. One thread handles all ZooKeeper connections.
  */
 public final class ZookeeperFrontEnd implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(ZookeeperFrontEnd.class);
     private static final Bytes PREFIX = Service.prefix(TreeRequest.SERVICE);
 
-    /** For how long a write may be without an answer before its program's connection is closed. */
+    /** If the cluster does not respond to a write within this time, the writer's connection is closed. */
     private static final Duration DEADLINE = Duration.ofMinutes(1);
 
     private static final int TICK_MILLIS = 20;
     private static final int CONNECTIONS_MAX = 20_000;
 
-    /** Of the memory that Java may use, the part that the tree may take: it stands there twice while it is read. */
+    /** The fraction of the heap that the tree may use. It is below one half because two copies exist during loading. */
     private static final double TREE_SHARE = 0.4;
 
     private static final int READ_BYTES = 256 << 10;
@@ -74,7 +76,7 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
     private final ConcurrentLinkedQueue<Runnable> answers = new ConcurrentLinkedQueue<>();
     private final Map<Long, ProgramSocket> sockets = new HashMap<>();
 
-    /** To be flushed after this round, and then asked how much they may send. */
+    /** Sockets that need a flush and an updated interest set at the end of this loop iteration. */
     private final Set<ProgramSocket> touched = new LinkedHashSet<>();
 
     private final ByteBuffer buffer = ByteBuffer.allocateDirect(READ_BYTES);
@@ -105,10 +107,10 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
     }
 
     /**
-     * Begins to serve. Programs can connect at once, and are answered when the cluster is.
+     * Starts a front end. It accepts connections immediately, and grants sessions after it has loaded the tree.
      *
-     * @param config which client of which cluster; one without limits to what it may do
-     * @throws IOException when the address cannot be listened on
+     * @param config the cluster and the identity to use in it; this client must have unrestricted permissions
+     * @throws IOException if the address cannot be bound
      */
     public static ZookeeperFrontEnd start(ClientConfig config, InetSocketAddress listen) throws IOException {
         ZookeeperFrontEnd frontEnd = new ZookeeperFrontEnd(config, listen);
@@ -117,7 +119,7 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
         return frontEnd;
     }
 
-    /** Has the core told of what other front ends write, as far as the cluster keeps events. */
+    /** Subscribes to change notifications, so that the core need not poll for the writes of other front ends. */
     private void follow() {
         var unused = client.follow(PREFIX.concat(Notice.KEY), Place.NOW, new Changed());
     }
@@ -133,12 +135,12 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
         return Bytes.wrap(password);
     }
 
-    /** Where it listens. */
+    /** Returns the address on which this front end listens. */
     public InetSocketAddress address() {
         try {
             return (InetSocketAddress) listener.getLocalAddress();
         } catch (IOException e) {
-            throw new IllegalStateException("the front end is closed", e);
+            throw new IllegalStateException("The front end is closed", e);
         }
     }
 
@@ -163,10 +165,10 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
                 flush();
             }
         } catch (FrontEnd.TreeTooLarge e) {
-            LOG.error("the front end has ended: {}", e.getMessage());
+            LOG.error("The ZooKeeper front end stopped: {}", e.getMessage());
             ended.completeExceptionally(e);
         } catch (IOException | RuntimeException e) {
-            LOG.error("the front end has ended: {}", e.getMessage(), e);
+            LOG.error("The ZooKeeper front end stopped: {}", e.getMessage(), e);
             ended.completeExceptionally(e);
         } finally {
             sockets.values().forEach(ProgramSocket::close);
@@ -177,8 +179,8 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
     }
 
     /**
-     * Completes when it has ended. Fails where it had to end by itself: with {@link FrontEnd.TreeTooLarge} where the tree
-     * does not fit into memory.
+     * Returns a future that completes when this front end has stopped. The future fails if an error stopped it, for
+     * example with {@link FrontEnd.TreeTooLarge} if the tree does not fit into memory.
      */
     public CompletableFuture<Void> ended() {
         return ended.copy();
@@ -188,7 +190,7 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
         try {
             open.close();
         } catch (IOException e) {
-            LOG.debug("while closing", e);
+            LOG.debug("Failed to close a channel", e);
         }
     }
 
@@ -206,13 +208,13 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
     private void accept(SocketChannel channel) {
         try {
             if (sockets.size() >= CONNECTIONS_MAX) {
-                LOG.warn("refused a connection: there are {}, which is as many as may be", CONNECTIONS_MAX);
+                LOG.warn("Rejected a connection because the limit of {} is reached. Start another front end.", CONNECTIONS_MAX);
                 channel.close();
             } else {
                 begin(channel);
             }
         } catch (IOException e) {
-            LOG.debug("a program was gone before its connection was taken: {}", e.getMessage());
+            LOG.debug("Failed to set up an accepted connection: {}", e.getMessage());
             closeQuietly(channel);
         }
     }
@@ -240,7 +242,7 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
                 socket.end();
             }
         } catch (IOException e) {
-            LOG.debug("connection {}: {}", socket.number, e.getMessage());
+            LOG.debug("Closing connection {}: {}", socket.number, e.getMessage());
             drop(socket);
         }
     }
@@ -277,7 +279,7 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
                     socket.listen(core.isFull(socket.number));
                 }
             } catch (IOException e) {
-                LOG.debug("connection {}: {}", socket.number, e.getMessage());
+                LOG.debug("Closing connection {}: {}", socket.number, e.getMessage());
                 drop(socket);
             }
         }
@@ -291,7 +293,7 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
         }
     }
 
-    /** What the core wants to have done. */
+    /** Performs the core's effects on the sockets and the cluster. */
     private final class Outside implements Effects {
         @Override
         public void send(long connection, ByteBuffer frame) {
@@ -351,7 +353,7 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
         }
     }
 
-    /** Hears of changes, on the client's own thread. */
+    /** Forwards change notifications from the cluster client's thread to the front end's thread. */
     private final class Changed implements Follower<Emitted> {
         private boolean begun;
 
@@ -377,7 +379,9 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
         }
     }
 
-    /** Closes all connections. Sessions go on: programs find them at another front end, or at this one's next start. */
+    /**
+     * Closes all connections. Sessions stay open, so clients can resume them at another front end or after a restart.
+     */
     @Override
     public void close() {
         if (closed.compareAndSet(false, true)) {

@@ -1,2 +1,2 @@
-/** Programs that speak ZooKeeper's protocol, served by a cluster of pbft. */
+/** A front end that serves ZooKeeper clients from a pbft cluster. */
 package io.pbft.zookeeper;

@@ -17,12 +17,11 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 
-/** Programs that come to a front end all at once. */
 class AcceptorTest {
-    /** More than the 50 that Java lets wait where nothing is said. */
+    /** More than Java's default backlog of 50. */
     private static final int PROGRAMS = 120;
 
-    /** A connection that finds no room is not refused: it never comes to be. */
+    /** If the backlog is full, a connection attempt hangs instead of failing. */
     private static final int NEVER_MILLIS = 20_000;
 
     @Test
@@ -49,7 +48,6 @@ class AcceptorTest {
         }
     }
 
-    /** A process without files left can take nobody, and has programs to serve. */
     @Test
     void whereNoneCanBeTakenItRestsAndGoesOn() throws Exception {
         List<Boolean> watched = new ArrayList<>();

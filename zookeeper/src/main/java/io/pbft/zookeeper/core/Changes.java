@@ -11,16 +11,16 @@ import java.util.Optional;
 import java.util.SortedSet;
 import java.util.TreeMap;
 
-/** What changed in the tree, as those are told who watch it. NOT thread-safe. */
+/** Applies events to the mirror and triggers the watches that they affect. Not thread-safe. */
 final class Changes {
-    /** ZooKeeper's numbers of changes. */
+    /** ZooKeeper's watch event types. */
     static final int CREATED = 1;
 
     static final int DELETED = 2;
     static final int DATA = 3;
     static final int CHILDREN = 4;
 
-    /** Tells these connections, each if it may read a node with this list. */
+    /** Sends a watch event to each of the connections to which the ACL grants READ permission. */
     interface Teller {
         void tell(SortedSet<Long> connections, int type, String path, List<Acl> acl);
     }
@@ -33,7 +33,7 @@ final class Changes {
         this.teller = teller;
     }
 
-    /** Takes an event over into the mirror, and tells who watches what it changed. */
+    /** Applies an event. Notifications about a deleted node are authorized by the ACL that it had before the event. */
     void apply(TreeEvent event, Mirror mirror) {
         TreeMap<String, List<Acl>> former = new TreeMap<>();
         for (WriteOutcome outcome : event.outcomes()) {

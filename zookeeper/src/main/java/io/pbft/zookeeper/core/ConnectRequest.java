@@ -6,17 +6,18 @@ import io.pbft.zookeeper.tree.Sessions;
 import java.util.Optional;
 
 /**
- * What a program says first.
+ * The first frame of a connection.
  *
- * @param seen the last zxid that it knows of
- * @param session the one that it had; 0: it wants a new one
- * @param readOnly whether it knows of read-only mode
+ * @param lastZxidSeen the newest zxid that the client has received
+ * @param timeoutMillis the requested session timeout, clamped to the permitted range
+ * @param session the session to resume, or 0 to create a session
+ * @param readOnly whether the request contained the read-only flag, which old clients omit
  */
 record ConnectRequest(long seen, int timeoutMillis, long session, Bytes password, boolean readOnly) {
     static final int TIMEOUT_MILLIS_MIN = 4_000;
     static final int TIMEOUT_MILLIS_MAX = 40_000;
 
-    /** @throws JuteReader.Malformed when it is none */
+    /** @throws JuteReader.Malformed if the frame is not a connect request */
     static ConnectRequest read(byte[] frame) {
         JuteReader in = new JuteReader(frame);
         in.i32();

@@ -9,15 +9,15 @@ import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** A program's connection, and its requests that are not answered yet. NOT thread-safe. */
+/** The state of one client connection, including its outstanding requests. Not thread-safe. */
 final class Connection {
-    /** More than these are not read from it. */
+    /** Reading from a connection stops while it has this many outstanding requests. */
     static final int REQUESTS_MAX = 1_000;
 
     /** How long a client may take to send its connect request, or to read the last replies of a closing connection. */
     static final int SESSIONLESS_MILLIS = 10_000;
 
-    /** A request that waits for its turn to be answered. */
+    /** An outstanding request. Replies are sent in the order of the requests. */
     static final class Request {
         final int xid;
         final int opcode;
@@ -28,14 +28,14 @@ final class Connection {
         /** The error to reply with in the request's turn, or 0. */
         int error;
 
-        /** The answer, where it is known before the request's turn. */
+        /** The reply, once it is available. */
         @Nullable
         ByteBuffer reply;
 
-        /** Whether it is answered from the mirror, in its turn. */
+        /** Whether the reply is computed from the mirror when the request reaches the head of the queue. */
         boolean isRead;
 
-        /** For a sync: up to where the mirror has to be; negative where that is not known yet. */
+        /** For a sync, the zxid that the mirror must reach. It is negative until the replicas have responded. */
         long zxid = -1;
 
         String syncPath = "";
@@ -47,7 +47,7 @@ final class Connection {
             this.frame = frame;
         }
 
-        /** Reads what stands behind the header. */
+        /** Returns a reader that is positioned after the request header. */
         JuteReader content() {
             JuteReader in = new JuteReader(frame);
             in.i64();
@@ -61,16 +61,16 @@ final class Connection {
     final long connectedMillis;
     final Traffic traffic = new Traffic();
 
-    /** Frames that came while nothing may be answered, or before the session is there. */
+    /** Frames that arrived while the front end had no lease, or before the session was established. */
     final ArrayDeque<byte[]> inbox = new ArrayDeque<>();
 
     final ArrayDeque<Request> requests = new ArrayDeque<>();
     final List<Id> ids = new ArrayList<>();
 
-    /** Whether a session was asked for. */
+    /** Whether the connect request has been processed. */
     boolean greeted;
 
-    /** 0 as long as there is none. */
+    /** The session ID, or 0 until the session is established. */
     long session;
 
     boolean closing;

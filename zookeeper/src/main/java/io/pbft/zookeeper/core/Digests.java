@@ -6,18 +6,18 @@ import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.util.Base64;
 
-/** Ids made of a name and a password. */
+/** Implements ZooKeeper's {@code digest} authentication scheme. */
 final class Digests {
     private Digests() {}
 
-    /** ZooKeeper's id for {@code user:password}: the password never leaves the front end. */
+    /** Returns the identity for {@code user:password}. Replicas receive only this hash, never the password. */
     static Id id(Bytes userAndPassword) {
         try {
             byte[] hash = MessageDigest.getInstance("SHA-1").digest(userAndPassword.toByteArray());
             String user = userAndPassword.toUtf8().split(":", 2)[0];
             return new Id(Id.DIGEST, user + ":" + Base64.getEncoder().encodeToString(hash));
         } catch (NoSuchAlgorithmException e) {
-            throw new IllegalStateException("this Java has no SHA-1, which every one has to have", e);
+            throw new IllegalStateException("This Java runtime lacks the mandatory SHA-1 algorithm", e);
         }
     }
 }

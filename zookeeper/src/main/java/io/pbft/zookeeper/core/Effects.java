@@ -3,31 +3,32 @@ package io.pbft.zookeeper.core;
 import io.pbft.crypto.Bytes;
 import java.nio.ByteBuffer;
 
-/** What the core wants to have done; each is done in the order of the calls. */
+/** The outputs of the core. Implementations must perform them in the order of the calls. */
 public interface Effects {
-    /** Sends a frame to a program. */
+    /** Sends a frame to a client. */
     void send(long connection, ByteBuffer frame);
 
-    /** Closes a connection once everything was sent. */
+    /** Closes a connection after all queued frames have been sent. */
     void close(long connection);
 
     /** Closes a connection immediately and discards any unsent data. */
     void abort(long connection);
 
     /**
-     * Has an operation of the tree ordered. The answer comes back as {@link FrontEnd#answered}, or {@link FrontEnd#failed}.
+     * Submits an operation to the cluster. The outcome arrives through {@link FrontEnd#answered} or {@link
+     * FrontEnd#failed}.
      *
-     * @param question the core's number for it
+     * @param requestId identifies the operation in those calls
      */
     void order(long question, Bytes operation);
 
     /**
-     * Asks the replicas without ordering anything; answered like {@link #order}.
+     * Sends a query that is not ordered. The outcome arrives in the same way as for {@link #order}.
      *
-     * @param upToDate whether the answer has to show everything that was finished before
+     * @param upToDate whether the result must reflect every write that completed before this call
      */
     void read(long question, Bytes operation, boolean upToDate);
 
-    /** Something that who runs the front end should know. */
+    /** Logs a message for the operator. */
     void note(String what);
 }

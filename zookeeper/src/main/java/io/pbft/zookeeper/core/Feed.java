@@ -14,19 +14,22 @@ import java.util.Optional;
 import java.util.TreeMap;
 
 /**
- * Brings the tree's events, each once and in the order of their zxids. At first it reads all entries, page by page, while others
- * write. So a page may be newer than another; the events since the oldest page are run over all of them, and what comes out is
- * the state of one moment. Then events come with the results of this front end's own writes. What others wrote is missing in
- * between, and is read from the log. NOT thread-safe.
+ * Loads the tree and then delivers its events exactly once, in zxid order.
+ *
+ * <p>The initial load reads the state page by page while writes continue, so the pages reflect different points in
+ * time. Replaying all events since the oldest page turns them into a consistent state.
+ *
+ * <p>After the load, the events of this front end's writes arrive with their results. Gaps, which writes of other front
+ * ends cause, are filled from the replicated event log. Not thread-safe.
  */
 final class Feed {
-    /** Events that wait for earlier ones. With more the log is read again. */
+    /** The limit on buffered out-of-order events. Further events are dropped and later read from the log. */
     private static final int WAITING_MAX = 10_000;
 
-    /** What an entry takes besides its key and value, about. */
+    /** The estimated memory overhead of one entry. */
     private static final int ENTRY_BYTES = 150;
 
-    /** Asks the replicas; the answer comes back as {@link #page}. */
+    /** Queries the replicas. The response arrives through {@link #page}. */
     interface Reader {
         void read(TreeRequest request);
     }
@@ -35,22 +38,22 @@ final class Feed {
 
     private final TreeMap<Bytes, Bytes> entries = new TreeMap<>();
     private final TreeMap<Long, TreeEvent> waiting = new TreeMap<>();
-    /** What the entries take while they wait for the last of them. */
+    /** The estimated memory use of {@link #entries}. */
     private long bytes;
 
     private boolean started;
     private boolean reading;
 
-    /** Whether the last question was not answered. */
+    /** Whether the last query failed and must be retried. */
     private boolean stalled;
 
     private boolean paging;
     private boolean loaded;
 
-    /** The last event that was brought; while pages come, the oldest page's. */
+    /** The zxid of the last delivered event. During the initial load, it is the zxid of the oldest page. */
     private long place;
 
-    /** The newest one that is known of. */
+    /** The highest zxid that is known to exist. */
     private long known;
 
     private LogPages pages = new LogPages(0);
@@ -59,7 +62,7 @@ final class Feed {
         this.reader = reader;
     }
 
-    /** Begins, or begins anew: what was brought is void. */
+    /** Starts loading the tree. After a restart, the caller must discard all earlier entries and events. */
     void start() {
         entries.clear();
         bytes = 0;
@@ -76,12 +79,12 @@ final class Feed {
         return started;
     }
 
-    /** Whether all entries are here; the events that are brought since then follow on them. */
+    /** Returns whether the entries form a consistent state, to which all events delivered from now on apply. */
     boolean isLoaded() {
         return loaded;
     }
 
-    /** About as much memory as the entries take that wait here. */
+    /** Returns the estimated memory use of the entries that have not been taken yet. */
     long bytes() {
         return bytes;
     }
@@ -90,7 +93,7 @@ final class Feed {
         return place;
     }
 
-    /** The entries as they were at {@link #place}, once. */
+    /** Removes and returns the loaded entries, which reflect the state at {@link #position}. */
     Collection<StateView.Entry> takeEntries() {
         List<StateView.Entry> taken = new ArrayList<>(entries.size());
         entries.forEach((key, value) -> taken.add(new StateView.Entry(key, value)));
@@ -99,7 +102,7 @@ final class Feed {
         return taken;
     }
 
-    /** The result of an own operation. */
+    /** Buffers the events from the result of one of this front end's operations. */
     void written(TreeResult.Written written) {
         known = Math.max(known, written.zxid());
         if (waiting.size() < WAITING_MAX) {
@@ -107,12 +110,12 @@ final class Feed {
         }
     }
 
-    /** Somebody has seen this one: it is asked for where it does not come by itself. */
+    /** Records that a zxid exists, so that {@link #next} fetches the events up to it. */
     void heardOf(long zxid) {
         known = Math.max(known, zxid);
     }
 
-    /** Looks whether others have written something. */
+    /** Checks for writes of other front ends, or retries a failed query. */
     void look() {
         if (stalled && paging) {
             start();
@@ -122,9 +125,9 @@ final class Feed {
     }
 
     /**
-     * The answer to what was asked.
+     * Processes the response to a query.
      *
-     * @return whether it can go on; otherwise events are lost, and it has to begin anew
+     * @return false if the log no longer contains the next event, in which case the caller must reload the tree
      */
     boolean page(TreeResult.Page page) {
         reading = false;
@@ -161,7 +164,7 @@ final class Feed {
         }
     }
 
-    /** The question was not answered: the next look asks again. */
+    /** Records that the query failed. The next {@link #poll} retries it. */
     void failed() {
         stalled = true;
     }
@@ -170,7 +173,7 @@ final class Feed {
         return stalled;
     }
 
-    /** The next event, where it is here. Where one is missing, it is asked for. */
+    /** Returns the next event if it is available. If it exists but is missing here, starts reading the log. */
     Optional<TreeEvent> next() {
         if (!started || paging) {
             return Optional.empty();

@@ -15,43 +15,43 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A front end: programs on one side, replicas on the other. Every input says what time it is, in milliseconds from anywhere, and
- * {@link #settle} follows on each that came, or on several that came together. NOT thread-safe.
+ * The deterministic core of a front end. It connects ZooKeeper clients to the replicas:
  *
  * <pre>
- *   programs -> Programs -> WriteQueue -> replicas -> Feed -> Mirror, Watches -> programs
+ *   clients -> ClientHandler -> WriteQueue -> replicas -> EventFeed -> Mirror, Watches -> clients
  * </pre>
+ *
+ * <p>Inputs carry the time of a monotonic clock in milliseconds. The caller must call {@link #settle} after each input
+ * or batch of inputs. Not thread-safe.
  */
 public final class FrontEnd {
-    /** How often it is looked whether other front ends have written something, where the cluster keeps no events. */
+    /** The interval for polling the event log if the cluster provides no change notifications. */
     private static final int LOOK_MILLIS = 20;
 
     private static final int RETRY_MILLIS = 1_000;
     private static final int SILENT_MILLIS = 500;
 
     /**
-     * Who this front end is.
+     * The identity and memory limit of a front end.
      *
-     * @param speaker a random number above 0 for this run of it
-     * @param client which client of the cluster it is
-     * @param treeBytesMax memory that the tree may take
+     * @param speaker a random positive number that identifies this run of the front end
+     * @param client the front end's client ID in the cluster
+     * @param treeBytesMax the memory that the tree may use
      */
     public record Settings(long speaker, int client, long treeBytesMax) {}
 
-    /** The tree does not fit into the memory of this front end. */
+    /** Signals that the tree exceeds the front end's memory limit. */
     public static final class TreeTooLarge extends RuntimeException {
         private static final long serialVersionUID = 1L;
 
         TreeTooLarge(long bytesMax) {
-            super("the tree takes more than " + (bytesMax >> 20)
-                    + " MiB of memory, the most that this front end may give it:"
-                    + " start Java with a larger heap, such as -Xmx2g");
+            super("The tree exceeds this front end's memory limit of " + (bytesMax >> 20) + " MiB. Restart it with a larger Java heap, for example -Xmx2g.");
         }
     }
 
-    /** Makes the passwords of sessions. */
+    /** Generates session passwords. */
     public interface Secrets {
-        /** 16 bytes that nobody can guess. */
+        /** Returns 16 cryptographically random bytes. */
         Bytes password();
     }
 
@@ -62,7 +62,9 @@ public final class FrontEnd {
         SYNC
     }
 
-    /** What the replicas were asked; for a sync, for whom. */
+    /**
+     * An operation that is in flight to the replicas. If it is a sync, it lists the client requests that wait for it.
+     */
     private record Question(Kind kind, List<Request> syncs) {}
 
     private final Settings settings;
@@ -84,7 +86,7 @@ public final class FrontEnd {
     private long silentMillis = Long.MIN_VALUE / 2;
     private String lastFailure = "";
 
-    /** Empty until the tree is here. */
+    /** Null while the tree is being loaded. */
     private @Nullable Programs programs;
 
     public FrontEnd(Settings settings, Secrets secrets, Effects effects) {
@@ -95,7 +97,7 @@ public final class FrontEnd {
         this.writes = new WriteQueue(settings.speaker());
     }
 
-    /** @param address the program's, as text */
+    /** @param address the client's IP address in text form */
     public void connected(long connection, String address, int port, long nowMillis) {
         connections.put(connection, new Connection(connection, address, port, nowMillis));
     }
@@ -108,7 +110,7 @@ public final class FrontEnd {
         }
     }
 
-    /** @param frame without its length */
+    /** @param frame the frame without its length prefix */
     public void received(long connection, byte[] frame, long nowMillis) {
         Connection from = connections.get(connection);
         if (from == null) {
@@ -128,13 +130,13 @@ public final class FrontEnd {
         }
     }
 
-    /** Whether a connection has so much open that nothing should be read from it. */
+    /** Returns whether reading from a connection should pause, because it has too many outstanding requests. */
     public boolean isFull(long connection) {
         Connection from = connections.get(connection);
         return from != null && from.isFull();
     }
 
-    /** The replicas' answer to a question. */
+    /** Processes the result of an operation or query. */
     public void answered(long asked, Bytes result, long nowMillis) {
         Question was = questions.remove(asked);
         if (was == null) {
@@ -168,23 +170,23 @@ public final class FrontEnd {
         }
     }
 
-    /** Whether {@link #changed} is called for each operation that changed the tree; until then the replicas are asked. */
+    /** Sets whether {@link #changed} is called for every change. If it is not, the front end polls the replicas. */
     public void told(boolean byEvents) {
         told = byEvents;
         if (byEvents) {
-            // Nobody has told what changed right before.
+            // The subscription does not cover changes from before it started.
             feed.look();
         }
     }
 
-    /** Somebody has changed the tree. */
+    /** Processes a change notification from the cluster. */
     public void changed(Notice notice) {
         if (notice.speaker() != settings.speaker()) {
             feed.heardOf(notice.zxid());
         }
     }
 
-    /** There is no answer to a question, and will be none; whether it was executed is unknown. */
+    /** Processes the permanent failure of an operation or query. The operation may or may not have been executed. */
     public void failed(long asked, String why, long nowMillis) {
         Question was = questions.remove(asked);
         if (was == null) {
@@ -192,7 +194,7 @@ public final class FrontEnd {
         }
         openOrClose(nowMillis);
         if (!why.equals(lastFailure)) {
-            effects.note("the cluster did not do what it was asked: " + why);
+            effects.note("A request to the cluster failed:  " + why);
             lastFailure = why;
         }
         switch (was.kind()) {
@@ -212,7 +214,7 @@ public final class FrontEnd {
         }
     }
 
-    /** Time passes: every few milliseconds. */
+    /** Runs the timers. Call it every few milliseconds. */
     public void tick(long nowMillis) {
         openOrClose(nowMillis);
         if (lease.isDue(nowMillis)) {
@@ -245,9 +247,9 @@ public final class FrontEnd {
     }
 
     /**
-     * Takes the events that are here, and sends what has gathered.
+     * Applies the available events and submits the queued syncs and writes.
      *
-     * @throws TreeTooLarge when this front end can only end
+     * @throws TreeTooLarge if the tree exceeds the memory limit, in which case the front end must stop
      */
     public void settle(long nowMillis) {
         if (Math.max(feed.bytes(), programs == null ? 0 : programs.mirror().bytes()) > settings.treeBytesMax()) {
@@ -280,12 +282,15 @@ public final class FrontEnd {
         Mirror mirror = new Mirror(feed.takeEntries());
         programs = new Programs(
                 settings, secrets, gate, writes, connections, traffic, mirror, number, feed.place(), nowMillis);
-        effects.note("the tree is here: " + mirror.nodes() + " nodes, " + mirror.sessions() + " sessions");
+        effects.note("Loaded the tree with " + mirror.nodes() + " nodes and " + mirror.sessions() + " sessions");
     }
 
-    /** Events are lost, and with them watches and answers: programs connect again, and find their sessions. */
+    /**
+     * Reloads the tree after events were missed. Watches and replies depend on those events, so all connections are
+     * closed. Clients then reconnect, resume their sessions and restore their watches.
+     */
     private void beginAnew(long nowMillis) {
-        effects.note("this front end is too far behind the cluster, and reads the whole tree again");
+        effects.note("Reloading the tree because this front end fell too far behind the cluster");
         if (programs != null) {
             number = programs.lastNumber();
         }
@@ -298,7 +303,10 @@ public final class FrontEnd {
         feed.start();
     }
 
-    /** Looks whether programs may be talked to; where that has begun again, takes what came from them meanwhile. */
+    /**
+     * Opens or closes the gate according to the lease. When it opens, processes the frames that arrived in the
+     * meantime.
+     */
     private void openOrClose(long nowMillis) {
         if (programs == null) {
             return;
@@ -321,7 +329,7 @@ public final class FrontEnd {
         }
     }
 
-    /** Up to which zxid events have been taken. */
+    /** Returns the zxid of the last applied event. */
     long place() {
         return feed.place();
     }
@@ -339,7 +347,7 @@ public final class FrontEnd {
         return question;
     }
 
-    /** What a four-letter word is answered with. */
+    /** Returns the response to a four-letter command. */
     public String word(String word, ProcessInfo process, long nowMillis) {
         openOrClose(nowMillis);
         return new FourLetterWords(

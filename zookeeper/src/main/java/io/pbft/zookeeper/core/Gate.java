@@ -4,7 +4,7 @@ import io.pbft.crypto.Bytes;
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
 
-/** Holds back what is for programs as long as the front end has no {@link Lease}. NOT thread-safe. */
+/** Buffers all output to clients while the front end has no {@link Lease}. Not thread-safe. */
 final class Gate implements Effects {
     private final Effects effects;
     private final ArrayDeque<Runnable> held = new ArrayDeque<>();

@@ -1,9 +1,12 @@
 package io.pbft.zookeeper.core;
 
 /**
- * For how long this front end may talk to its programs: two seconds from when it sent a heartbeat that has come back, with all
- * that was written before it. Sessions end by a clock that moves no further meanwhile, so a program hears nothing any more when
- * its session ends, and nothing that it reads is older. NOT thread-safe.
+ * Tracks whether the front end may respond to clients.
+ *
+ * <p>A heartbeat grants a lease for two seconds from the time it was sent, provided that it has been executed and the
+ * mirror contains all earlier writes. The replicas add the same two seconds to each session timeout. A client therefore
+ * stops receiving replies before its session can expire, and never reads data that is more than two seconds stale. Not
+ * thread-safe.
  */
 final class Lease {
     private static final long MILLIS = 2_000;
@@ -12,13 +15,13 @@ final class Lease {
     private boolean outstanding;
     private long sentAt = Long.MIN_VALUE / 2;
 
-    /** Up to which zxid events have to be here before the heartbeat counts. */
+    /** The zxid that the mirror must reach before the last heartbeat extends the lease. */
     private long needed;
 
     private long next = Long.MIN_VALUE / 2;
     private long until = Long.MIN_VALUE / 2;
 
-    /** Whether a heartbeat is due; one is on its way at a time. */
+    /** Returns whether a heartbeat should be sent. At most one is in flight. */
     boolean isDue(long nowMillis) {
         return !outstanding && nowMillis - sentAt >= BEAT_MILLIS;
     }
@@ -28,7 +31,7 @@ final class Lease {
         sentAt = nowMillis;
     }
 
-    /** It came back. */
+    /** Records that the replicas executed the heartbeat when the tree was at {@code zxid}. */
     void executed(long zxid) {
         outstanding = false;
         needed = zxid;
@@ -39,7 +42,7 @@ final class Lease {
         outstanding = false;
     }
 
-    /** Events up to here have been brought. */
+    /** Records that the mirror has reached {@code zxid}. */
     void reached(long zxid) {
         if (zxid >= needed) {
             until = Math.max(until, next);

@@ -1,6 +1,6 @@
 package io.pbft.zookeeper.core;
 
-/** ZooKeeper's numbers of requests. */
+/** ZooKeeper's request and transaction types. */
 public final class Opcodes {
     public static final int CREATE = 1;
     public static final int DELETE = 2;

@@ -1,16 +1,16 @@
 package io.pbft.zookeeper.core;
 
-/** A session that this front end speaks for. NOT thread-safe. */
+/** A session that this front end currently owns. Not thread-safe. */
 final class OwnSession {
     final long id;
     int turn;
     int timeoutMillis;
     long heardMillis;
 
-    /** The connection of its program; -1: it has none. */
+    /** The ID of the session's connection, or -1 if the client is disconnected. */
     long connection = -1;
 
-    /** Whether its end was asked for. */
+    /** Whether a write that closes the session has been queued. */
     boolean ending;
 
     OwnSession(long id) {

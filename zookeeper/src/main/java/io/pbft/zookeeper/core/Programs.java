@@ -26,12 +26,14 @@ import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The programs that are connected: their sessions, and their requests in order. The answer to a write goes out with its event,
- * and what is behind it and reads is answered then, before the next event. So each session sees one order of all changes, with
- * its own in their places. NOT thread-safe.
+ * Manages the sessions of connected clients and replies to their requests in order.
+ *
+ * <p>A write is answered when its event is applied. The reads that were queued after it are answered immediately
+ * afterwards, before the next event. Each session therefore observes the global order of writes, and its own requests
+ * in the order in which it sent them. Not thread-safe.
  */
 final class Programs {
-    /** What a write was sent for: a request, or a program that waits for its session. */
+    /** The origin of a write in flight, which is either a regular request or a connect request. */
     private record Awaited(
             long connection,
             @Nullable Request request,
@@ -48,7 +50,7 @@ final class Programs {
     private final TreeMap<Long, Awaited> awaited = new TreeMap<>();
     private final List<Request> syncs = new ArrayList<>();
 
-    /** Connections that wait for a sync. */
+    /** The IDs of the connections that have an outstanding sync. */
     private final TreeSet<Long> syncing = new TreeSet<>();
 
     private final ReadRequests reads;
@@ -59,11 +61,12 @@ final class Programs {
     private long nowMillis;
 
     /**
-     * Takes up the sessions that this front end has.
+     * Adopts the sessions that the mirror assigns to this front end.
      *
-     * @param connections those of all programs; who adds one there, and who removes one, says so here
-     * @param number the last write's of this front end
-     * @param zxid up to where the mirror is
+     * @param connections all connections, shared with the caller, which must report removals through {@link
+     *     #disconnected}
+     * @param number the number of this front end's last write
+     * @param zxid the zxid that the mirror has reached
      */
     Programs(
             FrontEnd.Settings settings,
@@ -116,7 +119,7 @@ final class Programs {
         nowMillis = millis;
     }
 
-    /** Nobody could be heard for a while, so nobody was silent. */
+    /** Restarts all session timers after an outage, during which clients could not keep their sessions alive. */
     void forgive() {
         sessions.values().forEach(session -> session.heardMillis = nowMillis);
     }
@@ -129,7 +132,6 @@ final class Programs {
         }
     }
 
-    /** Takes one frame of a program. */
     void received(Connection connection, byte[] frame) {
         OwnSession session = sessions.get(connection.session);
         if (session != null) {
@@ -144,8 +146,7 @@ final class Programs {
                 request(connection, session, frame);
             }
         } catch (JuteReader.Malformed e) {
-            effects.note("closed a connection from " + connection.address + ", which speaks something else than"
-                    + " ZooKeeper's protocol: " + e.getMessage());
+            effects.note("Closed the connection from " + connection.address + " after a malformed ZooKeeper request: " + e.getMessage());
             close(connection);
         }
     }
@@ -232,7 +233,7 @@ final class Programs {
         }
     }
 
-    /** Sends the answers that are there, up to the first request that has to wait. */
+    /** Sends replies in order, and stops at the first request whose reply is not yet available. */
     private void answer(Connection connection) {
         while (!connection.requests.isEmpty() && !connection.closing) {
             Request first = connection.requests.element();
@@ -268,19 +269,19 @@ final class Programs {
         }
     }
 
-    /** Syncs that nobody has asked the replicas for yet. */
+    /** Removes and returns the syncs for which no query has been sent yet. */
     List<Request> takeSyncs() {
         List<Request> taken = List.copyOf(syncs);
         syncs.clear();
         return taken;
     }
 
-    /** The replicas have not answered for these. */
+    /** Fails syncs whose query to the replicas failed. */
     void failed(List<Request> unanswered) {
         unanswered.forEach(request -> request.error = Errors.CONNECTION_LOSS);
     }
 
-    /** Answers where a sync has become possible. */
+    /** Replies to the syncs whose zxid the mirror has reached. */
     void answerSyncs() {
         for (long each : List.copyOf(syncing)) {
             Connection connection = connections.get(each);
@@ -293,7 +294,10 @@ final class Programs {
         }
     }
 
-    /** Takes the next event: watchers hear of it, then the one who asked for it, then its session's reads are answered. */
+    /**
+     * Applies the next event. As in ZooKeeper, watch notifications precede the reply to the write and to any later
+     * read.
+     */
     void apply(TreeEvent event) {
         boolean own = event.speaker() == settings.speaker();
         Awaited waits = own ? awaited.remove(event.number()) : null;
@@ -354,7 +358,7 @@ final class Programs {
         answer(connection);
     }
 
-    /** A session has ended, or is another front end's. */
+    /** Drops a session that has ended or has moved to another front end. */
     private void lost(long id) {
         OwnSession session = sessions.remove(id);
         Connection connection = session == null ? null : connections.get(session.connection);
@@ -383,13 +387,12 @@ final class Programs {
         session.connection = -1;
         boolean foreign = greeting.seen() > zxid;
         if (connection == null || connection.closing || foreign) {
-            // Nobody knows a new session's password, so nobody can come back to it.
+            // The client never received the password of a new session, so it cannot resume the session.
             if (greeting.session() == 0) {
                 end(session);
             }
             if (connection != null && foreign) {
-                effects.note("closed a connection from " + connection.address
-                        + ", whose program has seen more writes than this cluster has: it belongs to another one");
+                effects.note("Closed the connection from " + connection.address + " because the client has seen a newer zxid" + " than this cluster has. It probably belongs to a different cluster.");
                 close(connection);
             }
             return;
@@ -407,7 +410,7 @@ final class Programs {
         }
     }
 
-    /** Ends the sessions of programs that have been silent for too long. */
+    /** Closes the sessions whose clients have sent nothing within their timeout. */
     void endSilent() {
         for (OwnSession session : sessions.values()) {
             if (!session.ending && nowMillis - session.heardMillis > session.timeoutMillis) {
@@ -422,7 +425,7 @@ final class Programs {
         writes.add(close, TreeRequest.sizeOf(close));
     }
 
-    /** These writes have an outcome that nobody here will learn. */
+    /** Closes the connections of writes whose outcome is unknown. ZooKeeper clients report this as ConnectionLoss. */
     void unknown(List<SessionWrite> lost) {
         for (SessionWrite write : lost) {
             Awaited waits = awaited.remove(write.number());

@@ -14,9 +14,9 @@ import java.util.List;
 import java.util.Optional;
 import java.util.TreeSet;
 
-/** Answers from the mirror, and from the table of watches. NOT thread-safe. */
+/** Serves reads from the mirror, and requests that manage watches. Not thread-safe. */
 final class ReadRequests {
-    /** Tells a connection of a change that it missed. */
+    /** Notifies a client of a change that happened while it was disconnected. */
     interface Teller {
         void tell(Connection connection, int type, String path);
     }
@@ -34,9 +34,9 @@ final class ReadRequests {
     }
 
     /**
-     * Appends what follows the header of the reply.
+     * Writes the body of the reply.
      *
-     * @throws TreeError when the answer is an error
+     * @throws TreeError if the request fails
      */
     void answer(Connection connection, int opcode, JuteReader in, JuteWriter out) {
         switch (opcode) {
@@ -140,7 +140,7 @@ final class ReadRequests {
         }
     }
 
-    /** A program that may not change the list does not see whose passwords open the node. */
+    /** Masks password hashes unless the client has ADMIN permission, as ZooKeeper does. */
     private void getAcl(Connection connection, JuteReader in, JuteWriter out) {
         Node node = mirror.node(in.string());
         require(connection, node, Acl.READ | Acl.ADMIN);
@@ -160,7 +160,7 @@ final class ReadRequests {
         return id.scheme().equals(Id.DIGEST) ? id.id().split(":", 2)[0] : id.id();
     }
 
-    /** Each part by itself: one that fails leaves the others as they are. */
+    /** Serves a read-only multi. Its parts succeed or fail independently. */
     private void multi(Connection connection, JuteReader in, JuteWriter out) {
         int opcode = in.i32();
         boolean done = in.bool();
@@ -214,7 +214,10 @@ final class ReadRequests {
         };
     }
 
-    /** A program comes back, and says what it watched and what it saw last: what it missed it is told at once. */
+    /**
+     * Restores the watches of a reconnected client. A one-time watch fires immediately if its node has changed since
+     * the client's last zxid.
+     */
     private void setWatches(Connection connection, JuteReader in, boolean persistent) {
         long seen = in.i64();
         for (String path : in.strings()) {

@@ -5,7 +5,7 @@ import io.pbft.zookeeper.jute.JuteWriter;
 import java.nio.ByteBuffer;
 import java.util.Optional;
 
-/** Frames that say little. */
+/** Builds reply headers, watch events and connect responses. */
 final class Replies {
     static final int PING_XID = -2;
     static final int AUTH_XID = -4;
@@ -15,7 +15,7 @@ final class Replies {
 
     private Replies() {}
 
-    /** A header alone. */
+    /** Returns a reply without a body. */
     static ByteBuffer header(int xid, long zxid, int error) {
         return begin(xid, zxid, error).frame();
     }
@@ -24,12 +24,14 @@ final class Replies {
         return new JuteWriter().i32(xid).i64(zxid).i32(error);
     }
 
-    /** @param type as in {@link Changes} */
+    /** @param type one of the event types in {@link WatchNotifier} */
     static ByteBuffer event(long zxid, int type, String path) {
         return begin(EVENT_XID, zxid, 0).i32(type).i32(CONNECTED).string(path).frame();
     }
 
-    /** @param readOnly whether the program speaks of read-only mode, and so expects a word about it */
+    /**
+     * @param readOnly whether the request contained the read-only flag, in which case the response must contain it too
+     */
     static ByteBuffer greeting(int timeoutMillis, long session, Bytes password, boolean readOnly) {
         JuteWriter out = new JuteWriter().i32(0).i32(timeoutMillis).i64(session).buffer(Optional.of(password));
         return (readOnly ? out.bool(false) : out).frame();

@@ -7,9 +7,12 @@ import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
 
-/** Who watches which paths. A change tells each connection once, however often it asked. NOT thread-safe. */
+/**
+ * Stores the watches of all connections. A change notifies each connection at most once, even if several of its watches
+ * match. Not thread-safe.
+ */
 final class Watches {
-    /** What a connection watches of one path: several of these at once. */
+    /** Watch kinds are bit flags, because a connection can have several kinds on one path. */
     static final int DATA = 1;
 
     static final int CHILDREN = 2;
@@ -20,19 +23,19 @@ final class Watches {
     private final TreeMap<String, TreeMap<Long, Integer>> kindsOfPath = new TreeMap<>();
     private final TreeMap<Long, TreeSet<String>> pathsOfConnection = new TreeMap<>();
 
-    /** Recursive watches, so that a change looks at the paths above it only where somebody could watch there. */
+    /** The number of recursive watches. If it is 0, a change need not check the ancestors of its path. */
     private int recursive;
 
     void add(long connection, String path, int kind) {
         set(connection, path, get(connection, path) | kind);
     }
 
-    /** Whether the connection watches the path in one of these ways. */
+    /** Returns whether the connection has a watch of any of the given kinds on the path. */
     boolean has(long connection, String path, int kinds) {
         return (get(connection, path) & kinds) != 0;
     }
 
-    /** Whether there was one to remove. */
+    /** Removes the watches of the given kinds, and returns whether there were any. */
     boolean remove(long connection, String path, int kinds) {
         int before = get(connection, path);
         set(connection, path, before & ~kinds);
@@ -45,17 +48,20 @@ final class Watches {
         }
     }
 
-    /** Who has to hear that a node was made, or its data written. Their one-shot watches are over. */
+    /** Returns the connections to notify of a creation or data change, and removes the one-time watches that fire. */
     SortedSet<Long> changed(String path) {
         return take(path, DATA);
     }
 
-    /** Who has to hear that a node is gone. */
+    /** Returns the connections to notify of a deletion, and removes the one-time watches that fire. */
     SortedSet<Long> deleted(String path) {
         return take(path, DATA | CHILDREN);
     }
 
-    /** Who has to hear that a node has other children than before. Recursive watches hear of the children themselves. */
+    /**
+     * Returns the connections to notify of a changed child list, and removes the one-time watches that fire. Recursive
+     * watches do not fire, because they receive the child's own event.
+     */
     SortedSet<Long> childrenChanged(String path) {
         SortedSet<Long> told = new TreeSet<>();
         for (Map.Entry<Long, Integer> entry : watchers(path)) {
@@ -123,7 +129,7 @@ final class Watches {
         }
     }
 
-    /** Pairs of a connection and a path. */
+    /** Returns the number of distinct pairs of connection and watched path. */
     int size() {
         return pathsOfConnection.values().stream().mapToInt(TreeSet::size).sum();
     }

@@ -9,9 +9,10 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Writes on their way to the replicas. One operation is outstanding at a time, with all that gathered behind the one before it:
- * so the writes of a session run in the order in which it sent them, whatever becomes of a message. A write that is too large
- * for one operation goes up in parts, one after the other. NOT thread-safe.
+ * Batches writes into operations for the replicas.
+ *
+ * <p>Only one operation is in flight at a time. This preserves the order of each session's writes even if messages are
+ * lost or reordered. A write that exceeds the size of an operation is uploaded in parts. Not thread-safe.
  */
 final class WriteQueue {
     private record Waiting(SessionWrite write, int bytes) {}
@@ -20,7 +21,7 @@ final class WriteQueue {
     private final ArrayDeque<Waiting> waiting = new ArrayDeque<>();
     private List<SessionWrite> outstanding = List.of();
 
-    /** The large write that goes up, and how many of its parts were sent. */
+    /** The encoded write that is being uploaded in parts. */
     private Bytes large = Bytes.EMPTY;
 
     private int parts;
@@ -30,12 +31,12 @@ final class WriteQueue {
         this.speaker = speaker;
     }
 
-    /** @param bytes as of {@link TreeRequest#sizeOf} */
+    /** @param bytes the size that {@link TreeRequest#sizeOf} returned */
     void add(SessionWrite write, int bytes) {
         waiting.add(new Waiting(write, bytes));
     }
 
-    /** What is to be ordered, where there is something and nothing is outstanding. */
+    /** Returns the next operation, or empty if the queue is empty or an operation is in flight. */
     Optional<TreeRequest> next() {
         if (partOutstanding || !outstanding.isEmpty() || waiting.isEmpty()) {
             return Optional.empty();
@@ -77,13 +78,13 @@ final class WriteQueue {
         parts = 0;
     }
 
-    /** The outstanding operation is over. */
+    /** Records that the operation in flight has completed. */
     void done() {
         partOutstanding = false;
         outstanding = List.of();
     }
 
-    /** The outstanding operation has no answer. Says which writes were in it. */
+    /** Records that the operation in flight has failed, and returns its writes. */
     List<SessionWrite> failed() {
         List<SessionWrite> lost = outstanding;
         if (partOutstanding) {

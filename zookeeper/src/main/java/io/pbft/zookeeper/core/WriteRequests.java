@@ -11,7 +11,7 @@ import io.pbft.zookeeper.tree.WriteOutcome;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Requests that change the tree: what they ask for, and how their outcome is said. */
+/** Decodes ZooKeeper's write requests and encodes their replies. */
 final class WriteRequests {
     private WriteRequests() {}
 
@@ -30,7 +30,7 @@ final class WriteRequests {
         };
     }
 
-    /** @throws TreeError when there is no such write */
+    /** @throws TreeError if the opcode is not a supported write */
     static Write read(int opcode, JuteReader in) {
         return switch (opcode) {
             case Opcodes.CREATE -> create(Write.CREATE, in, false);
@@ -67,7 +67,7 @@ final class WriteRequests {
         return new Write.Multi(parts);
     }
 
-    /** Appends what follows the header of the reply to a write that was done. */
+    /** Writes the body of the reply to a successful write. */
     static void answer(TreeEvent event, Mirror mirror, JuteWriter out) {
         if (event.opcode() == Write.MULTI) {
             for (WriteOutcome outcome : event.outcomes()) {

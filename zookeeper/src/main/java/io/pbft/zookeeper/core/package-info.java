@@ -1,5 +1,8 @@
 /**
- * A front end that speaks ZooKeeper's protocol, as a function: what its programs and the replicas say comes in, and what is to be
- * sent goes out. It has no clock, socket, thread or random number.
+ * The front end's logic as a deterministic state machine. Client frames, cluster responses and time are inputs, and
+ * everything to be sent is an effect. This package uses no clock, socket, thread or randomness, so tests can simulate
+ * it.
+ *
+ * <p>Here, "client" means a ZooKeeper client, unless the text refers to a client of the cluster.
  */
 package io.pbft.zookeeper.core;

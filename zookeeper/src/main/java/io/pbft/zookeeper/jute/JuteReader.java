@@ -10,12 +10,13 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Reads what ZooKeeper's clients write: big-endian numbers; strings, buffers and lists after an i32 length, which is -1 for null.
- * Null strings and lists are read as empty ones, since no request tells them apart. Lengths are held against the bytes that are
- * left before anything is allocated. NOT thread-safe.
+ * Decodes Jute. Numbers are big-endian. Strings, buffers and lists start with a 32-bit length, which is -1 for null.
+ *
+ * <p>Null strings and lists are returned as empty, because no request depends on the difference. Each length is checked
+ * against the remaining input before memory is allocated. Not thread-safe.
  */
 public final class JuteReader {
-    /** Bytes that are no request. */
+    /** Signals that the input is truncated or contains an impossible length. */
     public static final class Malformed extends RuntimeException {
         private static final long serialVersionUID = 1L;
 
@@ -61,7 +62,7 @@ public final class JuteReader {
         return text;
     }
 
-    /** Empty for null. */
+    /** Reads a buffer, and returns empty if it is null. */
     public Optional<Bytes> buffer() {
         int length = i32();
         if (length < 0) {
@@ -91,18 +92,18 @@ public final class JuteReader {
         return acl;
     }
 
-    /** Of what follows, in elements of at least so many bytes; 0 for null. */
+    /** Reads the length of a sequence whose elements have at least {@code elementBytes} each. Null has the length 0. */
     private int length(int elementBytes) {
         int length = i32();
         if (length > remaining() / elementBytes) {
-            throw new Malformed("a length of " + length + ", and " + remaining() + " bytes are left");
+            throw new Malformed("length " + length + " exceeds the remaining " + remaining() + " bytes");
         }
         return Math.max(0, length);
     }
 
     private void need(int bytes) {
         if (remaining() < bytes) {
-            throw new Malformed("it ends where " + bytes + " more bytes are needed");
+            throw new Malformed("expected " + bytes + " more bytes, but found " + remaining());
         }
     }
 }

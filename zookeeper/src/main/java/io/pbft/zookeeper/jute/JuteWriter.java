@@ -11,7 +11,7 @@ import java.util.Collection;
 import java.util.List;
 import java.util.Optional;
 
-/** Writes one frame as ZooKeeper's servers do, with its length in front. NOT thread-safe. */
+/** Encodes one length-prefixed Jute frame. Not thread-safe. */
 public final class JuteWriter {
     private byte[] buffer;
     private int size = Integer.BYTES;
@@ -20,12 +20,12 @@ public final class JuteWriter {
         this(128);
     }
 
-    /** @param bytes what the frame will have about */
+    /** @param bytes the initial capacity */
     public JuteWriter(int bytes) {
         this.buffer = new byte[Integer.BYTES + bytes];
     }
 
-    /** The frame. Nothing may be written any more. */
+    /** Returns the finished frame. The writer must not be used afterwards. */
     public ByteBuffer frame() {
         ByteBuffer frame = ByteBuffer.wrap(buffer, 0, size);
         frame.putInt(0, size - Integer.BYTES);
@@ -58,7 +58,7 @@ public final class JuteWriter {
         return raw(value.getBytes(StandardCharsets.UTF_8));
     }
 
-    /** @param value empty: null */
+    /** Writes a buffer. An empty {@code Optional} is encoded as null. */
     @CanIgnoreReturnValue
     public JuteWriter buffer(Optional<Bytes> value) {
         if (value.isEmpty()) {
@@ -96,7 +96,7 @@ public final class JuteWriter {
         return this;
     }
 
-    /** ZooKeeper's Stat. */
+    /** Writes a node's metadata as a ZooKeeper Stat. */
     @CanIgnoreReturnValue
     public JuteWriter stat(Node node) {
         i64(node.czxid()).i64(node.mzxid()).i64(node.ctime()).i64(node.mtime());

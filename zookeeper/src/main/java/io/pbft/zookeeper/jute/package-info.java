@@ -1,2 +1,2 @@
-/** The bytes of ZooKeeper's protocol. */
+/** Jute, the serialization format of ZooKeeper's protocol and transaction logs. */
 package io.pbft.zookeeper.jute;

@@ -3,7 +3,7 @@ package io.pbft.zookeeper.tree;
 import io.pbft.crypto.Bytes;
 import java.util.List;
 
-/** One entry of an access control list: what somebody may do with a node. */
+/** An entry of an access control list (ACL), which grants a set of permissions to an identity. */
 public record Acl(int perms, Id id) {
     public static final int READ = 1;
     public static final int WRITE = 2;

@@ -4,20 +4,21 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Who asks for something, and what that allows.
+ * The identities behind a request, against which ACLs are checked.
  *
- * @param ids what the front end says about its connection: {@code ip}, and {@code digest} after {@code addauth}
- * @param client the client of the cluster that the front end is
+ * @param ids the identities that the front end reports for the connection: {@code ip}, and {@code digest} after {@code
+ *     addauth}
+ * @param client the front end's client ID in the cluster
  */
 public record Caller(List<Id> ids, int client) {
-    /** @throws TreeError when the list gives the caller none of {@code perms} */
+    /** @throws TreeError if the ACL grants the caller none of {@code perms} */
     public void require(int perms, List<Acl> acl) {
         if (!may(perms, acl)) {
             throw new TreeError(Errors.NO_AUTH);
         }
     }
 
-    /** Whether the list gives the caller one of {@code perms}. */
+    /** Returns whether the ACL grants the caller at least one of {@code perms}. */
     public boolean may(int perms, List<Acl> acl) {
         if (acl.isEmpty()) {
             return true;
@@ -47,9 +48,9 @@ public record Caller(List<Id> ids, int client) {
     }
 
     /**
-     * The list as it is kept: without repetitions, and with the caller's own ids in the place of {@code auth}.
+     * Returns the ACL to store. Duplicates are removed, and {@code auth} entries expand to the caller's identities.
      *
-     * @throws TreeError when it is empty, or names somebody by a scheme or an id that there is not
+     * @throws TreeError if the ACL is empty or contains an unknown scheme or a malformed ID
      */
     List<Acl> complete(List<Acl> asked) {
         if (asked.equals(Acl.OPEN)) {

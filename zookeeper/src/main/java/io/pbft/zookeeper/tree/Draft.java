@@ -11,8 +11,10 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 
 /**
- * The state as the writes of one operation leave it, before it is written. One write is open at a time: it is kept, or undone
- * as a whole. A node that many of them change is written once. NOT thread-safe.
+ * Buffers the state changes of one operation, so that an entry that many writes change is stored only once.
+ *
+ * <p>The changes of the current write are held separately until {@link #keep} or {@link #undo} is called, which makes
+ * each write atomic. Not thread-safe.
  */
 final class Draft {
     private static final int SCAN_ENTRIES = 64;
@@ -41,12 +43,12 @@ final class Draft {
         open.put(key, Optional.empty());
     }
 
-    /** The open write never was. */
+    /** Discards the changes of the current write. */
     void undo() {
         open.clear();
     }
 
-    /** The open write stands. Says what it changed. */
+    /** Commits the current write to the buffer and returns its changes. */
     List<TreeEvent.Change> keep() {
         List<TreeEvent.Change> changes = new ArrayList<>(open.size());
         open.forEach((key, value) -> changes.add(new TreeEvent.Change(key, value)));
@@ -55,7 +57,7 @@ final class Draft {
         return changes;
     }
 
-    /** The first keys that begin with {@code prefix} and are at least {@code from}, {@code limit} at most. */
+    /** Returns the first {@code limit} keys that start with {@code prefix} and are not less than {@code from}. */
     List<Bytes> keys(Bytes prefix, Bytes from, int limit) {
         TreeMap<Bytes, Optional<Bytes>> drafted = new TreeMap<>();
         for (TreeMap<Bytes, Optional<Bytes>> layer : List.of(kept, open)) {
@@ -87,7 +89,7 @@ final class Draft {
         return found.stream().limit(limit).toList();
     }
 
-    /** The key right behind this one. */
+    /** Returns the smallest key that is greater than {@code key}. */
     static Bytes behind(Bytes key) {
         return key.concat(Bytes.wrap(new byte[1]));
     }

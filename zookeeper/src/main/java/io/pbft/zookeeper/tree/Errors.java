@@ -1,6 +1,6 @@
 package io.pbft.zookeeper.tree;
 
-/** ZooKeeper's error codes, as they stand in its replies. */
+/** The error codes of ZooKeeper's protocol. */
 public final class Errors {
     public static final int OK = 0;
     public static final int RUNTIME_INCONSISTENCY = -2;

@@ -1,13 +1,16 @@
 package io.pbft.zookeeper.tree;
 
-/** Who somebody is, or whom an entry of an ACL means: a scheme, and an id in it. */
+/** An identity in an authentication scheme, as used by connections and ACL entries. */
 public record Id(String scheme, String id) {
     public static final String WORLD = "world";
     public static final String AUTH = "auth";
     public static final String DIGEST = "digest";
     public static final String IP = "ip";
 
-    /** The client of the cluster that signed the write: replicas know it themselves, no front end can claim it. */
+    /**
+     * The scheme for the cluster client that signed a write. Replicas verify the signature, so a front end cannot forge
+     * it.
+     */
     public static final String PBFT = "pbft";
 
     static final Id ANYONE = new Id(WORLD, "anyone");

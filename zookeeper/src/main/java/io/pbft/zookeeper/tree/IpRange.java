@@ -2,7 +2,10 @@ package io.pbft.zookeeper.tree;
 
 import org.jspecify.annotations.Nullable;
 
-/** Addresses in ACLs, {@code 10.0.0.0/8} or {@code fe80::/10}: read here, since no replica may ask a resolver. */
+/**
+ * Parses and matches the address ranges of {@code ip} ACLs, such as {@code 10.0.0.0/8} or {@code fe80::/10}. It avoids
+ * {@code InetAddress} because replicas must be deterministic and must never query a resolver.
+ */
 final class IpRange {
     private static final int V6_GROUPS = 8;
 
@@ -27,7 +30,7 @@ final class IpRange {
         return true;
     }
 
-    /** An address, and how many of its first bits count. */
+    /** An address and a prefix length. */
     private static final class Range {
         private final byte[] address;
         private final int bits;
@@ -98,7 +101,7 @@ final class IpRange {
         return true;
     }
 
-    /** -1 where it is none from 0 to {@code max}. */
+    /** Parses a number from 0 to {@code max}, and returns -1 for any other input. */
     private static int number(String digits, int radix, int max) {
         int value = digits.isEmpty() ? -1 : 0;
         for (int i = 0; i < digits.length() && value >= 0; i++) {

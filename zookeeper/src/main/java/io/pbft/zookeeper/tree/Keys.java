@@ -4,20 +4,20 @@ import io.pbft.crypto.Bytes;
 import io.pbft.protocol.WireWriter;
 
 /**
- * The entries of the replicated state, by the first byte of their keys.
+ * Defines the keys of the replicated state. The first byte determines the kind of entry:
  *
  * <pre>
- *   A                           counters: {@link TreeCounters}
- *   B speaker                   a front end: {@link Speaker}
- *   D path                      the first {@link Tree#PART_BYTES} of a node's data, where it is too long for the node's entry
- *   E session path              an ephemeral node of this session
- *   N path                      a node: {@link Node}
- *   P speaker part              a write that is too large for one operation, on its way: {@link Upload}
- *   Q path 00 part              what else a node has of data
- *   S session                   a session: {@link SessionRecord}
- *   T speaker timeout session   the same sessions, those first that end first
- *   X path                      a container, or a node with a time to live
- *   Z block part                the log of events: {@link TreeLog}
+ *   A                           global counters ({@link TreeCounters})
+ *   B speaker                   a front end ({@link Speaker})
+ *   D path                      the first {@link Tree#PART_BYTES} of data that is too large to be stored inline
+ *   E session path              index of ephemeral nodes by session
+ *   N path                      a node ({@link Node})
+ *   P speaker part              a part of a large write that is being uploaded ({@link Upload})
+ *   Q path 00 part              the remaining parts of a node's data
+ *   S session                   a session ({@link SessionRecord})
+ *   T speaker timeout session   index of each front end's sessions, shortest timeout first
+ *   X path                      index of container and TTL nodes
+ *   Z block part                the event log ({@link TreeLog})
  * </pre>
  */
 final class Keys {
@@ -40,7 +40,11 @@ final class Keys {
         return DATA.concat(Bytes.utf8(path));
     }
 
-    /** @param part from 1 on; paths have no byte 0, so the parts of each stand together */
+    /**
+     * Paths never contain a zero byte, so the parts of one node sort next to each other.
+     *
+     * @param part starts at 1
+     */
     static Bytes moreData(String path, int part) {
         return MORE_DATA.concat(Bytes.utf8(path)).concat(Bytes.wrap(new byte[] {0, (byte) part}));
     }
@@ -77,17 +81,17 @@ final class Keys {
         return numbered('Z', block, part);
     }
 
-    /** Whether who follows the tree needs this entry; the others are made for the replicas alone. */
+    /** Returns whether front ends mirror this entry. Only replicas use the other entries. */
     static boolean isFollowed(Bytes key) {
         return key.startsWith(NODES) || key.startsWith(DATA) || key.startsWith(MORE_DATA) || key.startsWith(SESSIONS);
     }
 
-    /** What stands behind the first bytes of a key, which the caller knows to be a path. */
+    /** Returns the path that starts at offset {@code from} of a key. */
     static String path(Bytes key, int from) {
         return key.slice(from, key.size()).toUtf8();
     }
 
-    /** Number {@code index} of a key. */
+    /** Returns the numeric field of a key at the given index. */
     static long number(Bytes key, int index) {
         return key.asReadOnlyBuffer().getLong(1 + index * Long.BYTES);
     }

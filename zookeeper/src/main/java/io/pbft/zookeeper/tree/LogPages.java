@@ -5,27 +5,27 @@ import io.pbft.crypto.Bytes;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Takes events out of pages of the {@link TreeLog}. A large one may need several pages. NOT thread-safe. */
+/** Reassembles events from pages of the {@link TreeLog}. An event can span several pages. Not thread-safe. */
 public final class LogPages {
     private final long after;
     private long block;
     private int part;
 
-    /** What was read and is no whole event yet. */
+    /** The bytes of an incomplete event. */
     private Bytes begun = Bytes.EMPTY;
 
-    /** @param after the last event that is here already */
+    /** @param after the zxid of the last event that the caller already has */
     public LogPages(long after) {
         this.after = after;
         this.block = TreeLog.block(after + 1);
     }
 
-    /** What to ask for next. */
+    /** Returns the request for the next page. */
     public TreeRequest next() {
         return new TreeRequest.Log(block, part);
     }
 
-    /** The events that a page completes, in order. */
+    /** Returns the events that this page completes, in zxid order. */
     public List<TreeEvent> take(TreeResult.Page page) {
         List<TreeEvent> events = new ArrayList<>();
         for (StateView.Entry entry : page.entries()) {

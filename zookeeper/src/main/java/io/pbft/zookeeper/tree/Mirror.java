@@ -14,11 +14,13 @@ import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The whole tree in memory, as it was after one write: what a front end answers reads from. It does not run writes; it takes over
- * what they changed. Nothing iterates over its hash table. NOT thread-safe.
+ * A front end's in-memory copy of the tree, from which it serves reads.
+ *
+ * <p>The mirror does not execute writes. It copies the state changes that their events contain. Its hash table is never
+ * iterated, so its behavior is deterministic. Not thread-safe.
  */
 public final class Mirror {
-    /** A node with what hangs on it. */
+    /** A node with its full data and the names of its children. */
     private static final class Place {
         private final Node node;
         private Optional<Bytes> data = Optional.empty();
@@ -29,10 +31,13 @@ public final class Mirror {
         }
     }
 
-    /** In this order: data belongs to nodes that are there, and its parts follow each other. */
+    /**
+     * The order in which entries are applied. A node must exist before its data, and the first part of the data must
+     * precede the remaining parts.
+     */
     private static final List<Bytes> KINDS = List.of(Keys.NODES, Keys.DATA, Keys.MORE_DATA, Keys.SESSIONS);
 
-    /** What a node takes besides its path, data and name, about. */
+    /** The estimated memory use of a node, excluding its path and data. */
     private static final int NODE_BYTES = 500;
 
     private final Map<String, Place> places = new HashMap<>();
@@ -42,7 +47,7 @@ public final class Mirror {
     private long pathChars;
     private long dataBytes;
 
-    /** Begins with the entries of one moment. */
+    /** Creates a mirror from the entries of a consistent state, which must be sorted by key. */
     public Mirror(Collection<StateView.Entry> entries) {
         for (Bytes kind : KINDS) {
             for (StateView.Entry entry : entries) {
@@ -53,12 +58,12 @@ public final class Mirror {
         }
     }
 
-    /** Whether a mirror needs this entry. */
+    /** Returns whether the entry with this key is part of the mirror. */
     public static boolean needs(Bytes key) {
         return Keys.isFollowed(key);
     }
 
-    /** Takes over what one write changed. */
+    /** Applies the state changes of one write. */
     public void apply(TreeEvent event) {
         for (Bytes kind : KINDS) {
             for (TreeEvent.Change change : event.changes()) {
@@ -161,31 +166,31 @@ public final class Mirror {
         return Optional.ofNullable(places.get(path)).map(place -> place.node);
     }
 
-    /** @throws TreeError when there is none */
+    /** @throws TreeError if the node does not exist */
     public Node node(String path) {
         return place(path).node;
     }
 
     /**
-     * Empty where none was ever given.
+     * Returns a node's data, or empty if the data is null.
      *
-     * @throws TreeError when there is no such node
+     * @throws TreeError if the node does not exist
      */
     public Optional<Bytes> data(String path) {
         return place(path).data;
     }
 
     /**
-     * The names of a node's children, in order.
+     * Returns the sorted names of a node's children.
      *
-     * @throws TreeError when there is no such node
+     * @throws TreeError if the node does not exist
      */
     public Collection<String> children(String path) {
         TreeSet<String> children = place(path).children;
         return children == null ? List.of() : children;
     }
 
-    /** How many nodes are below this one, at any depth. */
+    /** Returns the number of descendants of a node. */
     public int countBelow(String path) {
         int count = 0;
         for (String child : children(path)) {
@@ -206,7 +211,7 @@ public final class Mirror {
         return Optional.ofNullable(sessions.get(id));
     }
 
-    /** The sessions that a run of a front end speaks for, by their ids. */
+    /** Returns the sessions that belong to a speaker, by session ID. */
     public SortedMap<Long, SessionRecord> sessionsOf(long speaker) {
         TreeMap<Long, SessionRecord> found = new TreeMap<>(sessions);
         found.values().removeIf(session -> session.speaker() != speaker);
@@ -217,7 +222,7 @@ public final class Mirror {
         return sessions.size();
     }
 
-    /** About as much memory as it takes. */
+    /** Returns the estimated memory use. */
     public long bytes() {
         return (long) NODE_BYTES * places.size() + 2 * pathChars + dataBytes;
     }
@@ -235,7 +240,7 @@ public final class Mirror {
         return places.size();
     }
 
-    /** The paths of a session's ephemeral nodes, in order. */
+    /** Returns the sorted paths of a session's ephemeral nodes. */
     public SortedSet<String> ephemerals(long session) {
         return ephemerals.getOrDefault(session, new TreeSet<>());
     }

@@ -5,21 +5,21 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * What is known of a node.
+ * The stored form of a node.
  *
- * @param czxid the write that made it
- * @param mzxid the last write of its data
- * @param pzxid the last write that made or deleted a child
- * @param ctime when it was made, in agreed time
- * @param mtime when its data was written last
- * @param version how often its data was written since it was made
- * @param creations how many children it has had
- * @param aversion how often its ACL was changed
- * @param owner a session's id: ephemeral; {@link #CONTAINER}, or a mark and a time to live; 0: none of these
- * @param children how many children it has
- * @param dataBytes how many bytes its data has
- * @param data where that is short; empty also where none was ever given. Longer data stands apart: each child that comes or
- *     goes writes the node anew
+ * @param czxid the zxid of its creation
+ * @param mzxid the zxid of the last data change
+ * @param pzxid the zxid of the last creation or deletion of a child
+ * @param ctime the agreed time of its creation
+ * @param mtime the agreed time of the last data change
+ * @param version the number of data changes
+ * @param creations the number of children ever created, which is the next sequence number
+ * @param aversion the number of ACL changes
+ * @param owner the session ID of an ephemeral node, {@link #CONTAINER}, an encoded TTL, or 0 for a persistent node
+ * @param children the current number of children
+ * @param dataBytes the length of the data
+ * @param data the inline data, or empty if the data is null or large. Large data has separate entries, because every
+ *     creation or deletion of a child rewrites the node
  */
 public record Node(
         long czxid,
@@ -35,18 +35,18 @@ public record Node(
         int dataBytes,
         Optional<Bytes> data,
         List<Acl> acl) {
-    /** Data of so many bytes does not stand apart: a node with it is still short enough for a leaf of the state's tree. */
+    /** The limit for inline data. It keeps a node small enough to be stored in a leaf of the state's Merkle tree. */
     static final int SHORT_DATA_BYTES_MAX = 128;
 
-    /** Marks a node that goes when its last child has gone. */
+    /** The owner of a container, which is deleted automatically after its last child. */
     public static final long CONTAINER = Long.MIN_VALUE;
 
-    /** The longest time to live, in milliseconds. */
+    /** The maximum TTL in milliseconds. */
     static final long TTL_MAX = 0xff_ffff_ffffL;
 
     private static final long TTL_MARK = 0xffL << 56;
 
-    /** @param data all of it */
+    /** @param data the complete data, which the node contains only if it is small */
     static Node created(long zxid, long timeMillis, long owner, Optional<Bytes> data, List<Acl> acl) {
         return new Node(zxid, zxid, zxid, timeMillis, timeMillis, 0, 0, 0, owner, 0, sizeOf(data), ifShort(data), acl);
     }
@@ -67,7 +67,7 @@ public record Node(
         return TTL_MARK | ttlMillis;
     }
 
-    /** With children that nobody has created: they do not count in the names of sequential ones. */
+    /** Sets the number of built-in children, which do not advance the sequence counter. */
     Node withPlanted(int count) {
         return withChildren(pzxid, 0, count);
     }
@@ -85,7 +85,7 @@ public record Node(
                 czxid, mzxid, zxid, ctime, mtime, version, created, aversion, owner, left, dataBytes, data, acl);
     }
 
-    /** @param newData all of it */
+    /** @param newData the complete data, which the node contains only if it is small */
     Node withData(long zxid, long timeMillis, int newVersion, Optional<Bytes> newData) {
         int bytes = sizeOf(newData);
         Optional<Bytes> own = ifShort(newData);
@@ -122,22 +122,25 @@ public record Node(
                 newAcl);
     }
 
-    /** The version of its list of children: it grows with each that comes and with each that goes. */
+    /** Returns the number of child creations plus the number of child deletions. */
     public int cversion() {
         return 2 * creations - children;
     }
 
-    /** Sessions have positive ids, and all marks are negative. */
+    /** Relies on session IDs being positive, and on container and TTL owners being negative. */
     public boolean isEphemeral() {
         return owner > 0;
     }
 
-    /** What clients see as the owner: the session of an ephemeral node, or 0. */
+    /** Returns the Stat's {@code ephemeralOwner}, which is 0 unless the node is ephemeral. */
     public long session() {
         return isEphemeral() ? owner : 0;
     }
 
-    /** Whether it goes by itself: a container that had children and has none, or a node whose time is over. */
+    /**
+     * Returns whether the node has no children and is either a container that once had some, or a TTL node that has
+     * expired.
+     */
     boolean isDue(long timeMillis) {
         if (children > 0 || owner >= 0) {
             return false;

@@ -5,14 +5,14 @@ import io.pbft.protocol.WireReader;
 import io.pbft.protocol.WireWriter;
 
 /**
- * Says to who follows the cluster's events that the tree has changed: once for each operation, however many writes are in it.
- * What changed stands in the tree's own log.
+ * Notifies subscribed front ends that the tree has changed. Replicas emit one notice per operation, regardless of its
+ * number of writes. The changes themselves are in the {@link TreeLog}.
  *
- * @param speaker the front end that asked for it, which has it from the result
- * @param zxid the last write's
+ * @param speaker the front end that submitted the operation, which gets the events with its result
+ * @param zxid the zxid of the operation's last write
  */
 public record Notice(long speaker, long zxid) {
-    /** What the replicas emit it under. */
+    /** The key under which notices are emitted. */
     public static final Bytes KEY = Bytes.utf8("changed");
 
     Bytes encode() {

@@ -2,19 +2,19 @@ package io.pbft.zookeeper.tree;
 
 import io.pbft.crypto.Bytes;
 
-/** What a path of the tree may look like. */
+/** Validates and splits node paths. */
 final class Paths {
     static final String ROOT = "/";
 
-    /** In UTF-8. With the names in front of it, a path is a key of the replicated state. */
+    /** The maximum length in UTF-8. A path and its prefixes must fit into a key of the replicated state. */
     static final int BYTES_MAX = 4_000;
 
     private Paths() {}
 
     /**
-     * The path up to its last slash; that of the root's children is the root.
+     * Returns the path of the parent.
      *
-     * @throws TreeError when there is none
+     * @throws TreeError if the path contains no slash or contains a null character
      */
     static String parent(String path) {
         int slash = path.lastIndexOf('/');
@@ -24,7 +24,7 @@ final class Paths {
         return slash == 0 ? ROOT : path.substring(0, slash);
     }
 
-    /** @throws TreeError when no node can have this path */
+    /** @throws TreeError if the path is invalid or too long */
     static void check(String path) {
         if (!isValid(path)) {
             throw new TreeError(Errors.BAD_ARGUMENTS);
@@ -38,7 +38,7 @@ final class Paths {
                         && Bytes.utf8(path).size() <= BYTES_MAX);
     }
 
-    /** One pass without a string for each name: each creation comes by here. */
+    /** Scans the path once without allocating, because this runs for every create. */
     private static boolean namesAreValid(String path) {
         int begin = 1;
         for (int i = 1; i <= path.length(); i++) {
@@ -54,7 +54,7 @@ final class Paths {
         return true;
     }
 
-    /** Whether a name is {@code .} or {@code ..}. */
+    /** Returns whether a name is {@code .} or {@code ..}. */
     private static boolean isDots(String path, int from, int to) {
         return to - from <= 2 && path.charAt(from) == '.' && path.charAt(to - 1) == '.';
     }

@@ -6,21 +6,24 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * The clock by which sessions end. Heartbeats of front ends move it, and nothing else does: by the least of what the agreed
- * time has moved since the last one, what the front end's own clock has counted, and {@link #STEP_MILLIS_MAX}. So neither a
- * lying primary nor a lying front end can hurry it alone, and a time without a quorum does not count. A front end is silent for
- * as long as the clock has moved since its own last heartbeat, and its sessions with it. NOT thread-safe.
+ * The replicated clock that expires the sessions of failed front ends.
+ *
+ * <p>Only heartbeats advance it. Each step is the minimum of the elapsed agreed time, the time that elapsed on the
+ * front end's clock, and {@link #STEP_MILLIS_MAX}. Neither a faulty primary nor a faulty front end can therefore speed
+ * it up alone, and an outage does not count against sessions.
+ *
+ * <p>A session's idle time is the distance between this clock and the last heartbeat of its front end. Not thread-safe.
  */
 final class SessionClock {
     static final int STEP_MILLIS_MAX = 1_250;
 
     /**
-     * For how long after a heartbeat was sent its front end talks to programs. That is over before the clock has moved as far, so
-     * that a program hears of nothing any more when its session ends.
+     * How long a front end may respond to clients after it sent a heartbeat. This is added to each session timeout, so
+     * that the front end has stopped responding before a session expires.
      */
     static final int LEASE_MILLIS = 2_000;
 
-    /** Runs of front ends, those included that ended in the last minute. */
+    /** The maximum number of speakers, including those that stopped within the last minute. */
     private static final int SPEAKERS_MAX = 256;
 
     private static final int FORGOTTEN_MILLIS = 60_000;
@@ -33,7 +36,7 @@ final class SessionClock {
         this.counters = counters;
     }
 
-    /** Takes a heartbeat. */
+    /** Records a heartbeat and advances the clock. */
     void beat(TreeRequest.Beat beat, int client, long timeMillis) {
         Optional<Speaker> known = draft.get(Keys.speaker(beat.speaker())).map(Speaker::decode);
         if (known.isEmpty() && counters.speakers >= SPEAKERS_MAX) {
@@ -54,7 +57,7 @@ final class SessionClock {
         draft.put(Keys.speaker(beat.speaker()), new Speaker(client, counters.clockMillis, beat.clockMillis()).encode());
     }
 
-    /** Whether this front end has been heard of lately, as this client's. */
+    /** Returns whether the speaker has sent a recent heartbeat as this cluster client. */
     boolean knows(long speaker, int client) {
         return draft.get(Keys.speaker(speaker))
                 .map(Speaker::decode)
@@ -62,7 +65,10 @@ final class SessionClock {
                 .isPresent();
     }
 
-    /** Sessions whose time is over, {@code limit} at most. Front ends without one are forgotten after a minute. */
+    /**
+     * Returns up to {@code limit} expired sessions. Also removes speakers that have no sessions and have been idle for
+     * a minute.
+     */
     List<Long> over(int limit) {
         List<Long> over = new ArrayList<>();
         for (Bytes key : draft.keys(Keys.SPEAKERS, Keys.SPEAKERS, SPEAKERS_MAX)) {

@@ -3,11 +3,11 @@ package io.pbft.zookeeper.tree;
 import io.pbft.crypto.Bytes;
 
 /**
- * A session as the replicas know it.
+ * The stored form of a session.
  *
- * @param client the client of the cluster that may write in it
- * @param speaker the run of a front end that its program is connected to
- * @param turn grows each time it comes to a front end: what an earlier one still had on its way is refused
- * @param key an Ed25519 public key
+ * @param client the cluster client that may write in this session
+ * @param speaker the front end to which the session's ZooKeeper client is connected
+ * @param turn increases on every reconnect, so that delayed writes from an earlier connection are rejected
+ * @param key the Ed25519 public key that is derived from the session's password
  */
 public record SessionRecord(int client, long speaker, int turn, int timeoutMillis, Bytes key) {}

@@ -10,16 +10,18 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Whose sessions are whose. A session belongs to one client of the cluster, and to one run of a front end; what others sign in
- * its name is refused. A program that takes it to another front end shows its password there. That is the seed of a key, and
- * replicas see only what the key signs: a lying one learns nothing by which another client could take the session. NOT
- * thread-safe.
+ * Opens, moves and closes sessions, and enforces their ownership.
+ *
+ * <p>A session belongs to one cluster client and one speaker, and writes from any other are rejected. To move a
+ * session, its ZooKeeper client presents the password to the new front end, which derives a signing key from it.
+ * Replicas see only the public key and a signature that names the new owner, so a Byzantine replica cannot help another
+ * client steal the session. Not thread-safe.
  */
 public final class Sessions {
-    /** In bytes, as ZooKeeper's. */
+    /** The length of a session password, which is the same as in ZooKeeper. */
     public static final int PASSWORD_BYTES = 16;
 
-    /** The ids of sessions begin with this byte, so that no mark of a {@link Node} looks like one. */
+    /** The high byte of every session ID. It distinguishes session IDs from the special owners of a {@link Node}. */
     private static final long ID = 1L << 56;
 
     private static final Ed25519 SCHEME = new Ed25519();
@@ -35,7 +37,7 @@ public final class Sessions {
         this.tree = tree;
     }
 
-    /** The key that a password stands for. */
+    /** Derives a session's signing key from its password. */
     public static Signer key(Bytes password) {
         WireWriter seed = new WireWriter();
         seed.bytes(Bytes.utf8("pbft zookeeper session"));
@@ -43,7 +45,7 @@ public final class Sessions {
         return SCHEME.signer(seed.digest().toBytes());
     }
 
-    /** What the key of a session signs to come to a client of the cluster. */
+    /** Returns the message that a session's key signs to move the session to a cluster client. */
     public static byte[] proofOf(long session, int client) {
         WireWriter out = new WireWriter();
         out.bytes(Bytes.utf8("pbft zookeeper move"));
@@ -52,7 +54,7 @@ public final class Sessions {
         return out.toByteArray();
     }
 
-    /** The new session's id. */
+    /** Opens a session and returns its ID. */
     long open(Write.OpenSession open, long speaker, int client, long zxid) {
         requireSpeaker(speaker, client);
         long id = ID | zxid;
@@ -60,7 +62,7 @@ public final class Sessions {
         return id;
     }
 
-    /** @throws TreeError when there is no such session, or it is not the caller's to have */
+    /** @throws TreeError if the session does not exist or the caller has not proved that it may own it */
     void move(Write.MoveSession move, long id, long speaker, int client) {
         requireSpeaker(speaker, client);
         SessionRecord session = get(id);
@@ -88,7 +90,9 @@ public final class Sessions {
         draft.put(Keys.timeout(session.speaker(), session.timeoutMillis(), id), NO_KEY);
     }
 
-    /** @throws TreeError when the session has ended, or is not this client's any more, or not by this turn */
+    /**
+     * @throws TreeError if the session has ended, has a different owner, or has reconnected since the write was sent
+     */
     void require(TreeRequest.SessionWrite write, long speaker, int client) {
         SessionRecord session = get(write.session());
         if (session.client() != client || session.speaker() != speaker || session.turn() != write.turn()) {
@@ -101,7 +105,7 @@ public final class Sessions {
         return TreeCodec.session(known.orElseThrow(() -> new TreeError(Errors.SESSION_EXPIRED)));
     }
 
-    /** Ends a session, with all its nodes. */
+    /** Closes a session and deletes its ephemeral nodes. */
     List<WriteOutcome> end(long id, Tree.Now now) {
         SessionRecord session = get(id);
         List<WriteOutcome> gone = new ArrayList<>();

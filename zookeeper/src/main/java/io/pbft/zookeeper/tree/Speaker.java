@@ -5,11 +5,11 @@ import io.pbft.protocol.WireReader;
 import io.pbft.protocol.WireWriter;
 
 /**
- * One run of a front end, as the replicas know it.
+ * The stored form of one run of a front end.
  *
- * @param client the client of the cluster that it is
- * @param atMillis what the session clock showed at its last heartbeat
- * @param ownMillis what its own clock showed then
+ * @param client its client ID in the cluster
+ * @param atMillis the session clock at its last heartbeat
+ * @param ownMillis the front end's own clock at that heartbeat
  */
 record Speaker(int client, long atMillis, long ownMillis) {
     Bytes encode() {

@@ -6,11 +6,11 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * ZooKeeper's rules of what may be done to a tree of nodes, in the order in which its server checks them, so that a call which
- * breaks several gets the same error. NOT thread-safe.
+ * Executes writes to nodes. Checks run in the same order as in ZooKeeper, so a request that violates several rules gets
+ * the same error. Not thread-safe.
  */
 final class Tree {
-    /** Data stands in entries of at most so many bytes. */
+    /** Large data is split into state entries of at most this size. */
     static final int PART_BYTES = 200 << 10;
 
     private static final String RESERVED = "/zookeeper";
@@ -23,7 +23,7 @@ final class Tree {
     private static final int MODE_TTL = 5;
     private static final int MODE_TTL_SEQUENTIAL = 6;
 
-    /** Which write is being run, and when. */
+    /** The zxid and agreed time of the current write. */
     record Now(long zxid, long timeMillis) {}
 
     private final Draft draft;
@@ -32,7 +32,7 @@ final class Tree {
         this.draft = draft;
     }
 
-    /** The nodes that each tree begins with. */
+    /** Creates the nodes that exist in an empty ZooKeeper. */
     void plant() {
         Node open = Node.created(0, 0, 0, Optional.of(Bytes.EMPTY), Acl.OPEN);
         put(Paths.ROOT, open.withPlanted(1));
@@ -42,10 +42,10 @@ final class Tree {
     }
 
     /**
-     * Runs one write that is no multi.
+     * Executes a single write or one part of a multi.
      *
-     * @param session who owns what is made as an ephemeral node
-     * @throws TreeError when it cannot be; the draft may have some of its changes then
+     * @param session the owner of a new ephemeral node
+     * @throws TreeError if the write fails, in which case the caller must undo its partial changes
      */
     WriteOutcome run(Write write, Caller caller, long session, Now now) {
         if (write instanceof Write.Create create) {
@@ -114,7 +114,9 @@ final class Tree {
         return (create.flags() & EPHEMERAL) != 0 ? session : 0;
     }
 
-    /** As ZooKeeper writes {@code %010d}; after 2^31 creations the number is negative. */
+    /**
+     * Formats a sequence number like {@code %010d}. As in ZooKeeper, the number turns negative after 2^31 creations.
+     */
     static String tenDigits(int number) {
         String sign = number < 0 ? "-" : "";
         String digits = Long.toString(Math.abs((long) number));
@@ -139,7 +141,7 @@ final class Tree {
         return remove(path, node, now);
     }
 
-    /** Without asking whether somebody may. */
+    /** Deletes a node without checking permissions. */
     WriteOutcome remove(String path, Node node, Now now) {
         String parentPath = Paths.parent(path);
         put(parentPath, node(parentPath).withoutChild(now.zxid()));
@@ -182,7 +184,9 @@ final class Tree {
         return new WriteOutcome(Write.CHECK, Errors.OK, check.path(), Optional.empty());
     }
 
-    /** Where versions overflow, -1 is left out: it stands for any. */
+    /**
+     * Checks the expected version and returns the next version. An overflow skips -1, because -1 matches any version.
+     */
     private static int nextVersion(int version, int expected) {
         if (expected != -1 && expected != version) {
             throw new TreeError(Errors.BAD_VERSION);
@@ -190,7 +194,10 @@ final class Tree {
         return version == -2 ? 0 : version + 1;
     }
 
-    /** Nodes that go by themselves and are due: a hundred are looked at each time, in turns. */
+    /**
+     * Returns expired container and TTL nodes. Each call checks up to {@code limit} candidates, starting after those of
+     * the previous call.
+     */
     List<String> due(TreeCounters counters, long timeMillis, int limit) {
         Bytes from = counters.fading.isEmpty() ? Keys.FADING : counters.fading;
         List<Bytes> looked = draft.keys(Keys.FADING, from, limit);
@@ -206,9 +213,9 @@ final class Tree {
     }
 
     /**
-     * Writes data that is too long to stand in the node itself, in parts.
+     * Stores data that is too large to be inline, and deletes the parts that are no longer needed.
      *
-     * @param before how many bytes it had
+     * @param before the previous length of the data
      */
     private void putApart(String path, int before, Optional<Bytes> data) {
         int bytes = data.map(Bytes::size).orElse(0);
@@ -228,7 +235,7 @@ final class Tree {
         }
     }
 
-    /** @throws TreeError when there is none */
+    /** @throws TreeError if the node does not exist */
     Node node(String path) {
         return TreeCodec.node(draft.get(Keys.node(path)).orElseThrow(() -> new TreeError(Errors.NO_NODE)));
     }

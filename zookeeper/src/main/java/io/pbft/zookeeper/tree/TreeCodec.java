@@ -9,8 +9,8 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * The bytes of writes, events and entries. Numbers that may be negative are i64, all others u32, but for those of a node; strings
- * are UTF-8; what is optional follows a flag.
+ * Encodes writes, events and state entries. Nodes use variable-length integers, and all other numbers have a fixed
+ * width. Strings are UTF-8, and an optional value is preceded by a flag.
  */
 final class TreeCodec {
     static final int KEY_BYTES_MAX = Limits.KEY_BYTES_MAX;
@@ -188,8 +188,8 @@ final class TreeCodec {
     }
 
     /**
-     * Short, since it stands in the leaves of the state's tree, and each change writes a leaf anew: what is usually near another
-     * number is written as the difference.
+     * Encodes a node compactly, because every change rewrites the Merkle leaf that contains it. Values that are usually
+     * close to each other are stored as differences.
      */
     private static void put(WireWriter out, Node node) {
         small(out, node.czxid());
@@ -232,7 +232,7 @@ final class TreeCodec {
                 in.bool("open") ? Acl.OPEN : acl(in));
     }
 
-    /** Seven bits a byte, the lowest first, each byte but the last with its highest bit set; the sign is the very lowest. */
+    /** Writes a zigzag varint, as in Protocol Buffers. */
     private static void small(WireWriter out, long number) {
         long left = number << 1 ^ number >> 63;
         while ((left & ~0x7fL) != 0) {

@@ -4,32 +4,32 @@ import io.pbft.crypto.Bytes;
 import io.pbft.protocol.WireReader;
 import io.pbft.protocol.WireWriter;
 
-/** What the tree counts as a whole; one entry of the state. NOT thread-safe. */
+/** The tree's global counters, which are stored in one state entry. Not thread-safe. */
 final class TreeCounters {
-    /** zxids begin where those of a ZooKeeper in its first epoch do. */
+    /** The first write gets the same zxid as in the first epoch of a ZooKeeper ensemble. */
     private static final long ZXID_BEFORE = 1L << 32;
 
-    /** The last write. */
+    /** The zxid of the last write. */
     long zxid = ZXID_BEFORE;
 
-    /** The session clock, in milliseconds from the tree's beginning. */
+    /** The value of the {@link SessionClock}, which starts at 0. */
     long clockMillis;
 
-    /** The agreed time when the session clock was last looked at. */
+    /** The agreed time of the last heartbeat. */
     long beatMillis;
 
-    /** Front ends that have been heard of lately. */
+    /** The number of registered speakers. */
     int speakers;
 
-    /** Up to where nodes were last looked at that may have to go by themselves. */
+    /** The key at which the next scan for expired container and TTL nodes starts. */
     Bytes fading = Bytes.EMPTY;
 
-    /** The oldest event in the log, and the bytes of all. */
+    /** The zxid of the oldest event in the log. */
     long oldest = ZXID_BEFORE + 1;
 
     long logBytes;
 
-    /** Bytes in the block of the log that the last event stands in. */
+    /** The size of the log's newest block. */
     long blockBytes;
 
     static TreeCounters decode(Bytes encoded) {

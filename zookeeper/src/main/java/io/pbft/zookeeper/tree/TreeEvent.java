@@ -5,13 +5,13 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * One write as everybody who follows the tree learns of it: what became of it, and which entries of the state it changed.
- * Failed ones are events too, as they take a zxid.
+ * The outcome of one write and the state changes that it caused. Failed writes have events too, because they consume a
+ * zxid.
  *
- * @param speaker the front end that asked for it; 0: the session clock did it
- * @param number the write's number at that front end
- * @param session whose write it was, or which session was opened, moved or ended
- * @param outcomes one for each part of a multi; for the end of a session one for each of its nodes; otherwise one
+ * @param speaker the front end that submitted the write, or 0 if a session or node expired
+ * @param number the number that the front end assigned to the write
+ * @param session the session that wrote, or that was opened, moved or closed
+ * @param outcomes one outcome per part of a multi, per ephemeral node of a closed session, or for a single write
  */
 public record TreeEvent(
         long zxid,
@@ -24,6 +24,6 @@ public record TreeEvent(
         List<WriteOutcome> outcomes,
         List<Change> changes) {
 
-    /** @param value empty: the entry was deleted */
+    /** @param value the new value, or empty if the entry was deleted */
     public record Change(Bytes key, Optional<Bytes> value) {}
 }

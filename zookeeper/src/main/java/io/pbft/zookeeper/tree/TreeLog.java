@@ -7,10 +7,12 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * The last events, in the replicated state: where front ends read what others wrote. An entry of the state costs a checkpoint
- * more than the bytes of an event do. So those of {@link #BLOCK_ZXIDS} writes stand in one block, each behind its length, and
- * only a large block has several entries. The oldest blocks go when all together have more than {@link #BYTES_MAX}; who missed
- * them reads the whole tree again.
+ * Stores recent events in the replicated state, so that front ends can read each other's writes.
+ *
+ * <p>A checkpoint's cost depends more on the number of changed entries than on their size. Events are therefore
+ * length-prefixed and grouped into blocks of {@link #BLOCK_ZXIDS}, and only a large block occupies several entries. The
+ * oldest blocks are deleted when the log exceeds {@link #BYTES_MAX}. A front end that has missed them must reload the
+ * tree.
  */
 final class TreeLog {
     static final int BYTES_MAX = 8 << 20;
@@ -20,12 +22,14 @@ final class TreeLog {
 
     private TreeLog() {}
 
-    /** In which block the event of a write stands. */
+    /** Returns the block that contains the event with this zxid. */
     static long block(long zxid) {
         return zxid / BLOCK_ZXIDS;
     }
 
-    /** @param events of the last writes, as many as are counted since the log was last appended to */
+    /**
+     * @param events the encoded events since the previous append, the last of which has the zxid {@code counters.zxid}
+     */
     static void append(State state, TreeCounters counters, List<Bytes> events) {
         long zxid = counters.zxid - events.size();
         WireWriter gathered = new WireWriter();

@@ -10,12 +10,14 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * ZooKeeper's tree of nodes, replicated. Front ends write to it in the name of their sessions, and follow its events. An error
- * of ZooKeeper's is a result like others. What throws is a front end that does not keep to {@link TreeRequest}, or a client of
- * the cluster that has no right to speak for the tree.
+ * The state machine that stores ZooKeeper's nodes and sessions. Front ends submit writes on behalf of their sessions
+ * and mirror the resulting events.
+ *
+ * <p>A ZooKeeper error, such as NoNode, is a regular result. An operation fails only if it violates the {@link
+ * TreeRequest} protocol or a limit, or if its client has restricted permissions.
  */
 public final class TreeMachine implements StateMachine {
-    /** Sessions that one heartbeat ends, and nodes that it looks at to see whether they go by themselves. */
+    /** Limits on the work of one heartbeat: sessions to expire, and container or TTL nodes to check. */
     private static final int ENDED_MAX = 200;
 
     private static final int FADING_MAX = 100;
@@ -71,7 +73,7 @@ public final class TreeMachine implements StateMachine {
         throw new IllegalArgumentException("this changes the tree, so it must be ordered");
     }
 
-    /** As many entries as fit into a result; those of the log only where they are asked for. */
+    /** Returns as many entries as fit into one result. Log entries are included only if {@code prefix} selects them. */
     private static Bytes page(StateView state, TreeCounters counters, Bytes prefix, Bytes from) {
         List<StateView.Entry> page = new ArrayList<>();
         int room = TreeResult.Page.BYTES_MAX;
@@ -93,7 +95,7 @@ public final class TreeMachine implements StateMachine {
         }
     }
 
-    /** One ordered operation. */
+    /** The execution of one ordered operation. */
     private static final class Run {
         private final Operation operation;
         private final Draft draft;
@@ -158,7 +160,10 @@ public final class TreeMachine implements StateMachine {
             return List.of(new WriteOutcome(outcome.opcode(), outcome.error(), outcome.path(), Optional.empty()));
         }
 
-        /** Where one part fails, none happened: those before it say 0, those behind it that they were left out. */
+        /**
+         * Executes a multi atomically. If a part fails, the earlier parts report OK and the later parts report
+         * RuntimeInconsistency, as in ZooKeeper.
+         */
         private List<WriteOutcome> multi(List<Write> parts, Caller caller, long session, Tree.Now now) {
             List<WriteOutcome> outcomes = new ArrayList<>(parts.size());
             for (Write part : parts) {
@@ -178,7 +183,7 @@ public final class TreeMachine implements StateMachine {
             return outcomes;
         }
 
-        /** Moves the session clock; then whose time is over goes, and so do nodes that go by themselves. */
+        /** Advances the session clock, and then deletes expired sessions, containers and TTL nodes. */
         void beat(TreeRequest.Beat beat) {
             clock.beat(beat, operation.client(), operation.timeMillis());
             for (long session : clock.over(ENDED_MAX)) {

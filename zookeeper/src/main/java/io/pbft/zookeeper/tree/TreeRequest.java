@@ -8,67 +8,74 @@ import io.pbft.protocol.WireWriter;
 import java.util.ArrayList;
 import java.util.List;
 
-/** What a front end asks the replicas. The first two are ordered; the others read, and change nothing. */
+/**
+ * A request from a front end to the replicas. {@link Entries} and {@link Log} are queries, and all other requests must
+ * be ordered. A {@code speaker} is the random number that identifies one run of a front end.
+ */
 public sealed interface TreeRequest {
-    /** The service's name on a cluster. */
+    /** The name under which the replicas run the tree. */
     String SERVICE = "zookeeper";
 
-    /** Bytes that one write may have as {@link #sizeOf} says, so that with its path it fits into an entry and a result. */
+    /** The maximum {@linkplain #sizeOf size} of a write that is sent in one operation. */
     int WRITE_BYTES_MAX = 250_000;
 
-    /** Bytes that a large write may have: as many as ZooKeeper takes in a packet, and ids. It goes up in parts. */
+    /**
+     * The maximum size of a write that is uploaded in parts. It allows for a full ZooKeeper packet and the caller's
+     * identities.
+     */
     int LARGE_BYTES_MAX = (1 << 20) + (16 << 10);
 
     int WRITES_MAX = 1_000;
 
-    /** Writes of one front end, run in this order. Answered by {@link TreeResult.Written}. */
+    /** Executes writes in the given order. The result is a {@link TreeResult.Written}. */
     record Writes(long speaker, List<SessionWrite> writes) implements TreeRequest {}
 
     /**
-     * A part of a large write of a front end, which has one on its way at a time. Answered by {@link TreeResult.Written}.
+     * Uploads one part of a large write. A front end uploads one write at a time. The result is a {@link
+     * TreeResult.Written}.
      *
-     * @param part from 0 on
+     * @param part the index of the part, starting at 0
      */
     record Part(long speaker, int part, Bytes content) implements TreeRequest {}
 
-    /** The parts that were sent are a write. Answered by {@link TreeResult.Written}. */
+    /** Executes the write whose parts have been uploaded. The result is a {@link TreeResult.Written}. */
     record Whole(long speaker, int parts) implements TreeRequest {}
 
     /**
-     * A sign of life of a front end, and so of all its sessions. Answered by {@link TreeResult.Written}.
+     * A heartbeat, which keeps all sessions of a front end alive. The result is a {@link TreeResult.Written}.
      *
-     * @param clockMillis what the front end's own clock shows; it counts from anywhere
+     * @param clockMillis the front end's monotonic clock, which has an arbitrary origin
      */
     record Beat(long speaker, long clockMillis) implements TreeRequest {}
 
-    /** All entries but the log, from this key on. Answered by {@link TreeResult.Page}. */
+    /** Reads the state, except for the event log, starting at a key. The result is a {@link TreeResult.Page}. */
     record Entries(Bytes from) implements TreeRequest {}
 
     /**
-     * The log of events, from a place on. Answered by {@link TreeResult.Page}.
+     * Reads the event log. The result is a {@link TreeResult.Page}.
      *
-     * @param block of several events
-     * @param part of this block; large ones have several
+     * @param block the block of events at which to start
+     * @param part the entry within that block at which to start
      */
     record Log(long block, int part) implements TreeRequest {}
 
     /**
-     * A write with whose it is.
+     * A write and the session on whose behalf it is executed.
      *
-     * @param number grows with each write of this front end
-     * @param turn the session's, as the front end got it
-     * @param ids what the front end knows of who asks
+     * @param number increases with each write of the front end
+     * @param turn the session's reconnect counter at the time of the request
+     * @param ids the identities of the ZooKeeper client
      */
     record SessionWrite(long number, long session, int turn, List<Id> ids, Write write) {}
 
-    /** What a write adds to a request, in bytes. */
+    /** Returns the encoded size of a write in bytes. */
     static int sizeOf(SessionWrite write) {
         WireWriter out = new WireWriter();
         TreeCodec.put(out, write);
         return out.size();
     }
 
-    /** A write as it goes up in parts. */
+    /** Encodes a write for an upload in parts. */
     static Bytes encode(SessionWrite write) {
         WireWriter out = new WireWriter();
         TreeCodec.put(out, write);
@@ -106,7 +113,7 @@ public sealed interface TreeRequest {
         return out.toBytes();
     }
 
-    /** @throws MalformedMessage when it is none */
+    /** @throws MalformedMessage if the payload is not a valid request */
     static TreeRequest decode(Bytes payload) {
         WireReader in = new WireReader(payload);
         TreeRequest request = switch (in.u8("kind of request", 5)) {

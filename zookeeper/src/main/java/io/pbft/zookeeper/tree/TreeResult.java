@@ -8,18 +8,19 @@ import io.pbft.protocol.WireWriter;
 import java.util.ArrayList;
 import java.util.List;
 
-/** What replicas answer to a {@link TreeRequest}. */
+/** The replicas' response to a {@link TreeRequest}. */
 public sealed interface TreeResult {
-    /** Of events that stand in a result; where there are more, the log has them. */
+    /** The limit on the events in one result. If they are larger, the front end reads them from the log. */
     int EVENTS_BYTES_MAX = 200 << 10;
 
     /**
-     * @param zxid the last write's, this request's included
-     * @param speakers how many front ends have been heard of lately
-     * @param events this request's, in order; none where they are too large
+     * The result of an ordered request.
+     *
+     * @param zxid the zxid of the last write after the request was executed
+     * @param speakers the number of front ends with a recent heartbeat
+     * @param events the request's events in order, or none if they exceed {@link #EVENTS_BYTES_MAX}
      */
     record Written(long zxid, int speakers, List<TreeEvent> events) implements TreeResult {
-        /** @param events encoded */
         static Bytes encode(long zxid, int speakers, List<Bytes> events) {
             WireWriter out = new WireWriter();
             out.i64(zxid);
@@ -48,14 +49,14 @@ public sealed interface TreeResult {
     }
 
     /**
-     * Entries of the state, in the order of their keys.
+     * A range of state entries, sorted by key.
      *
-     * @param zxid the last write's when they were read
-     * @param oldest the oldest one that the log still has
-     * @param more whether there are more behind these
+     * @param zxid the zxid of the last write when the page was read
+     * @param oldest the zxid of the oldest event in the log
+     * @param more whether further entries follow
      */
     record Page(long zxid, long oldest, boolean more, List<StateView.Entry> entries) implements TreeResult {
-        /** What entries can take: the fields above, and a little more, stand beside them. */
+        /** The space for entries, which leaves a margin for the other fields. */
         static final int BYTES_MAX = Limits.RESULT_BYTES_MAX - 64;
 
         static int sizeOf(StateView.Entry entry) {

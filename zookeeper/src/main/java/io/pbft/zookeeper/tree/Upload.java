@@ -3,7 +3,7 @@ package io.pbft.zookeeper.tree;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.WireReader;
 
-/** A write that is too large for one operation: its parts wait in the state until all are there. NOT thread-safe. */
+/** Stores the parts of a large write in the state until all of them have arrived. Not thread-safe. */
 final class Upload {
     static final int PARTS_MAX = 8;
 
@@ -19,7 +19,7 @@ final class Upload {
         draft.put(Keys.upload(speaker, part.part()), part.content());
     }
 
-    /** Puts the parts together, and forgets them. */
+    /** Decodes the complete write and deletes its parts. */
     TreeRequest.SessionWrite end(int parts) {
         Bytes whole = Bytes.EMPTY;
         for (int part = 0; part < parts; part++) {

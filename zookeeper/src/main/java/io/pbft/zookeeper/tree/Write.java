@@ -5,9 +5,12 @@ import io.pbft.crypto.Signature;
 import java.util.List;
 import java.util.Optional;
 
-/** What a session may have done to the tree, or to itself. */
+/** A change to the tree or to a session. */
 public sealed interface Write {
-    /** ZooKeeper's numbers of these; they also say in an {@link WriteOutcome} what was done. */
+    /**
+     * The opcodes of writes, which also appear in a {@link WriteOutcome}. All except {@link #MOVE_SESSION} are
+     * ZooKeeper's.
+     */
     int CREATE = 1;
 
     int DELETE = 2;
@@ -16,10 +19,10 @@ public sealed interface Write {
     int CHECK = 13;
     int MULTI = 14;
 
-    /** As {@link #CREATE}, answered with the node's numbers. */
+    /** A create whose reply includes the Stat. */
     int CREATE_2 = 15;
 
-    /** Instead of another number where a part of a multi failed. */
+    /** The opcode of every outcome of a failed multi. */
     int ERROR = -1;
 
     int OPEN_SESSION = -10;
@@ -30,12 +33,12 @@ public sealed interface Write {
 
     /**
      * @param opcode {@link #CREATE} or {@link #CREATE_2}
-     * @param flags ZooKeeper's number of the mode, 0 to 6
-     * @param ttl in milliseconds; -1 where none was asked for
+     * @param flags ZooKeeper's create mode, from 0 to 6
+     * @param ttl the TTL in milliseconds, or -1 if the node has none
      */
     record Create(int opcode, String path, Optional<Bytes> data, List<Acl> acl, int flags, long ttl) implements Write {}
 
-    /** @param version -1: any; so below */
+    /** @param version the expected version; in all writes, -1 matches any version */
     record Delete(String path, int version) implements Write {
         @Override
         public int opcode() {
@@ -57,7 +60,7 @@ public sealed interface Write {
         }
     }
 
-    /** Changes nothing: in a {@link Multi}, what the other parts depend on. */
+    /** Makes a {@link Multi} conditional on a node's version. */
     record Check(String path, int version) implements Write {
         @Override
         public int opcode() {
@@ -65,7 +68,7 @@ public sealed interface Write {
         }
     }
 
-    /** All of these, or none. */
+    /** Executes several writes atomically. */
     record Multi(List<Write> parts) implements Write {
         @Override
         public int opcode() {
@@ -73,7 +76,7 @@ public sealed interface Write {
         }
     }
 
-    /** @param key the public half of the session's key, which its password is the other half of */
+    /** @param key the public key that is derived from the session's password */
     record OpenSession(int timeoutMillis, Bytes key) implements Write {
         @Override
         public int opcode() {
@@ -82,9 +85,9 @@ public sealed interface Write {
     }
 
     /**
-     * A session comes to the front end that asks.
+     * Moves a session to the front end that submits this write.
      *
-     * @param proof by the session's key: that this client of the cluster may have it
+     * @param proof the session key's signature of {@link Sessions#proofOf}
      */
     record MoveSession(int timeoutMillis, Bytes key, Signature proof) implements Write {
         @Override
@@ -93,7 +96,7 @@ public sealed interface Write {
         }
     }
 
-    /** Ends the session, and with it its ephemeral nodes. */
+    /** Closes the session and deletes its ephemeral nodes. */
     record CloseSession() implements Write {
         @Override
         public int opcode() {

@@ -3,15 +3,16 @@ package io.pbft.zookeeper.tree;
 import java.util.Optional;
 
 /**
- * What became of a write, or of one part of a multi.
+ * The result of a single write or of one part of a multi.
  *
- * @param opcode as in {@link Write}; {@link Write#ERROR} for a part of a multi that failed
- * @param error 0, or one of {@link Errors}
- * @param path of the node; for a sequential one with its number. Empty where there is none
- * @param node right after a part of a multi, since a later part may change it again; otherwise the mirror has it
+ * @param opcode a constant from {@link Write}; {@link Write#ERROR} if the multi failed
+ * @param error a constant from {@link Errors}
+ * @param path the node's path including any sequence number, or an empty string if the multi failed
+ * @param node the node directly after this part of a multi, which a later part may change. For a single write it is
+ *     empty, because the mirror has the node
  */
 public record WriteOutcome(int opcode, int error, String path, Optional<Node> node) {
-    /** For a part of a multi of which nothing happened. */
+    /** Returns the outcome of a part of a failed multi. */
     static WriteOutcome failed(int error) {
         return new WriteOutcome(Write.ERROR, error, "", Optional.empty());
     }

@@ -15,7 +15,7 @@ import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
-/** How a front end learns what another one wrote. */
+/** Tests how a front end receives the writes of another front end. */
 class FeedTest {
     private static final long OTHER = 2;
     private static final int TICK_MILLIS = 20;
@@ -31,16 +31,16 @@ class FeedTest {
         return new FrontEnd(new FrontEnd.Settings(1, 0, treeBytesMax), () -> Bytes.wrap(new byte[16]), new Outside());
     }
 
-    /** The replicas, whose answers wait for {@link #settle}. */
+    /** Plays the replicas. Their responses are delivered by {@link #settle}. */
     private final class Outside implements Effects {
         @Override
         public void send(long connection, ByteBuffer frame) {
-            throw new AssertionError("nobody is connected");
+            throw new AssertionError("No client is connected");
         }
 
         @Override
         public void close(long connection) {
-            throw new AssertionError("nobody is connected");
+            throw new AssertionError("No client is connected");
         }
 
         @Override
@@ -63,7 +63,7 @@ class FeedTest {
 
         @Override
         public void note(String what) {
-            // Nobody reads it here.
+            // No test inspects the log.
         }
     }
 
@@ -87,7 +87,7 @@ class FeedTest {
         return tree.notice.orElseThrow();
     }
 
-    /** Another front end is there, and this one has the tree. */
+    /** Registers a second front end and lets the front end under test load the tree. */
     private void begin(boolean told) {
         tree.beat(OTHER, now);
         frontEnd.told(told);
@@ -140,9 +140,9 @@ class FeedTest {
                     }
                 })
                 .isInstanceOf(FrontEnd.TreeTooLarge.class)
-                .hasMessageContaining("the tree takes more than 2 MiB of memory");
+                .hasMessageContaining("memory limit of 2 MiB");
         answers.clear();
         frontEnd = make(2 << 20);
-        assertThatThrownBy(() -> pass(5)).as("another one does not begin").isInstanceOf(FrontEnd.TreeTooLarge.class);
+        assertThatThrownBy(() -> pass(5)).as("a restarted front end").isInstanceOf(FrontEnd.TreeTooLarge.class);
     }
 }

@@ -11,16 +11,16 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A program with a ZooKeeper client. It counts in a node of its own, holds a lock, and watches what it is answered: in the
- * order of its requests; its own writes, and never an older one than before; and the lock is there as long as the program has
- * reason to think so.
+ * A simulated ZooKeeper client that increments its own counter node and holds an ephemeral lock. It asserts that
+ * replies arrive in order, that zxids never decrease, and that a read sees the client's earlier writes but not its
+ * later writes.
  */
 final class Program {
     private static final int STEP_MILLIS = 200;
     private static final int EVENT_XID = -1;
     private static final int PING_XID = -2;
 
-    /** A request without an answer. For a read, what the node must have at least, and at most. */
+    /** An outstanding request. For a read, {@code least} and {@code most} bound the permitted result. */
     private record Asked(int xid, int opcode, int value, int least, int most) {}
 
     private final World world;
@@ -38,7 +38,7 @@ final class Program {
     private boolean connected;
     private int xid;
 
-    /** The counter: what was written last, and what it has at least. */
+    /** The last counter value that was sent. */
     private int written;
 
     private int certain;
@@ -62,7 +62,7 @@ final class Program {
         return "/counter-" + index;
     }
 
-    /** Whether the client has told its program nothing else. */
+    /** Returns whether an application would still assume that it holds the lock, because it has seen no disconnect. */
     boolean thinksItHasTheLock() {
         return locked && connected && world.now - heardAt <= timeoutMillis * 2L / 3;
     }
@@ -134,7 +134,7 @@ final class Program {
         }
     }
 
-    /** Writes before a read of the same connection are executed before it. */
+    /** Returns the value of the last outstanding write, which a subsequent read on this connection must see. */
     private int lastOpenWrite() {
         return open.stream().mapToInt(Asked::value).max().orElse(0);
     }
@@ -164,23 +164,23 @@ final class Program {
             return;
         }
         answers++;
-        assertThat(zxid).as("program %s goes back in time", index).isGreaterThanOrEqualTo(seenZxid);
+        assertThat(zxid).as("zxid of client %s", index).isGreaterThanOrEqualTo(seenZxid);
         seenZxid = zxid;
         Asked asked = open.remove();
-        assertThat(answered).as("program %s, order of answers", index).isEqualTo(asked.xid);
+        assertThat(answered).as("reply order of client %s", index).isEqualTo(asked.xid);
         switch (asked.opcode) {
             case Opcodes.GET_DATA -> {
-                assertThat(error).as("program %s reads its counter", index).isZero();
+                assertThat(error).as("counter read by client %s", index).isZero();
                 int value = Integer.parseInt(in.buffer().orElseThrow().toUtf8());
-                assertThat(value).as("program %s reads its counter", index).isBetween(asked.least, asked.most);
+                assertThat(value).as("counter read by client %s", index).isBetween(asked.least, asked.most);
                 certain = Math.max(certain, value);
             }
             case Opcodes.SET_DATA -> {
-                assertThat(error).as("program %s writes its counter", index).isZero();
+                assertThat(error).as("counter write by client %s", index).isZero();
                 certain = Math.max(certain, asked.value);
             }
             case Opcodes.SYNC -> assertThat(error).as("client %s syncs", index).isZero();
-            // Where it is there already, an earlier try has made it, whose answer was lost.
+            // NodeExists also counts, because it means that an earlier attempt succeeded and its reply was lost.
             case Opcodes.CREATE -> created = true;
             default -> locked = true;
         }
@@ -198,7 +198,7 @@ final class Program {
             return;
         }
         assertThat(session == 0 || session == id)
-                .as("program %s gets another's session", index)
+                .as("client %s keeps its session ID", index)
                 .isTrue();
         session = id;
         password = in.buffer().orElseThrow();

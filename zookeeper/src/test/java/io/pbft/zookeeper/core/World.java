@@ -11,13 +11,12 @@ import java.util.Random;
 import java.util.TreeMap;
 
 /**
- * Front ends, the programs on them, and one tree that stands for what the replicas agree on, in virtual time. Messages take
- * random times. Front ends crash, sleep, and are cut off from the replicas; connections break; the quorum goes away.
+ * Simulates front ends and their clients in virtual time, with one tree in place of the replicas. Messages have random
+ * delays. Front ends can crash, pause or be partitioned, connections can break, and the cluster can lose its quorum.
  */
 final class World {
     private static final int TICK_MILLIS = 10;
 
-    /** Something that happens later. */
     private record Step(long at, long order, Runnable what) {}
 
     final Random random;
@@ -68,12 +67,12 @@ final class World {
         return result;
     }
 
-    /** Nothing can be ordered for a while. */
+    /** Makes the cluster unavailable for the given time. */
     void loseQuorum(long millis) {
         quorumBackAt = Math.max(quorumBackAt, now + millis);
     }
 
-    /** A machine on which a front end runs, one after the other. */
+    /** A machine that runs one front end and restarts it after a crash. */
     final class Host {
         private final int client;
         private FrontEnd frontEnd;
@@ -82,7 +81,7 @@ final class World {
         private long awakeAt;
         private long reachableAt;
 
-        /** By the front end's number of the connection. */
+        /** The open connections by ID. */
         private final TreeMap<Long, Wire> wires = new TreeMap<>();
 
         Host(int client) {
@@ -91,7 +90,9 @@ final class World {
             tick();
         }
 
-        /** The events of the cluster come to it, in order; in half of the worlds there are none. */
+        /**
+         * Delivers a change notification. Half of the simulations have no notifications, so that polling is tested too.
+         */
         private void hear(long mine, Notice notice) {
             long wait = Math.max(reachableAt, awakeAt) - now;
             if (wait > 0) {
@@ -147,14 +148,14 @@ final class World {
 
                         @Override
                         public void note(String what) {
-                            // Nobody reads it here.
+                            // No test inspects the log.
                         }
                     });
             begun.told(hasEvents);
             return begun;
         }
 
-        /** What is on its way is sent again until it has come. */
+        /** Executes an operation as soon as the cluster is reachable, like a client that retransmits. */
         private void ask(long mine, long question, java.util.function.Supplier<Bytes> operation) {
             long millis = 1L + random.nextInt(20);
             after(millis, () -> {
@@ -209,7 +210,7 @@ final class World {
         }
     }
 
-    /** A connection between a program and a front end: frames come late, but in order. */
+    /** A client connection, which delays frames but preserves their order. */
     final class Wire {
         private final Host host;
         private final Program program;
@@ -257,7 +258,7 @@ final class World {
             }
         }
 
-        /** Both sides learn of it. */
+        /** Breaks the connection and notifies both ends. */
         void cut() {
             if (open) {
                 open = false;

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.pbft.zookeeper.tree.Mirror;
 import org.junit.jupiter.api.Test;
 
-/** What front ends promise their programs, under random faults. */
+/** Checks the ordering and session guarantees under random faults. */
 class WorldTest {
     private static final int SEEDS = 20;
     private static final int FRONT_ENDS = 3;
@@ -31,7 +31,7 @@ class WorldTest {
                 int before = program.answers;
                 world.run(2_000);
                 assertThat(program.isServed() && program.answers > before)
-                        .as("seed %s: a program is served again", seed)
+                        .as("seed %s: the client recovers", seed)
                         .isTrue();
                 answers += program.answers;
                 ends += program.ends;
@@ -39,7 +39,7 @@ class WorldTest {
         }
         assertThat(answers).isGreaterThan(SEEDS * PROGRAMS * 100);
         assertThat(ends)
-                .as("sessions that ended, so that the check of locks says something")
+                .as("expired sessions, without which the lock check would be vacuous")
                 .isPositive();
     }
 

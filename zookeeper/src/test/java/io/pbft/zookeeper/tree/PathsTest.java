@@ -8,7 +8,6 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** What nodes may be called, as ZooKeeper has it. */
 class PathsTest {
     @ParameterizedTest
     @ValueSource(strings = {"/", "/a", "/a/b", "/...", "/.a/a.", "/a b/\u00e4\u20ac", "/~"})

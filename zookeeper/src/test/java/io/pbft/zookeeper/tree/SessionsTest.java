@@ -12,14 +12,14 @@ import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
-/** By which clock sessions end, and whose they are. */
+/** Tests session expiry and ownership. */
 class SessionsTest {
     private static final long OTHER = 8;
     private static final Write LOCK = new Write.Create(Write.CREATE, "/lock", Optional.empty(), Acl.OPEN, 1, -1);
 
     private final TreeDriver tree = new TreeDriver();
 
-    /** Both front ends beat for a while; the agreed time and their own clocks count alike. */
+    /** Sends one heartbeat per second from both front ends, with all clocks running at the same speed. */
     private void beatBoth(int seconds) {
         for (int i = 0; i < seconds; i++) {
             tree.timeMillis += 1_000;
@@ -58,7 +58,6 @@ class SessionsTest {
         assertThat(isLocked()).isTrue();
     }
 
-    /** A primary that lies about the time, and a front end that lies about its own: each alone moves nothing. */
     @Test
     void neitherTheAgreedTimeNorAFrontEndHurriesTheClockAlone() {
         beatBoth(3);
@@ -68,12 +67,12 @@ class SessionsTest {
             tree.timeMillis += 1_000;
             tree.beat(OTHER, own);
         }
-        assertThat(isLocked()).as("the agreed time runs alone").isTrue();
+        assertThat(isLocked()).as("only the agreed time advances").isTrue();
         for (int i = 0; i < 100; i++) {
             own += 1_000;
             tree.beat(OTHER, own);
         }
-        assertThat(isLocked()).as("a front end's clock runs alone").isTrue();
+        assertThat(isLocked()).as("only the front end's clock advances").isTrue();
     }
 
     @Test
@@ -102,12 +101,12 @@ class SessionsTest {
         Write proven = new Write.MoveSession(4_000, shown, key.sign(Sessions.proofOf(session, 1)));
         assertThat(tree.write(1, 9, session, 0, List.of(), proven).error()).isEqualTo(Errors.OK);
         assertThat(tree.write(session, LOCK).error())
-                .as("the first one is late")
+                .as("a write from the previous owner")
                 .isEqualTo(Errors.SESSION_MOVED);
         assertThat(tree.write(1, 9, session, 2, List.of(), LOCK).error()).isEqualTo(Errors.OK);
     }
 
-    /** A program connects again, to the same front end, and a write of its former connection was still on its way. */
+    /** The client reconnects to the same front end while a write from its old connection is still in flight. */
     @Test
     void whatAnEarlierConnectionLeftIsRefused() {
         beatBoth(1);

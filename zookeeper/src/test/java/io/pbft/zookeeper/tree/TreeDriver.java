@@ -12,9 +12,9 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 
-/** One replica's tree, asked without a cluster. */
+/** Executes requests on one {@link TreeMachine} without a cluster. */
 public final class TreeDriver {
-    /** A key's public half that any replica takes. */
+    /** A valid public key for sessions that never move. */
     static final Bytes KEY =
             new Ed25519().signer(Bytes.wrap(new byte[32])).publicKey().encoded();
 
@@ -23,7 +23,7 @@ public final class TreeDriver {
     public final TreeMachine machine = new TreeMachine();
     public final State state = new MemoryStateStore(new MemoryStateStore.Disk()).state();
 
-    /** What the last operation emitted. */
+    /** The notice that the last operation emitted. */
     public Optional<Notice> notice = Optional.empty();
 
     public long timeMillis = 1_000_000;
@@ -40,7 +40,7 @@ public final class TreeDriver {
         return machine.query(new Operation(payload, client, seq, timeMillis, Digest.ZERO), state);
     }
 
-    /** The state as a machine sees it, which keeps what was emitted. */
+    /** Wraps the state to capture emitted notices. */
     private final class Heard implements State {
         @Override
         public Optional<Bytes> get(Bytes key) {
@@ -68,7 +68,7 @@ public final class TreeDriver {
         }
     }
 
-    /** Orders a heartbeat of client 0's front end. */
+    /** Executes a heartbeat as cluster client 0. */
     public TreeResult.Written beat(long speaker, long clockMillis) {
         return beat(0, speaker, clockMillis);
     }
@@ -77,14 +77,14 @@ public final class TreeDriver {
         return TreeResult.Written.decode(apply(client, new TreeRequest.Beat(speaker, clockMillis).encode()));
     }
 
-    /** Orders one write, and returns its event. */
+    /** Executes one write and returns its event. */
     public TreeEvent write(int client, long speaker, long session, int turn, List<Id> ids, Write write) {
         SessionWrite asked = new SessionWrite(++number, session, turn, ids, write);
         Bytes result = apply(client, new TreeRequest.Writes(speaker, List.of(asked)).encode());
         return TreeResult.Written.decode(result).events().get(0);
     }
 
-    /** Orders one write in parts, and returns its event as the log has it. */
+    /** Uploads one write in parts and reads its event from the log. */
     TreeEvent writeLarge(long session, Write write) {
         Bytes whole = TreeRequest.encode(new SessionWrite(++number, session, 1, List.of(), write));
         int parts = 0;
@@ -111,7 +111,7 @@ public final class TreeDriver {
                 .session();
     }
 
-    /** The tree as a front end loads it now. */
+    /** Loads the current tree page by page, as a front end does. */
     public Mirror load() {
         List<StateView.Entry> entries = new ArrayList<>();
         Bytes from = Bytes.EMPTY;

@@ -10,7 +10,6 @@ import java.util.Optional;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
 
-/** What front ends read of the log is what was written, from any place on. */
 class TreeLogTest {
     private static final int OPERATIONS = 200;
 
@@ -31,7 +30,7 @@ class TreeLogTest {
         }
     }
 
-    /** The zxids of all events behind {@code after}; and the oldest that the log has. */
+    /** Returns the zxids of all events after {@code after}, and stores the log's oldest zxid in {@code oldest}. */
     private List<Long> read(long after, long[] oldest) {
         List<Long> found = new ArrayList<>();
         LogPages pages = new LogPages(after);
@@ -62,6 +61,6 @@ class TreeLogTest {
             assertThat(found).isEqualTo(expected);
             trimmed += zxids.get(0) < oldest[0] ? 1 : 0;
         }
-        assertThat(trimmed).as("operations behind which the oldest had gone").isBetween(1, OPERATIONS - 1);
+        assertThat(trimmed).as("operations after which the log had been trimmed").isBetween(1, OPERATIONS - 1);
     }
 }

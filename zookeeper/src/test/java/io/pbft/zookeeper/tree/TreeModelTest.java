@@ -10,12 +10,12 @@ import java.util.Random;
 import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
 
-/** Random writes to the tree, each compared with a model of it that is as plain as can be. */
+/** Compares the results of random writes with those of a simple reference model. */
 class TreeModelTest {
     private static final int RUNS = 30;
     private static final int WRITES = 400;
 
-    /** A node of the model: its children are found by their paths. */
+    /** A node of the model. Children are found by scanning the paths. */
     private record Plain(Optional<Bytes> data, int version, int created, long session) {}
 
     private static final class Model {
@@ -35,7 +35,7 @@ class TreeModelTest {
                     .toList();
         }
 
-        /** The new node's path, or an error. */
+        /** Returns the new node's path or an error code. */
         Object create(String path, Optional<Bytes> data, int flags, long session) {
             String parent = path.lastIndexOf('/') == 0 ? "/" : path.substring(0, path.lastIndexOf('/'));
             Plain above = nodes.get(parent);
@@ -93,7 +93,7 @@ class TreeModelTest {
             return set(set.path(), set.data(), set.version());
         }
 
-        /** The errors of the parts. */
+        /** Returns the error code of each part. */
         List<Integer> multi(List<Write> parts, long session) {
             TreeMap<String, Plain> before = new TreeMap<>(nodes);
             List<Integer> errors = new ArrayList<>();
@@ -119,7 +119,7 @@ class TreeModelTest {
         }
     }
 
-    /** As large as a packet of ZooKeeper's may be: it goes up in parts, and stands in several entries. */
+    /** Data of up to 1 MiB is uploaded in parts and stored in several entries. */
     @Test
     void largeDataComesAndGoes() {
         TreeDriver tree = new TreeDriver();
