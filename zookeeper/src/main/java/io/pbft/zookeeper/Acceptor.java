@@ -21,16 +21,16 @@ final class Acceptor {
      * The listen backlog; the operating system may cap it. It is large because all clients of a failed front end
      * reconnect at the same time, and a client that finds the backlog full retries only after one or two seconds.
      */
-    static final int WAITING_MAX = 4_096;
+    static final int BACKLOG = 4_096;
 
-    static final long REST_MILLIS = 500;
+    static final long BACKOFF_MILLIS = 500;
 
-    private static final long TOLD_AGAIN_MILLIS = 60_000;
+    private static final long WARNING_INTERVAL_MILLIS = 60_000;
 
     private static final Logger LOG = LoggerFactory.getLogger(Acceptor.class);
 
     /** The listening socket. Tests replace it to inject failures. */
-    interface Door {
+    interface Listener {
         /** Returns the next pending connection, or null if there is none. */
         @Nullable
         SocketChannel next() throws IOException;
@@ -39,23 +39,23 @@ final class Acceptor {
         void watch(boolean on);
     }
 
-    private final Door door;
-    private boolean rests;
-    private long restsUntilMillis;
-    private boolean told;
-    private long toldMillis;
+    private final Listener source;
+    private boolean paused;
+    private long pausedUntilMillis;
+    private boolean warned;
+    private long warnedMillis;
 
-    Acceptor(Door door) {
-        this.door = door;
+    Acceptor(Listener source) {
+        this.source = source;
     }
 
     /** Binds the channel and registers it with {@code selector}. */
     static Acceptor of(ServerSocketChannel listener, InetSocketAddress address, Selector selector) throws IOException {
         listener.setOption(StandardSocketOptions.SO_REUSEADDR, true);
-        listener.bind(address, WAITING_MAX);
+        listener.bind(address, BACKLOG);
         listener.configureBlocking(false);
         SelectionKey key = listener.register(selector, SelectionKey.OP_ACCEPT);
-        return new Acceptor(new Door() {
+        return new Acceptor(new Listener() {
             @Override
             public @Nullable SocketChannel next() throws IOException {
                 return listener.accept();
@@ -69,9 +69,9 @@ final class Acceptor {
     }
 
     /** Accepts the pending connections, but at most one full backlog, so that connected clients do not starve. */
-    void takeAll(Consumer<SocketChannel> to, long nowMillis) {
-        for (int taken = 0; taken < WAITING_MAX && !rests; taken++) {
-            SocketChannel channel = take(nowMillis);
+    void acceptAll(Consumer<SocketChannel> to, long nowMillis) {
+        for (int accepted = 0; accepted < BACKLOG && !paused; accepted++) {
+            SocketChannel channel = accept(nowMillis);
             if (channel == null) {
                 return;
             }
@@ -79,18 +79,19 @@ final class Acceptor {
         }
     }
 
-    private @Nullable SocketChannel take(long nowMillis) {
+    private @Nullable SocketChannel accept(long nowMillis) {
         try {
-            return door.next();
+            return source.next();
         } catch (IOException e) {
-            rests = true;
-            restsUntilMillis = nowMillis + REST_MILLIS;
-            door.watch(false);
-            if (!told || nowMillis - toldMillis >= TOLD_AGAIN_MILLIS) {
-                told = true;
-                toldMillis = nowMillis;
+            paused = true;
+            pausedUntilMillis = nowMillis + BACKOFF_MILLIS;
+            source.watch(false);
+            if (!warned || nowMillis - warnedMillis >= WARNING_INTERVAL_MILLIS) {
+                warned = true;
+                warnedMillis = nowMillis;
                 LOG.warn(
-                        "Cannot accept new connections: {}. Raise the open file limit (ulimit -n) or start another" + " front end.",
+                        "Cannot accept new connections: {}. Raise the open file limit (ulimit -n) or start another"
+                                + " front end.",
                         e.getMessage());
             }
             return null;
@@ -99,9 +100,9 @@ final class Acceptor {
 
     /** Resumes accepting if the backoff has elapsed. */
     void tick(long nowMillis) {
-        if (rests && nowMillis >= restsUntilMillis) {
-            rests = false;
-            door.watch(true);
+        if (paused && nowMillis >= pausedUntilMillis) {
+            paused = false;
+            source.watch(true);
         }
     }
 }

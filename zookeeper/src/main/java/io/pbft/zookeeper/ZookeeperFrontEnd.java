@@ -73,11 +73,11 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
     private final ServerSocketChannel listener;
     private final Acceptor acceptor;
     private final FrontEnd core;
-    private final ConcurrentLinkedQueue<Runnable> answers = new ConcurrentLinkedQueue<>();
-    private final Map<Long, ProgramSocket> sockets = new HashMap<>();
+    private final ConcurrentLinkedQueue<Runnable> tasks = new ConcurrentLinkedQueue<>();
+    private final Map<Long, ClientSocket> sockets = new HashMap<>();
 
     /** Sockets that need a flush and an updated interest set at the end of this loop iteration. */
-    private final Set<ProgramSocket> touched = new LinkedHashSet<>();
+    private final Set<ClientSocket> dirty = new LinkedHashSet<>();
 
     private final ByteBuffer buffer = ByteBuffer.allocateDirect(READ_BYTES);
     private final AtomicBoolean closed = new AtomicBoolean();
@@ -101,7 +101,9 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
         long speaker = (random.nextLong() & Long.MAX_VALUE) | 1;
         long treeBytesMax = (long) (TREE_SHARE * Runtime.getRuntime().maxMemory());
         core = new FrontEnd(
-                new FrontEnd.Settings(speaker, config.clientId(), treeBytesMax), () -> password(random), new Outside());
+                new FrontEnd.Settings(speaker, config.clientId(), treeBytesMax),
+                () -> password(random),
+                new CoreEffects());
         thread = new Thread(this::run, "pbft-zookeeper");
         thread.setDaemon(true);
     }
@@ -121,11 +123,11 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
 
     /** Subscribes to change notifications, so that the core need not poll for the writes of other front ends. */
     private void follow() {
-        var unused = client.follow(PREFIX.concat(Notice.KEY), Place.NOW, new Changed());
+        var unused = client.follow(PREFIX.concat(Notice.KEY), Place.NOW, new ChangeSubscriber());
     }
 
-    private void later(Runnable work) {
-        answers.add(work);
+    private void enqueue(Runnable work) {
+        tasks.add(work);
         selector.wakeup();
     }
 
@@ -156,7 +158,7 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
                     selected(key);
                 }
                 selector.selectedKeys().clear();
-                for (Runnable answer = answers.poll(); answer != null; answer = answers.poll()) {
+                for (Runnable answer = tasks.poll(); answer != null; answer = tasks.poll()) {
                     answer.run();
                 }
                 acceptor.tick(now());
@@ -171,7 +173,7 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
             LOG.error("The ZooKeeper front end stopped: {}", e.getMessage(), e);
             ended.completeExceptionally(e);
         } finally {
-            sockets.values().forEach(ProgramSocket::close);
+            sockets.values().forEach(ClientSocket::close);
             closeQuietly(listener);
             closeQuietly(selector);
             ended.complete(null);
@@ -196,9 +198,9 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
 
     private void selected(SelectionKey key) throws IOException {
         if (key.isValid() && key.isAcceptable()) {
-            acceptor.takeAll(this::accept, now());
-        } else if (key.attachment() instanceof ProgramSocket socket) {
-            touched.add(socket);
+            acceptor.acceptAll(this::accept, now());
+        } else if (key.attachment() instanceof ClientSocket socket) {
+            dirty.add(socket);
             if (key.isValid() && key.isReadable()) {
                 read(socket);
             }
@@ -208,10 +210,12 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
     private void accept(SocketChannel channel) {
         try {
             if (sockets.size() >= CONNECTIONS_MAX) {
-                LOG.warn("Rejected a connection because the limit of {} is reached. Start another front end.", CONNECTIONS_MAX);
+                LOG.warn(
+                        "Rejected a connection because the limit of {} is reached. Start another front end.",
+                        CONNECTIONS_MAX);
                 channel.close();
             } else {
-                begin(channel);
+                register(channel);
             }
         } catch (IOException e) {
             LOG.debug("Failed to set up an accepted connection: {}", e.getMessage());
@@ -219,20 +223,20 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
         }
     }
 
-    private void begin(SocketChannel channel) throws IOException {
+    private void register(SocketChannel channel) throws IOException {
         channel.configureBlocking(false);
         channel.setOption(StandardSocketOptions.TCP_NODELAY, true);
         InetSocketAddress from = (InetSocketAddress) channel.getRemoteAddress();
         SelectionKey key = channel.register(selector, SelectionKey.OP_READ);
-        ProgramSocket socket = new ProgramSocket(++connections, channel, key);
+        ClientSocket socket = new ClientSocket(++connections, channel, key);
         key.attach(socket);
         sockets.put(socket.number, socket);
         core.connected(socket.number, from.getAddress().getHostAddress(), from.getPort(), now());
     }
 
-    private void read(ProgramSocket socket) {
+    private void read(ClientSocket socket) {
         try {
-            ProgramSocket.Incoming incoming = socket.read(buffer);
+            ClientSocket.Incoming incoming = socket.read(buffer);
             for (byte[] frame : incoming.frames()) {
                 core.received(socket.number, frame, now());
             }
@@ -268,7 +272,7 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
     }
 
     private void flush() {
-        for (ProgramSocket socket : List.copyOf(touched)) {
+        for (ClientSocket socket : List.copyOf(dirty)) {
             try {
                 if (!sockets.containsKey(socket.number)) {
                     continue;
@@ -283,10 +287,10 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
                 drop(socket);
             }
         }
-        touched.clear();
+        dirty.clear();
     }
 
-    private void drop(ProgramSocket socket) {
+    private void drop(ClientSocket socket) {
         if (sockets.remove(socket.number) != null) {
             socket.close();
             core.disconnected(socket.number, now());
@@ -294,86 +298,86 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
     }
 
     /** Performs the core's effects on the sockets and the cluster. */
-    private final class Outside implements Effects {
+    private final class CoreEffects implements Effects {
         @Override
         public void send(long connection, ByteBuffer frame) {
-            ProgramSocket socket = sockets.get(connection);
+            ClientSocket socket = sockets.get(connection);
             if (socket != null) {
                 socket.send(frame);
-                touched.add(socket);
+                dirty.add(socket);
             }
         }
 
         @Override
         public void close(long connection) {
-            ProgramSocket socket = sockets.get(connection);
+            ClientSocket socket = sockets.get(connection);
             if (socket != null) {
                 socket.end();
-                touched.add(socket);
+                dirty.add(socket);
             }
         }
 
         @Override
         public void abort(long connection) {
-            ProgramSocket socket = sockets.remove(connection);
+            ClientSocket socket = sockets.remove(connection);
             if (socket != null) {
                 socket.close();
             }
         }
 
         @Override
-        public void order(long question, Bytes operation) {
-            answer(question, client.submit(PREFIX.concat(operation), DEADLINE));
+        public void order(long requestId, Bytes operation) {
+            answer(requestId, client.submit(PREFIX.concat(operation), DEADLINE));
         }
 
         @Override
-        public void read(long question, Bytes operation, boolean upToDate) {
+        public void read(long requestId, Bytes operation, boolean upToDate) {
             ReadMode mode = upToDate ? ReadMode.FAST : ReadMode.STALE;
-            answer(question, client.read(PREFIX.concat(operation), mode, DEADLINE));
+            answer(requestId, client.read(PREFIX.concat(operation), mode, DEADLINE));
         }
 
-        private void answer(long question, CompletableFuture<Reply> reply) {
+        private void answer(long requestId, CompletableFuture<Reply> reply) {
             var unused = reply.handle((done, failure) -> {
-                later(() -> take(question, done, failure));
-                return question;
+                enqueue(() -> complete(requestId, done, failure));
+                return requestId;
             });
         }
 
-        private void take(long question, @Nullable Reply done, @Nullable Throwable failure) {
+        private void complete(long requestId, @Nullable Reply done, @Nullable Throwable failure) {
             if (done != null) {
-                core.answered(question, done.result(), now());
+                core.answered(requestId, done.result(), now());
             } else {
-                core.failed(question, String.valueOf(failure == null ? "" : failure.getMessage()), now());
+                core.failed(requestId, String.valueOf(failure == null ? "" : failure.getMessage()), now());
             }
         }
 
         @Override
-        public void note(String what) {
-            LOG.info("{}", what);
+        public void note(String message) {
+            LOG.info("{}", message);
         }
     }
 
     /** Forwards change notifications from the cluster client's thread to the front end's thread. */
-    private final class Changed implements Follower<Emitted> {
-        private boolean begun;
+    private final class ChangeSubscriber implements Follower<Emitted> {
+        private boolean subscribed;
 
         @Override
         public void onEvents(List<Emitted> events) {
-            later(() -> events.forEach(event -> core.changed(Notice.decode(event.body()))));
+            enqueue(() -> events.forEach(event -> core.changed(Notice.decode(event.body()))));
         }
 
         @Override
         public void onQuiet(Place place, Instant asOf) {
-            if (!begun) {
-                begun = true;
-                later(() -> core.told(true));
+            if (!subscribed) {
+                subscribed = true;
+                enqueue(() -> core.setNotifications(true));
             }
         }
 
         @Override
-        public void onEnd(PbftException why) {
-            later(() -> core.told(false));
-            if (why instanceof EventsEndedException ended && ended.reason() == EventsEndedException.Reason.GONE) {
+        public void onEnd(PbftException cause) {
+            enqueue(() -> core.setNotifications(false));
+            if (cause instanceof EventsEndedException ended && ended.reason() == EventsEndedException.Reason.GONE) {
                 follow();
             }
         }

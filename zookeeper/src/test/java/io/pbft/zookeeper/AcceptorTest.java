@@ -19,44 +19,44 @@ import org.junit.jupiter.api.Test;
 
 class AcceptorTest {
     /** More than Java's default backlog of 50. */
-    private static final int PROGRAMS = 120;
+    private static final int CLIENTS = 120;
 
     /** If the backlog is full, a connection attempt hangs instead of failing. */
-    private static final int NEVER_MILLIS = 20_000;
+    private static final int CONNECT_TIMEOUT_MILLIS = 20_000;
 
     @Test
-    void allOfThemConnectBeforeTheFirstIsTaken() throws Exception {
-        Deque<Socket> programs = new ArrayDeque<>();
+    void backlogHoldsABurstOfConnections() throws Exception {
+        Deque<Socket> clients = new ArrayDeque<>();
         try (ServerSocketChannel listener = ServerSocketChannel.open();
                 Selector selector = Selector.open()) {
             Acceptor acceptor =
                     Acceptor.of(listener, new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), selector);
-            for (int i = 0; i < PROGRAMS; i++) {
-                programs.push(new Socket());
-                programs.element().connect(listener.getLocalAddress(), NEVER_MILLIS);
+            for (int i = 0; i < CLIENTS; i++) {
+                clients.push(new Socket());
+                clients.element().connect(listener.getLocalAddress(), CONNECT_TIMEOUT_MILLIS);
             }
-            List<SocketChannel> taken = new ArrayList<>();
-            acceptor.takeAll(taken::add, 0);
-            assertThat(taken).hasSize(PROGRAMS);
-            for (SocketChannel channel : taken) {
+            List<SocketChannel> accepted = new ArrayList<>();
+            acceptor.acceptAll(accepted::add, 0);
+            assertThat(accepted).hasSize(CLIENTS);
+            for (SocketChannel channel : accepted) {
                 channel.close();
             }
         } finally {
-            for (Socket program : programs) {
-                program.close();
+            for (Socket client : clients) {
+                client.close();
             }
         }
     }
 
     @Test
-    void whereNoneCanBeTakenItRestsAndGoesOn() throws Exception {
+    void backsOffAfterAcceptFailureAndResumes() throws Exception {
         List<Boolean> watched = new ArrayList<>();
-        AtomicInteger asked = new AtomicInteger();
+        AtomicInteger attempts = new AtomicInteger();
         AtomicBoolean full = new AtomicBoolean(true);
-        Acceptor acceptor = new Acceptor(new Acceptor.Door() {
+        Acceptor acceptor = new Acceptor(new Acceptor.Listener() {
             @Override
             public SocketChannel next() throws IOException {
-                asked.incrementAndGet();
+                attempts.incrementAndGet();
                 if (full.get()) {
                     throw new IOException("Too many open files");
                 }
@@ -68,15 +68,15 @@ class AcceptorTest {
                 watched.add(on);
             }
         });
-        acceptor.takeAll(channel -> {}, 0);
-        acceptor.tick(Acceptor.REST_MILLIS - 1);
-        acceptor.takeAll(channel -> {}, Acceptor.REST_MILLIS - 1);
-        assertThat(asked).hasValue(1);
+        acceptor.acceptAll(channel -> {}, 0);
+        acceptor.tick(Acceptor.BACKOFF_MILLIS - 1);
+        acceptor.acceptAll(channel -> {}, Acceptor.BACKOFF_MILLIS - 1);
+        assertThat(attempts).hasValue(1);
         assertThat(watched).containsExactly(false);
         full.set(false);
-        acceptor.tick(Acceptor.REST_MILLIS);
-        acceptor.takeAll(channel -> {}, Acceptor.REST_MILLIS);
-        assertThat(asked).hasValue(2);
+        acceptor.tick(Acceptor.BACKOFF_MILLIS);
+        acceptor.acceptAll(channel -> {}, Acceptor.BACKOFF_MILLIS);
+        assertThat(attempts).hasValue(2);
         assertThat(watched).containsExactly(false, true);
     }
 }

@@ -13,7 +13,7 @@ import java.util.Optional;
  * @param session the session to resume, or 0 to create a session
  * @param readOnly whether the request contained the read-only flag, which old clients omit
  */
-record ConnectRequest(long seen, int timeoutMillis, long session, Bytes password, boolean readOnly) {
+record ConnectRequest(long lastZxidSeen, int timeoutMillis, long session, Bytes password, boolean readOnly) {
     static final int TIMEOUT_MILLIS_MIN = 4_000;
     static final int TIMEOUT_MILLIS_MAX = 40_000;
 
@@ -21,15 +21,15 @@ record ConnectRequest(long seen, int timeoutMillis, long session, Bytes password
     static ConnectRequest read(byte[] frame) {
         JuteReader in = new JuteReader(frame);
         in.i32();
-        long seen = in.i64();
+        long lastZxidSeen = in.i64();
         int timeout = Math.max(TIMEOUT_MILLIS_MIN, Math.min(TIMEOUT_MILLIS_MAX, in.i32()));
         long session = in.i64();
         Optional<Bytes> password = in.buffer();
-        return new ConnectRequest(seen, timeout, session, password.orElse(Bytes.EMPTY), in.remaining() > 0);
+        return new ConnectRequest(lastZxidSeen, timeout, session, password.orElse(Bytes.EMPTY), in.remaining() > 0);
     }
 
     ConnectRequest withPassword(Bytes other) {
-        return new ConnectRequest(seen, timeoutMillis, session, other, readOnly);
+        return new ConnectRequest(lastZxidSeen, timeoutMillis, session, other, readOnly);
     }
 
     static Bytes noPassword() {

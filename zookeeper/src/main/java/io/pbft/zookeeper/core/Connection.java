@@ -68,7 +68,7 @@ final class Connection {
     final List<Id> ids = new ArrayList<>();
 
     /** Whether the connect request has been processed. */
-    boolean greeted;
+    boolean connectReceived;
 
     /** The session ID, or 0 until the session is established. */
     long session;

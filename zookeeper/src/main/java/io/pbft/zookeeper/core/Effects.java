@@ -20,15 +20,15 @@ public interface Effects {
      *
      * @param requestId identifies the operation in those calls
      */
-    void order(long question, Bytes operation);
+    void order(long requestId, Bytes operation);
 
     /**
      * Sends a query that is not ordered. The outcome arrives in the same way as for {@link #order}.
      *
      * @param upToDate whether the result must reflect every write that completed before this call
      */
-    void read(long question, Bytes operation, boolean upToDate);
+    void read(long requestId, Bytes operation, boolean upToDate);
 
     /** Logs a message for the operator. */
-    void note(String what);
+    void note(String message);
 }

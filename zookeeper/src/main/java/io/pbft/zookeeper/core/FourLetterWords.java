@@ -10,11 +10,11 @@ import org.jspecify.annotations.Nullable;
  * Formats the responses to ZooKeeper's four-letter monitoring commands. Tools parse these responses, so they must keep
  * ZooKeeper's layout.
  *
- * @param programs null while the front end is not serving
+ * @param handler null while the front end is not serving
  * @param client the front end's client ID in the cluster
  */
 record FourLetterWords(
-        @Nullable Programs programs,
+        @Nullable ClientHandler handler,
         Collection<Connection> connections,
         Traffic total,
         ProcessInfo process,
@@ -31,14 +31,14 @@ record FourLetterWords(
         return switch (word) {
             // Liveness probes use ruok. If it depended on the cluster, an outage would restart every front end.
             case "ruok" -> "imok";
-            case "isro" -> programs == null ? "null" : "rw";
+            case "isro" -> handler == null ? "null" : "rw";
             case "envi" -> "Environment:\nzookeeper.version=" + VERSION + "\n";
-            case "srvr", "stat", "cons", "mntr", "conf" -> programs == null ? NOT_SERVING : report(word, programs);
+            case "srvr", "stat", "cons", "mntr", "conf" -> handler == null ? NOT_SERVING : report(word, handler);
             default -> word + " is not executed because it is not in the whitelist.\n";
         };
     }
 
-    private String report(String word, Programs serving) {
+    private String report(String word, ClientHandler serving) {
         return switch (word) {
             case "srvr" -> "Zookeeper version: " + VERSION + "\n" + server(serving);
             case "stat" -> "Zookeeper version: " + VERSION + "\nClients:\n" + clients(false) + server(serving);
@@ -48,7 +48,7 @@ record FourLetterWords(
         };
     }
 
-    private String server(Programs serving) {
+    private String server(ClientHandler serving) {
         return "Latency min/avg/max: " + total.minLatency + "/" + total.averageLatency() + "/" + total.maxLatency
                 + "\nReceived: " + total.received
                 + "\nSent: " + total.sent
@@ -89,7 +89,7 @@ record FourLetterWords(
                 + ",maxlat=" + traffic.maxLatency;
     }
 
-    private String metrics(Programs serving) {
+    private String metrics(ClientHandler serving) {
         Mirror mirror = serving.mirror();
         Map<String, Number> metrics = new TreeMap<>();
         metrics.put("avg_latency", total.averageLatency());

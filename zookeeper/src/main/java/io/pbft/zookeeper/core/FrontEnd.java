@@ -26,10 +26,10 @@ import org.jspecify.annotations.Nullable;
  */
 public final class FrontEnd {
     /** The interval for polling the event log if the cluster provides no change notifications. */
-    private static final int LOOK_MILLIS = 20;
+    private static final int POLL_MILLIS = 20;
 
     private static final int RETRY_MILLIS = 1_000;
-    private static final int SILENT_MILLIS = 500;
+    private static final int TIMEOUT_CHECK_MILLIS = 500;
 
     /**
      * The identity and memory limit of a front end.
@@ -45,7 +45,8 @@ public final class FrontEnd {
         private static final long serialVersionUID = 1L;
 
         TreeTooLarge(long bytesMax) {
-            super("The tree exceeds this front end's memory limit of " + (bytesMax >> 20) + " MiB. Restart it with a larger Java heap, for example -Xmx2g.");
+            super("The tree exceeds this front end's memory limit of " + (bytesMax >> 20)
+                    + " MiB. Restart it with a larger Java heap, for example -Xmx2g.");
         }
     }
 
@@ -65,35 +66,35 @@ public final class FrontEnd {
     /**
      * An operation that is in flight to the replicas. If it is a sync, it lists the client requests that wait for it.
      */
-    private record Question(Kind kind, List<Request> syncs) {}
+    private record Pending(Kind kind, List<Request> syncs) {}
 
     private final Settings settings;
     private final Secrets secrets;
     private final Effects effects;
-    private final Gate gate;
-    private final Feed feed = new Feed(this::ask);
+    private final OutputGate gate;
+    private final EventFeed feed = new EventFeed(this::query);
     private final Lease lease = new Lease();
     private final WriteQueue writes;
     private final TreeMap<Long, Connection> connections = new TreeMap<>();
-    private final TreeMap<Long, Question> questions = new TreeMap<>();
+    private final TreeMap<Long, Pending> inFlight = new TreeMap<>();
     private final Traffic traffic = new Traffic();
     private long sweptMillis = Long.MIN_VALUE / 2;
-    private long question;
+    private long lastRequestId;
     private long number;
     private int speakers = 1;
-    private boolean told;
-    private long lookedMillis = Long.MIN_VALUE / 2;
-    private long silentMillis = Long.MIN_VALUE / 2;
+    private boolean notifications;
+    private long polledMillis = Long.MIN_VALUE / 2;
+    private long sessionsCheckedMillis = Long.MIN_VALUE / 2;
     private String lastFailure = "";
 
     /** Null while the tree is being loaded. */
-    private @Nullable Programs programs;
+    private @Nullable ClientHandler clients;
 
     public FrontEnd(Settings settings, Secrets secrets, Effects effects) {
         this.settings = settings;
         this.secrets = secrets;
         this.effects = effects;
-        this.gate = new Gate(effects);
+        this.gate = new OutputGate(effects);
         this.writes = new WriteQueue(settings.speaker());
     }
 
@@ -104,9 +105,9 @@ public final class FrontEnd {
 
     public void disconnected(long connection, long nowMillis) {
         Connection gone = connections.remove(connection);
-        if (gone != null && programs != null) {
-            programs.now(nowMillis);
-            programs.disconnected(gone);
+        if (gone != null && clients != null) {
+            clients.now(nowMillis);
+            clients.disconnected(gone);
         }
     }
 
@@ -122,9 +123,9 @@ public final class FrontEnd {
         }
         from.traffic.received++;
         traffic.received++;
-        openOrClose(nowMillis);
-        if (gate.isOpen() && programs != null) {
-            programs.received(from, frame);
+        updateGate(nowMillis);
+        if (gate.isOpen() && clients != null) {
+            clients.received(from, frame);
         } else {
             from.inbox.add(frame);
         }
@@ -137,13 +138,13 @@ public final class FrontEnd {
     }
 
     /** Processes the result of an operation or query. */
-    public void answered(long asked, Bytes result, long nowMillis) {
-        Question was = questions.remove(asked);
-        if (was == null) {
+    public void answered(long requestId, Bytes result, long nowMillis) {
+        Pending pending = inFlight.remove(requestId);
+        if (pending == null) {
             return;
         }
-        openOrClose(nowMillis);
-        switch (was.kind()) {
+        updateGate(nowMillis);
+        switch (pending.kind()) {
             case WRITES -> {
                 writes.done();
                 feed.written(TreeResult.Written.decode(result));
@@ -159,56 +160,56 @@ public final class FrontEnd {
             }
             case PAGE -> {
                 if (!feed.page(TreeResult.Page.decode(result))) {
-                    beginAnew(nowMillis);
+                    reload(nowMillis);
                 }
             }
             case SYNC -> {
                 long zxid = TreeResult.Page.decode(result).zxid();
-                feed.heardOf(zxid);
-                was.syncs().forEach(request -> request.zxid = zxid);
+                feed.observe(zxid);
+                pending.syncs().forEach(request -> request.zxid = zxid);
             }
         }
     }
 
     /** Sets whether {@link #changed} is called for every change. If it is not, the front end polls the replicas. */
-    public void told(boolean byEvents) {
-        told = byEvents;
-        if (byEvents) {
+    public void setNotifications(boolean available) {
+        notifications = available;
+        if (available) {
             // The subscription does not cover changes from before it started.
-            feed.look();
+            feed.poll();
         }
     }
 
     /** Processes a change notification from the cluster. */
     public void changed(Notice notice) {
         if (notice.speaker() != settings.speaker()) {
-            feed.heardOf(notice.zxid());
+            feed.observe(notice.zxid());
         }
     }
 
     /** Processes the permanent failure of an operation or query. The operation may or may not have been executed. */
-    public void failed(long asked, String why, long nowMillis) {
-        Question was = questions.remove(asked);
-        if (was == null) {
+    public void failed(long requestId, String reason, long nowMillis) {
+        Pending pending = inFlight.remove(requestId);
+        if (pending == null) {
             return;
         }
-        openOrClose(nowMillis);
-        if (!why.equals(lastFailure)) {
-            effects.note("A request to the cluster failed:  " + why);
-            lastFailure = why;
+        updateGate(nowMillis);
+        if (!reason.equals(lastFailure)) {
+            effects.note("A request to the cluster failed: " + reason);
+            lastFailure = reason;
         }
-        switch (was.kind()) {
+        switch (pending.kind()) {
             case WRITES -> {
                 List<SessionWrite> lost = writes.failed();
-                if (programs != null) {
-                    programs.unknown(lost);
+                if (clients != null) {
+                    clients.outcomeUnknown(lost);
                 }
             }
             case BEAT -> lease.failed();
             case PAGE -> feed.failed();
             case SYNC -> {
-                if (programs != null) {
-                    programs.failed(was.syncs());
+                if (clients != null) {
+                    clients.failed(pending.syncs());
                 }
             }
         }
@@ -216,21 +217,21 @@ public final class FrontEnd {
 
     /** Runs the timers. Call it every few milliseconds. */
     public void tick(long nowMillis) {
-        openOrClose(nowMillis);
+        updateGate(nowMillis);
         if (lease.isDue(nowMillis)) {
             lease.sent(nowMillis);
             order(Kind.BEAT, new TreeRequest.Beat(settings.speaker(), nowMillis));
         }
-        long pause = feed.isStalled() ? RETRY_MILLIS : LOOK_MILLIS;
-        if (((speakers > 1 && !told) || feed.isStalled()) && nowMillis - lookedMillis >= pause) {
-            lookedMillis = nowMillis;
-            feed.look();
+        long pause = feed.isStalled() ? RETRY_MILLIS : POLL_MILLIS;
+        if (((speakers > 1 && !notifications) || feed.isStalled()) && nowMillis - polledMillis >= pause) {
+            polledMillis = nowMillis;
+            feed.poll();
         }
-        if (gate.isOpen() && programs != null && nowMillis - silentMillis >= SILENT_MILLIS) {
-            silentMillis = nowMillis;
-            programs.endSilent();
+        if (gate.isOpen() && clients != null && nowMillis - sessionsCheckedMillis >= TIMEOUT_CHECK_MILLIS) {
+            sessionsCheckedMillis = nowMillis;
+            clients.expireIdleSessions();
         }
-        if (nowMillis - sweptMillis >= SILENT_MILLIS) {
+        if (nowMillis - sweptMillis >= TIMEOUT_CHECK_MILLIS) {
             sweptMillis = nowMillis;
             abortOverdue(nowMillis);
         }
@@ -252,36 +253,36 @@ public final class FrontEnd {
      * @throws TreeTooLarge if the tree exceeds the memory limit, in which case the front end must stop
      */
     public void settle(long nowMillis) {
-        if (Math.max(feed.bytes(), programs == null ? 0 : programs.mirror().bytes()) > settings.treeBytesMax()) {
+        if (Math.max(feed.bytes(), clients == null ? 0 : clients.mirror().bytes()) > settings.treeBytesMax()) {
             throw new TreeTooLarge(settings.treeBytesMax());
         }
         Optional<TreeEvent> event = feed.next();
-        if (programs == null && feed.isLoaded()) {
-            begin(nowMillis);
+        if (clients == null && feed.isLoaded()) {
+            startServing(nowMillis);
             event = feed.next();
         }
-        if (programs == null) {
+        if (clients == null) {
             return;
         }
         while (event.isPresent()) {
-            programs.apply(event.get());
+            clients.apply(event.get());
             event = feed.next();
         }
-        lease.reached(feed.place());
-        openOrClose(nowMillis);
-        programs.answerSyncs();
-        List<Request> syncs = programs.takeSyncs();
+        lease.reached(feed.position());
+        updateGate(nowMillis);
+        clients.answerSyncs();
+        List<Request> syncs = clients.takeSyncs();
         if (!syncs.isEmpty()) {
-            long asked = ask(new Question(Kind.SYNC, syncs));
-            effects.read(asked, new TreeRequest.Log(Long.MAX_VALUE, 0).encode(), true);
+            long requestId = register(new Pending(Kind.SYNC, syncs));
+            effects.read(requestId, new TreeRequest.Log(Long.MAX_VALUE, 0).encode(), true);
         }
         writes.next().ifPresent(next -> order(Kind.WRITES, next));
     }
 
-    private void begin(long nowMillis) {
+    private void startServing(long nowMillis) {
         Mirror mirror = new Mirror(feed.takeEntries());
-        programs = new Programs(
-                settings, secrets, gate, writes, connections, traffic, mirror, number, feed.place(), nowMillis);
+        clients = new ClientHandler(
+                settings, secrets, gate, writes, connections, traffic, mirror, number, feed.position(), nowMillis);
         effects.note("Loaded the tree with " + mirror.nodes() + " nodes and " + mirror.sessions() + " sessions");
     }
 
@@ -289,12 +290,12 @@ public final class FrontEnd {
      * Reloads the tree after events were missed. Watches and replies depend on those events, so all connections are
      * closed. Clients then reconnect, resume their sessions and restore their watches.
      */
-    private void beginAnew(long nowMillis) {
+    private void reload(long nowMillis) {
         effects.note("Reloading the tree because this front end fell too far behind the cluster");
-        if (programs != null) {
-            number = programs.lastNumber();
+        if (clients != null) {
+            number = clients.lastNumber();
         }
-        programs = null;
+        clients = null;
         gate.set(false);
         for (Connection connection : connections.values()) {
             connection.beginClosing(nowMillis);
@@ -307,56 +308,56 @@ public final class FrontEnd {
      * Opens or closes the gate according to the lease. When it opens, processes the frames that arrived in the
      * meantime.
      */
-    private void openOrClose(long nowMillis) {
-        if (programs == null) {
+    private void updateGate(long nowMillis) {
+        if (clients == null) {
             return;
         }
-        programs.now(nowMillis);
+        clients.now(nowMillis);
         boolean opens = lease.holds(nowMillis) && !gate.isOpen();
         gate.set(lease.holds(nowMillis));
         if (opens) {
-            programs.forgive();
+            clients.resetSessionTimers();
             for (Connection connection : new ArrayList<>(connections.values())) {
-                boolean waits = connection.greeted && connection.session == 0;
+                boolean waits = connection.connectReceived && connection.session == 0;
                 List<byte[]> frames = waits ? List.of() : List.copyOf(connection.inbox);
                 if (!waits) {
                     connection.inbox.clear();
                 }
                 for (byte[] frame : frames) {
-                    programs.received(connection, frame);
+                    clients.received(connection, frame);
                 }
             }
         }
     }
 
     /** Returns the zxid of the last applied event. */
-    long place() {
-        return feed.place();
+    long position() {
+        return feed.position();
     }
 
-    private void ask(TreeRequest request) {
-        effects.read(ask(new Question(Kind.PAGE, List.of())), request.encode(), false);
+    private void query(TreeRequest request) {
+        effects.read(register(new Pending(Kind.PAGE, List.of())), request.encode(), false);
     }
 
     private void order(Kind kind, TreeRequest request) {
-        effects.order(ask(new Question(kind, List.of())), request.encode());
+        effects.order(register(new Pending(kind, List.of())), request.encode());
     }
 
-    private long ask(Question asked) {
-        questions.put(++question, asked);
-        return question;
+    private long register(Pending pending) {
+        inFlight.put(++lastRequestId, pending);
+        return lastRequestId;
     }
 
     /** Returns the response to a four-letter command. */
     public String word(String word, ProcessInfo process, long nowMillis) {
-        openOrClose(nowMillis);
+        updateGate(nowMillis);
         return new FourLetterWords(
-                        gate.isOpen() ? programs : null,
+                        gate.isOpen() ? clients : null,
                         connections.values(),
                         traffic,
                         process,
                         settings.client(),
-                        feed.place(),
+                        feed.position(),
                         writes.size(),
                         nowMillis)
                 .answer(word);

@@ -17,19 +17,19 @@ import java.util.TreeSet;
 /** Serves reads from the mirror, and requests that manage watches. Not thread-safe. */
 final class ReadRequests {
     /** Notifies a client of a change that happened while it was disconnected. */
-    interface Teller {
-        void tell(Connection connection, int type, String path);
+    interface Notifier {
+        void send(Connection connection, int type, String path);
     }
 
     private final Mirror mirror;
     private final Watches watches;
-    private final Teller teller;
+    private final Notifier notifier;
     private final int client;
 
-    ReadRequests(Mirror mirror, Watches watches, Teller teller, int client) {
+    ReadRequests(Mirror mirror, Watches watches, Notifier notifier, int client) {
         this.mirror = mirror;
         this.watches = watches;
-        this.teller = teller;
+        this.notifier = notifier;
         this.client = client;
     }
 
@@ -102,8 +102,8 @@ final class ReadRequests {
         connection.caller(client).require(perms, node.acl());
     }
 
-    private static void requireWatch(boolean there) {
-        if (!there) {
+    private static void requireWatch(boolean found) {
+        if (!found) {
             throw new TreeError(Errors.NO_WATCHER);
         }
     }
@@ -127,7 +127,7 @@ final class ReadRequests {
         out.buffer(mirror.data(path)).stat(node);
     }
 
-    private void getChildren(Connection connection, JuteReader in, JuteWriter out, boolean numbers) {
+    private void getChildren(Connection connection, JuteReader in, JuteWriter out, boolean withStat) {
         String path = in.string();
         Node node = mirror.node(path);
         require(connection, node, Acl.READ);
@@ -135,7 +135,7 @@ final class ReadRequests {
             watches.add(connection.number, path, Watches.CHILDREN);
         }
         out.strings(mirror.children(path));
-        if (numbers) {
+        if (withStat) {
             out.stat(node);
         }
     }
@@ -223,29 +223,38 @@ final class ReadRequests {
         for (String path : in.strings()) {
             Optional<Node> node = mirror.find(path);
             boolean same = node.isPresent() && node.get().mzxid() <= seen;
-            watchOrTell(connection, path, Watches.DATA, same, node.isPresent() ? Changes.DATA : Changes.DELETED);
+            restoreOrFire(
+                    connection,
+                    path,
+                    Watches.DATA,
+                    same,
+                    node.isPresent() ? WatchNotifier.DATA : WatchNotifier.DELETED);
         }
         for (String path : in.strings()) {
             boolean same = mirror.find(path).isEmpty();
-            watchOrTell(connection, path, Watches.DATA, same, Changes.CREATED);
+            restoreOrFire(connection, path, Watches.DATA, same, WatchNotifier.CREATED);
         }
         for (String path : in.strings()) {
             Optional<Node> node = mirror.find(path);
             boolean same = node.isPresent() && node.get().pzxid() <= seen;
-            watchOrTell(
-                    connection, path, Watches.CHILDREN, same, node.isPresent() ? Changes.CHILDREN : Changes.DELETED);
+            restoreOrFire(
+                    connection,
+                    path,
+                    Watches.CHILDREN,
+                    same,
+                    node.isPresent() ? WatchNotifier.CHILDREN : WatchNotifier.DELETED);
         }
-        Collection<String> lasting = persistent ? in.strings() : new TreeSet<>();
-        lasting.forEach(path -> watches.add(connection.number, path, Watches.PERSISTENT));
+        Collection<String> persistentPaths = persistent ? in.strings() : new TreeSet<>();
+        persistentPaths.forEach(path -> watches.add(connection.number, path, Watches.PERSISTENT));
         Collection<String> recursive = persistent ? in.strings() : new TreeSet<>();
         recursive.forEach(path -> watches.add(connection.number, path, Watches.RECURSIVE));
     }
 
-    private void watchOrTell(Connection connection, String path, int kind, boolean same, int change) {
+    private void restoreOrFire(Connection connection, String path, int kind, boolean same, int change) {
         if (same) {
             watches.add(connection.number, path, kind);
         } else {
-            teller.tell(connection, change, path);
+            notifier.send(connection, change, path);
         }
     }
 }

@@ -32,7 +32,7 @@ final class Replies {
     /**
      * @param readOnly whether the request contained the read-only flag, in which case the response must contain it too
      */
-    static ByteBuffer greeting(int timeoutMillis, long session, Bytes password, boolean readOnly) {
+    static ByteBuffer connectResponse(int timeoutMillis, long session, Bytes password, boolean readOnly) {
         JuteWriter out = new JuteWriter().i32(0).i32(timeoutMillis).i64(session).buffer(Optional.of(password));
         return (readOnly ? out.bool(false) : out).frame();
     }

@@ -50,12 +50,12 @@ final class Watches {
 
     /** Returns the connections to notify of a creation or data change, and removes the one-time watches that fire. */
     SortedSet<Long> changed(String path) {
-        return take(path, DATA);
+        return trigger(path, DATA);
     }
 
     /** Returns the connections to notify of a deletion, and removes the one-time watches that fire. */
     SortedSet<Long> deleted(String path) {
-        return take(path, DATA | CHILDREN);
+        return trigger(path, DATA | CHILDREN);
     }
 
     /**
@@ -63,33 +63,33 @@ final class Watches {
      * watches do not fire, because they receive the child's own event.
      */
     SortedSet<Long> childrenChanged(String path) {
-        SortedSet<Long> told = new TreeSet<>();
+        SortedSet<Long> notified = new TreeSet<>();
         for (Map.Entry<Long, Integer> entry : watchers(path)) {
             if ((entry.getValue() & (CHILDREN | PERSISTENT)) != 0) {
-                told.add(entry.getKey());
+                notified.add(entry.getKey());
                 set(entry.getKey(), path, entry.getValue() & ~CHILDREN);
             }
         }
-        return told;
+        return notified;
     }
 
-    private SortedSet<Long> take(String path, int once) {
-        SortedSet<Long> told = new TreeSet<>();
+    private SortedSet<Long> trigger(String path, int once) {
+        SortedSet<Long> notified = new TreeSet<>();
         for (Map.Entry<Long, Integer> entry : watchers(path)) {
             if ((entry.getValue() & (once | PERSISTENT | RECURSIVE)) != 0) {
-                told.add(entry.getKey());
+                notified.add(entry.getKey());
                 set(entry.getKey(), path, entry.getValue() & ~once);
             }
         }
-        for (String above = path; recursive > 0 && above.length() > 1; ) {
-            above = above.substring(0, Math.max(1, above.lastIndexOf('/')));
-            for (Map.Entry<Long, Integer> entry : watchers(above)) {
+        for (String ancestor = path; recursive > 0 && ancestor.length() > 1; ) {
+            ancestor = ancestor.substring(0, Math.max(1, ancestor.lastIndexOf('/')));
+            for (Map.Entry<Long, Integer> entry : watchers(ancestor)) {
                 if ((entry.getValue() & RECURSIVE) != 0) {
-                    told.add(entry.getKey());
+                    notified.add(entry.getKey());
                 }
             }
         }
-        return told;
+        return notified;
     }
 
     private List<Map.Entry<Long, Integer>> watchers(String path) {

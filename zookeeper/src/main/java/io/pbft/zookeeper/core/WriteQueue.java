@@ -45,13 +45,13 @@ final class WriteQueue {
             return Optional.of(nextPart(waiting.element().write()));
         }
         List<SessionWrite> writes = new ArrayList<>();
-        int room = TreeRequest.WRITE_BYTES_MAX;
+        int capacity = TreeRequest.WRITE_BYTES_MAX;
         while (!waiting.isEmpty()
                 && writes.size() < TreeRequest.WRITES_MAX
-                && waiting.element().bytes() <= room) {
+                && waiting.element().bytes() <= capacity) {
             Waiting first = waiting.remove();
             writes.add(first.write());
-            room -= first.bytes();
+            capacity -= first.bytes();
         }
         outstanding = writes;
         return Optional.of(new TreeRequest.Writes(speaker, writes));
@@ -69,11 +69,11 @@ final class WriteQueue {
         }
         TreeRequest whole = new TreeRequest.Whole(speaker, parts);
         outstanding = List.of(waiting.remove().write());
-        forgetLarge();
+        resetUpload();
         return whole;
     }
 
-    private void forgetLarge() {
+    private void resetUpload() {
         large = Bytes.EMPTY;
         parts = 0;
     }
@@ -89,7 +89,7 @@ final class WriteQueue {
         List<SessionWrite> lost = outstanding;
         if (partOutstanding) {
             lost = List.of(waiting.remove().write());
-            forgetLarge();
+            resetUpload();
         }
         done();
         return lost;

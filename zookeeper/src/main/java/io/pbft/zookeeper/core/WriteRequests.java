@@ -46,8 +46,8 @@ final class WriteRequests {
         };
     }
 
-    private static Write create(int opcode, JuteReader in, boolean lives) {
-        return new Write.Create(opcode, in.string(), in.buffer(), in.acl(), in.i32(), lives ? in.i64() : -1);
+    private static Write create(int opcode, JuteReader in, boolean hasTtl) {
+        return new Write.Create(opcode, in.string(), in.buffer(), in.acl(), in.i32(), hasTtl ? in.i64() : -1);
     }
 
     private static Write multi(JuteReader in) {
@@ -92,10 +92,10 @@ final class WriteRequests {
         if (outcome.opcode() == Write.CREATE || outcome.opcode() == Write.CREATE_2) {
             out.string(outcome.path());
         }
-        boolean numbers = outcome.opcode() == Write.CREATE_2
+        boolean withStat = outcome.opcode() == Write.CREATE_2
                 || outcome.opcode() == Write.SET_DATA
                 || outcome.opcode() == Write.SET_ACL;
-        if (numbers) {
+        if (withStat) {
             out.stat(outcome.node().orElseGet(() -> mirror.node(outcome.path())));
         }
     }

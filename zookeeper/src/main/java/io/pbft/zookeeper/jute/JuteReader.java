@@ -20,8 +20,8 @@ public final class JuteReader {
     public static final class Malformed extends RuntimeException {
         private static final long serialVersionUID = 1L;
 
-        Malformed(String what) {
-            super(what, null, false, false);
+        Malformed(String message) {
+            super(message, null, false, false);
         }
     }
 
@@ -37,12 +37,12 @@ public final class JuteReader {
     }
 
     public boolean bool() {
-        need(1);
+        require(1);
         return source[position++] != 0;
     }
 
     public int i32() {
-        need(Integer.BYTES);
+        require(Integer.BYTES);
         int value = 0;
         for (int i = 0; i < Integer.BYTES; i++) {
             value = (value << Byte.SIZE) | (source[position++] & 0xff);
@@ -68,7 +68,7 @@ public final class JuteReader {
         if (length < 0) {
             return Optional.empty();
         }
-        need(length);
+        require(length);
         Bytes content = Bytes.wrap(Arrays.copyOfRange(source, position, position + length));
         position += length;
         return Optional.of(content);
@@ -101,7 +101,7 @@ public final class JuteReader {
         return Math.max(0, length);
     }
 
-    private void need(int bytes) {
+    private void require(int bytes) {
         if (remaining() < bytes) {
             throw new Malformed("expected " + bytes + " more bytes, but found " + remaining());
         }

@@ -34,14 +34,14 @@ public final class JuteWriter {
 
     @CanIgnoreReturnValue
     public JuteWriter bool(boolean value) {
-        room(1);
+        ensureCapacity(1);
         buffer[size++] = (byte) (value ? 1 : 0);
         return this;
     }
 
     @CanIgnoreReturnValue
     public JuteWriter i32(int value) {
-        room(Integer.BYTES);
+        ensureCapacity(Integer.BYTES);
         for (int shift = Integer.SIZE - Byte.SIZE; shift >= 0; shift -= Byte.SIZE) {
             buffer[size++] = (byte) (value >> shift);
         }
@@ -66,7 +66,7 @@ public final class JuteWriter {
         }
         Bytes content = value.get();
         i32(content.size());
-        room(content.size());
+        ensureCapacity(content.size());
         content.copyTo(buffer, size);
         size += content.size();
         return this;
@@ -75,7 +75,7 @@ public final class JuteWriter {
     @CanIgnoreReturnValue
     private JuteWriter raw(byte[] content) {
         i32(content.length);
-        room(content.length);
+        ensureCapacity(content.length);
         System.arraycopy(content, 0, buffer, size, content.length);
         size += content.length;
         return this;
@@ -104,7 +104,7 @@ public final class JuteWriter {
         return i64(node.session()).i32(node.dataBytes()).i32(node.children()).i64(node.pzxid());
     }
 
-    private void room(int bytes) {
+    private void ensureCapacity(int bytes) {
         int needed = Math.addExact(size, bytes);
         if (needed > buffer.length) {
             buffer = Arrays.copyOf(buffer, Math.max(needed, 2 * buffer.length));

@@ -24,23 +24,23 @@ public record Caller(List<Id> ids, int client) {
             return true;
         }
         for (Acl entry : acl) {
-            if ((entry.perms() & perms) != 0 && isMeant(entry.id())) {
+            if ((entry.perms() & perms) != 0 && matches(entry.id())) {
                 return true;
             }
         }
         return false;
     }
 
-    private boolean isMeant(Id whom) {
-        if (whom.equals(Id.ANYONE)) {
+    private boolean matches(Id target) {
+        if (target.equals(Id.ANYONE)) {
             return true;
         }
-        if (whom.scheme().equals(Id.PBFT)) {
-            return whom.id().equals(Integer.toString(client));
+        if (target.scheme().equals(Id.PBFT)) {
+            return target.id().equals(Integer.toString(client));
         }
         for (Id own : ids) {
-            if (own.scheme().equals(whom.scheme())
-                    && (whom.scheme().equals(Id.IP) ? IpRange.contains(whom.id(), own.id()) : own.equals(whom))) {
+            if (own.scheme().equals(target.scheme())
+                    && (target.scheme().equals(Id.IP) ? IpRange.contains(target.id(), own.id()) : own.equals(target))) {
                 return true;
             }
         }
@@ -52,12 +52,12 @@ public record Caller(List<Id> ids, int client) {
      *
      * @throws TreeError if the ACL is empty or contains an unknown scheme or a malformed ID
      */
-    List<Acl> complete(List<Acl> asked) {
-        if (asked.equals(Acl.OPEN)) {
+    List<Acl> complete(List<Acl> requested) {
+        if (requested.equals(Acl.OPEN)) {
             return Acl.OPEN;
         }
         List<Acl> complete = new ArrayList<>();
-        for (Acl entry : asked.stream().distinct().toList()) {
+        for (Acl entry : requested.stream().distinct().toList()) {
             if (entry.id().scheme().equals(Id.AUTH)) {
                 List<Acl> own = ids.stream()
                         .filter(id -> !id.scheme().equals(Id.IP))
@@ -66,7 +66,7 @@ public record Caller(List<Id> ids, int client) {
                 require(!own.isEmpty());
                 complete.addAll(own);
             } else {
-                require(canBeMeant(entry.id()));
+                require(isValid(entry.id()));
                 complete.add(entry);
             }
         }
@@ -74,12 +74,12 @@ public record Caller(List<Id> ids, int client) {
         return List.copyOf(complete);
     }
 
-    private static boolean canBeMeant(Id whom) {
-        return switch (whom.scheme()) {
-            case Id.WORLD -> whom.equals(Id.ANYONE);
-            case Id.DIGEST -> whom.id().split(":", -1).length == 2;
-            case Id.IP -> IpRange.isValid(whom.id());
-            case Id.PBFT -> whom.id().matches("0|[1-9][0-9]{0,4}");
+    private static boolean isValid(Id target) {
+        return switch (target.scheme()) {
+            case Id.WORLD -> target.equals(Id.ANYONE);
+            case Id.DIGEST -> target.id().split(":", -1).length == 2;
+            case Id.IP -> IpRange.isValid(target.id());
+            case Id.PBFT -> target.id().matches("0|[1-9][0-9]{0,4}");
             default -> false;
         };
     }

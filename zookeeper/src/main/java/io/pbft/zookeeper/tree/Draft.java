@@ -84,13 +84,13 @@ final class Draft {
             if (chunk.size() < SCAN_ENTRIES) {
                 break;
             }
-            next = behind(chunk.get(chunk.size() - 1).key());
+            next = successor(chunk.get(chunk.size() - 1).key());
         }
         return found.stream().limit(limit).toList();
     }
 
     /** Returns the smallest key that is greater than {@code key}. */
-    static Bytes behind(Bytes key) {
+    static Bytes successor(Bytes key) {
         return key.concat(Bytes.wrap(new byte[1]));
     }
 

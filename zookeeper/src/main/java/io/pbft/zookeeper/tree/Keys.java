@@ -27,7 +27,7 @@ final class Keys {
     static final Bytes NODES = Bytes.utf8("N");
     static final Bytes MORE_DATA = Bytes.utf8("Q");
     static final Bytes SESSIONS = Bytes.utf8("S");
-    static final Bytes FADING = Bytes.utf8("X");
+    static final Bytes EXPIRING = Bytes.utf8("X");
     static final Bytes LOG = Bytes.utf8("Z");
 
     private Keys() {}
@@ -73,8 +73,8 @@ final class Keys {
         return numbered('T', speaker, timeoutMillis, session);
     }
 
-    static Bytes fading(String path) {
-        return FADING.concat(Bytes.utf8(path));
+    static Bytes expiring(String path) {
+        return EXPIRING.concat(Bytes.utf8(path));
     }
 
     static Bytes log(long block, int part) {
@@ -82,7 +82,7 @@ final class Keys {
     }
 
     /** Returns whether front ends mirror this entry. Only replicas use the other entries. */
-    static boolean isFollowed(Bytes key) {
+    static boolean isMirrored(Bytes key) {
         return key.startsWith(NODES) || key.startsWith(DATA) || key.startsWith(MORE_DATA) || key.startsWith(SESSIONS);
     }
 

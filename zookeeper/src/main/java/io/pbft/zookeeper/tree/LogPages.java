@@ -12,7 +12,7 @@ public final class LogPages {
     private int part;
 
     /** The bytes of an incomplete event. */
-    private Bytes begun = Bytes.EMPTY;
+    private Bytes partial = Bytes.EMPTY;
 
     /** @param after the zxid of the last event that the caller already has */
     public LogPages(long after) {
@@ -32,7 +32,7 @@ public final class LogPages {
             long of = Keys.number(entry.key(), 0);
             part = of == block ? part + 1 : 1;
             block = of;
-            begun = begun.concat(entry.value());
+            partial = partial.concat(entry.value());
             complete(events);
         }
         return events;
@@ -40,18 +40,18 @@ public final class LogPages {
 
     private void complete(List<TreeEvent> events) {
         int from = 0;
-        while (begun.size() - from >= Integer.BYTES) {
+        while (partial.size() - from >= Integer.BYTES) {
             int content = from + Integer.BYTES;
-            int end = content + begun.slice(from, content).asReadOnlyBuffer().getInt();
-            if (end > begun.size()) {
+            int end = content + partial.slice(from, content).asReadOnlyBuffer().getInt();
+            if (end > partial.size()) {
                 break;
             }
-            TreeEvent event = TreeCodec.event(begun.slice(content, end));
+            TreeEvent event = TreeCodec.event(partial.slice(content, end));
             if (event.zxid() > after) {
                 events.add(event);
             }
             from = end;
         }
-        begun = begun.slice(from, begun.size());
+        partial = partial.slice(from, partial.size());
     }
 }

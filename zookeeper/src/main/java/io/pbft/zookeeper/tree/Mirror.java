@@ -21,12 +21,12 @@ import org.jspecify.annotations.Nullable;
  */
 public final class Mirror {
     /** A node with its full data and the names of its children. */
-    private static final class Place {
+    private static final class TreeNode {
         private final Node node;
         private Optional<Bytes> data = Optional.empty();
         private @Nullable TreeSet<String> children;
 
-        Place(Node node) {
+        TreeNode(Node node) {
             this.node = node;
         }
     }
@@ -40,7 +40,7 @@ public final class Mirror {
     /** The estimated memory use of a node, excluding its path and data. */
     private static final int NODE_BYTES = 500;
 
-    private final Map<String, Place> places = new HashMap<>();
+    private final Map<String, TreeNode> nodes = new HashMap<>();
     private final TreeMap<Long, SessionRecord> sessions = new TreeMap<>();
     private final TreeMap<Long, TreeSet<String>> ephemerals = new TreeMap<>();
 
@@ -60,7 +60,7 @@ public final class Mirror {
 
     /** Returns whether the entry with this key is part of the mirror. */
     public static boolean needs(Bytes key) {
-        return Keys.isFollowed(key);
+        return Keys.isMirrored(key);
     }
 
     /** Applies the state changes of one write. */
@@ -82,17 +82,17 @@ public final class Mirror {
             return;
         }
         if (key.startsWith(Keys.MORE_DATA)) {
-            Place place = places.get(Keys.path(key.slice(0, key.size() - 2), 1));
-            if (place != null && value.isPresent()) {
-                setData(place, Optional.of(place.data.orElse(Bytes.EMPTY).concat(value.get())));
+            TreeNode treeNode = nodes.get(Keys.path(key.slice(0, key.size() - 2), 1));
+            if (treeNode != null && value.isPresent()) {
+                setData(treeNode, Optional.of(treeNode.data.orElse(Bytes.EMPTY).concat(value.get())));
             }
             return;
         }
         String path = Keys.path(key, 1);
         if (key.startsWith(Keys.DATA)) {
-            Place place = places.get(path);
-            if (place != null && place.node.hasDataApart()) {
-                setData(place, value);
+            TreeNode treeNode = nodes.get(path);
+            if (treeNode != null && treeNode.node.hasExternalData()) {
+                setData(treeNode, value);
             }
         } else if (value.isPresent()) {
             put(path, TreeCodec.node(value.get()));
@@ -101,9 +101,9 @@ public final class Mirror {
         }
     }
 
-    private void setData(Place place, Optional<Bytes> data) {
-        dataBytes += size(data) - size(place.data);
-        place.data = data;
+    private void setData(TreeNode treeNode, Optional<Bytes> data) {
+        dataBytes += size(data) - size(treeNode.data);
+        treeNode.data = data;
     }
 
     private static int size(Optional<Bytes> data) {
@@ -111,20 +111,20 @@ public final class Mirror {
     }
 
     private void put(String path, Node node) {
-        Place made = new Place(node);
-        Place before = places.put(path, made);
+        TreeNode created = new TreeNode(node);
+        TreeNode before = nodes.put(path, created);
         if (before != null) {
-            made.data = before.data;
-            made.children = before.children;
+            created.data = before.data;
+            created.children = before.children;
             disown(path, before.node);
         } else {
             pathChars += path.length();
         }
-        if (!node.hasDataApart()) {
-            setData(made, node.data());
+        if (!node.hasExternalData()) {
+            setData(created, node.data());
         }
         if (before == null && !path.equals(Paths.ROOT)) {
-            Place parent = places.get(Paths.parent(path));
+            TreeNode parent = nodes.get(Paths.parent(path));
             if (parent != null) {
                 if (parent.children == null) {
                     parent.children = new TreeSet<>();
@@ -138,17 +138,17 @@ public final class Mirror {
     }
 
     private void remove(String path) {
-        Place gone = places.remove(path);
-        if (gone == null) {
+        TreeNode removed = nodes.remove(path);
+        if (removed == null) {
             return;
         }
         pathChars -= path.length();
-        dataBytes -= size(gone.data);
-        Place parent = places.get(Paths.parent(path));
+        dataBytes -= size(removed.data);
+        TreeNode parent = nodes.get(Paths.parent(path));
         if (parent != null && parent.children != null) {
             parent.children.remove(name(path));
         }
-        disown(path, gone.node);
+        disown(path, removed.node);
     }
 
     private void disown(String path, Node node) {
@@ -163,12 +163,12 @@ public final class Mirror {
     }
 
     public Optional<Node> find(String path) {
-        return Optional.ofNullable(places.get(path)).map(place -> place.node);
+        return Optional.ofNullable(nodes.get(path)).map(treeNode -> treeNode.node);
     }
 
     /** @throws TreeError if the node does not exist */
     public Node node(String path) {
-        return place(path).node;
+        return treeNode(path).node;
     }
 
     /**
@@ -177,7 +177,7 @@ public final class Mirror {
      * @throws TreeError if the node does not exist
      */
     public Optional<Bytes> data(String path) {
-        return place(path).data;
+        return treeNode(path).data;
     }
 
     /**
@@ -186,7 +186,7 @@ public final class Mirror {
      * @throws TreeError if the node does not exist
      */
     public Collection<String> children(String path) {
-        TreeSet<String> children = place(path).children;
+        TreeSet<String> children = treeNode(path).children;
         return children == null ? List.of() : children;
     }
 
@@ -199,12 +199,12 @@ public final class Mirror {
         return count;
     }
 
-    private Place place(String path) {
-        Place place = places.get(path);
-        if (place == null) {
+    private TreeNode treeNode(String path) {
+        TreeNode treeNode = nodes.get(path);
+        if (treeNode == null) {
             throw new TreeError(Errors.NO_NODE);
         }
-        return place;
+        return treeNode;
     }
 
     public Optional<SessionRecord> session(long id) {
@@ -224,7 +224,7 @@ public final class Mirror {
 
     /** Returns the estimated memory use. */
     public long bytes() {
-        return (long) NODE_BYTES * places.size() + 2 * pathChars + dataBytes;
+        return (long) NODE_BYTES * nodes.size() + 2 * pathChars + dataBytes;
     }
 
     /** Returns the total length of all paths and data, which ZooKeeper calls the approximate data size. */
@@ -237,7 +237,7 @@ public final class Mirror {
     }
 
     public int nodes() {
-        return places.size();
+        return nodes.size();
     }
 
     /** Returns the sorted paths of a session's ephemeral nodes. */

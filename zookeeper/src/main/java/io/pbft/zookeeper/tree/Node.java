@@ -36,7 +36,7 @@ public record Node(
         Optional<Bytes> data,
         List<Acl> acl) {
     /** The limit for inline data. It keeps a node small enough to be stored in a leaf of the state's Merkle tree. */
-    static final int SHORT_DATA_BYTES_MAX = 128;
+    static final int INLINE_DATA_BYTES_MAX = 128;
 
     /** The owner of a container, which is deleted automatically after its last child. */
     public static final long CONTAINER = Long.MIN_VALUE;
@@ -48,19 +48,19 @@ public record Node(
 
     /** @param data the complete data, which the node contains only if it is small */
     static Node created(long zxid, long timeMillis, long owner, Optional<Bytes> data, List<Acl> acl) {
-        return new Node(zxid, zxid, zxid, timeMillis, timeMillis, 0, 0, 0, owner, 0, sizeOf(data), ifShort(data), acl);
+        return new Node(zxid, zxid, zxid, timeMillis, timeMillis, 0, 0, 0, owner, 0, sizeOf(data), ifInline(data), acl);
     }
 
     private static int sizeOf(Optional<Bytes> data) {
         return data.map(Bytes::size).orElse(0);
     }
 
-    private static Optional<Bytes> ifShort(Optional<Bytes> data) {
-        return data.filter(some -> some.size() <= SHORT_DATA_BYTES_MAX);
+    private static Optional<Bytes> ifInline(Optional<Bytes> data) {
+        return data.filter(some -> some.size() <= INLINE_DATA_BYTES_MAX);
     }
 
-    boolean hasDataApart() {
-        return dataBytes > SHORT_DATA_BYTES_MAX;
+    boolean hasExternalData() {
+        return dataBytes > INLINE_DATA_BYTES_MAX;
     }
 
     static long ownerOfTtl(long ttlMillis) {
@@ -68,7 +68,7 @@ public record Node(
     }
 
     /** Sets the number of built-in children, which do not advance the sequence counter. */
-    Node withPlanted(int count) {
+    Node withBuiltInChildren(int count) {
         return withChildren(pzxid, 0, count);
     }
 
@@ -88,7 +88,7 @@ public record Node(
     /** @param newData the complete data, which the node contains only if it is small */
     Node withData(long zxid, long timeMillis, int newVersion, Optional<Bytes> newData) {
         int bytes = sizeOf(newData);
-        Optional<Bytes> own = ifShort(newData);
+        Optional<Bytes> own = ifInline(newData);
         return new Node(
                 czxid,
                 zxid,

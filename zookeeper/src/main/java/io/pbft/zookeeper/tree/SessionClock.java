@@ -26,7 +26,7 @@ final class SessionClock {
     /** The maximum number of speakers, including those that stopped within the last minute. */
     private static final int SPEAKERS_MAX = 256;
 
-    private static final int FORGOTTEN_MILLIS = 60_000;
+    private static final int EVICTION_MILLIS = 60_000;
 
     private final Draft draft;
     private final TreeCounters counters;
@@ -58,7 +58,7 @@ final class SessionClock {
     }
 
     /** Returns whether the speaker has sent a recent heartbeat as this cluster client. */
-    boolean knows(long speaker, int client) {
+    boolean isRegistered(long speaker, int client) {
         return draft.get(Keys.speaker(speaker))
                 .map(Speaker::decode)
                 .filter(known -> known.client() == client)
@@ -69,25 +69,25 @@ final class SessionClock {
      * Returns up to {@code limit} expired sessions. Also removes speakers that have no sessions and have been idle for
      * a minute.
      */
-    List<Long> over(int limit) {
-        List<Long> over = new ArrayList<>();
+    List<Long> expired(int limit) {
+        List<Long> expired = new ArrayList<>();
         for (Bytes key : draft.keys(Keys.SPEAKERS, Keys.SPEAKERS, SPEAKERS_MAX)) {
             long speaker = Keys.number(key, 0);
-            long silent = counters.clockMillis
+            long idle = counters.clockMillis
                     - draft.get(key).map(Speaker::decode).orElseThrow().atMillis();
             Bytes timeouts = Keys.timeouts(speaker);
-            List<Bytes> sessions = silent <= LEASE_MILLIS ? List.of() : draft.keys(timeouts, timeouts, limit);
+            List<Bytes> sessions = idle <= LEASE_MILLIS ? List.of() : draft.keys(timeouts, timeouts, limit);
             for (Bytes session : sessions) {
-                if (over.size() < limit && silent > Keys.number(session, 1) + LEASE_MILLIS) {
-                    over.add(Keys.number(session, 2));
+                if (expired.size() < limit && idle > Keys.number(session, 1) + LEASE_MILLIS) {
+                    expired.add(Keys.number(session, 2));
                 }
             }
-            if (silent > FORGOTTEN_MILLIS && sessions.isEmpty()) {
+            if (idle > EVICTION_MILLIS && sessions.isEmpty()) {
                 draft.delete(key);
-                new Upload(draft, speaker).forget();
+                new Upload(draft, speaker).discard();
                 counters.speakers--;
             }
         }
-        return over;
+        return expired;
     }
 }

@@ -80,7 +80,7 @@ public final class Sessions {
     }
 
     private void requireSpeaker(long speaker, int client) {
-        if (!clock.knows(speaker, client)) {
+        if (!clock.isRegistered(speaker, client)) {
             throw new TreeError(Errors.SESSION_MOVED);
         }
     }

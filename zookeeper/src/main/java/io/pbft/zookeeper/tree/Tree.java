@@ -33,10 +33,10 @@ final class Tree {
     }
 
     /** Creates the nodes that exist in an empty ZooKeeper. */
-    void plant() {
+    void createBuiltInNodes() {
         Node open = Node.created(0, 0, 0, Optional.of(Bytes.EMPTY), Acl.OPEN);
-        put(Paths.ROOT, open.withPlanted(1));
-        put(RESERVED, open.withPlanted(2));
+        put(Paths.ROOT, open.withBuiltInChildren(1));
+        put(RESERVED, open.withBuiltInChildren(2));
         put(RESERVED + "/config", open.withAcl(-1, Acl.READ_ONLY));
         put(RESERVED + "/quota", open);
     }
@@ -81,31 +81,31 @@ final class Tree {
             throw new TreeError(Errors.NO_CHILDREN_FOR_EPHEMERALS);
         }
         put(parentPath, parent.withChild(now.zxid()));
-        Node made = Node.created(now.zxid(), now.timeMillis(), owner, create.data(), acl);
-        insert(path, made, create.data());
-        return new WriteOutcome(create.opcode(), Errors.OK, path, Optional.of(made));
+        Node created = Node.created(now.zxid(), now.timeMillis(), owner, create.data(), acl);
+        insert(path, created, create.data());
+        return new WriteOutcome(create.opcode(), Errors.OK, path, Optional.of(created));
     }
 
     /** Writes the entries of a new node, without updating its parent. */
     void insert(String path, Node node, Optional<Bytes> data) {
         put(path, node);
-        putApart(path, 0, data);
+        putExternalData(path, 0, data);
         if (node.isEphemeral()) {
             draft.put(Keys.ephemerals(node.owner()).concat(Bytes.utf8(path)), Bytes.EMPTY);
         } else if (node.owner() != 0) {
-            draft.put(Keys.fading(path), Bytes.EMPTY);
+            draft.put(Keys.expiring(path), Bytes.EMPTY);
         }
     }
 
     private static long owner(Write.Create create, long session) {
-        boolean lives = create.flags() == MODE_TTL || create.flags() == MODE_TTL_SEQUENTIAL;
+        boolean hasTtl = create.flags() == MODE_TTL || create.flags() == MODE_TTL_SEQUENTIAL;
         boolean valid = create.flags() >= 0
                 && create.flags() <= MODE_TTL_SEQUENTIAL
-                && (lives ? create.ttl() > 0 && create.ttl() <= Node.TTL_MAX : create.ttl() < 0);
+                && (hasTtl ? create.ttl() > 0 && create.ttl() <= Node.TTL_MAX : create.ttl() < 0);
         if (!valid) {
             throw new TreeError(Errors.BAD_ARGUMENTS);
         }
-        if (lives) {
+        if (hasTtl) {
             return Node.ownerOfTtl(create.ttl());
         }
         if (create.flags() == MODE_CONTAINER) {
@@ -146,11 +146,11 @@ final class Tree {
         String parentPath = Paths.parent(path);
         put(parentPath, node(parentPath).withoutChild(now.zxid()));
         draft.delete(Keys.node(path));
-        putApart(path, node.dataBytes(), Optional.empty());
+        putExternalData(path, node.dataBytes(), Optional.empty());
         if (node.isEphemeral()) {
             draft.delete(Keys.ephemerals(node.owner()).concat(Bytes.utf8(path)));
         } else if (node.owner() != 0) {
-            draft.delete(Keys.fading(path));
+            draft.delete(Keys.expiring(path));
         }
         return new WriteOutcome(Write.DELETE, Errors.OK, path, Optional.empty());
     }
@@ -162,7 +162,7 @@ final class Tree {
         int version = nextVersion(node.version(), set.version());
         Node changed = node.withData(now.zxid(), now.timeMillis(), version, set.data());
         put(set.path(), changed);
-        putApart(set.path(), node.dataBytes(), set.data());
+        putExternalData(set.path(), node.dataBytes(), set.data());
         return new WriteOutcome(Write.SET_DATA, Errors.OK, set.path(), Optional.of(changed));
     }
 
@@ -199,11 +199,11 @@ final class Tree {
      * the previous call.
      */
     List<String> due(TreeCounters counters, long timeMillis, int limit) {
-        Bytes from = counters.fading.isEmpty() ? Keys.FADING : counters.fading;
-        List<Bytes> looked = draft.keys(Keys.FADING, from, limit);
-        counters.fading = looked.size() < limit ? Bytes.EMPTY : Draft.behind(looked.get(limit - 1));
+        Bytes from = counters.expiring.isEmpty() ? Keys.EXPIRING : counters.expiring;
+        List<Bytes> candidates = draft.keys(Keys.EXPIRING, from, limit);
+        counters.expiring = candidates.size() < limit ? Bytes.EMPTY : Draft.successor(candidates.get(limit - 1));
         List<String> due = new ArrayList<>();
-        for (Bytes key : looked) {
+        for (Bytes key : candidates) {
             String path = Keys.path(key, 1);
             if (node(path).isDue(timeMillis)) {
                 due.add(path);
@@ -217,11 +217,11 @@ final class Tree {
      *
      * @param before the previous length of the data
      */
-    private void putApart(String path, int before, Optional<Bytes> data) {
+    private void putExternalData(String path, int before, Optional<Bytes> data) {
         int bytes = data.map(Bytes::size).orElse(0);
-        if (bytes > Node.SHORT_DATA_BYTES_MAX) {
+        if (bytes > Node.INLINE_DATA_BYTES_MAX) {
             draft.put(Keys.data(path), data.orElseThrow().slice(0, Math.min(bytes, PART_BYTES)));
-        } else if (before > Node.SHORT_DATA_BYTES_MAX) {
+        } else if (before > Node.INLINE_DATA_BYTES_MAX) {
             draft.delete(Keys.data(path));
         }
         for (int part = 1; part * PART_BYTES < Math.max(before, bytes); part++) {

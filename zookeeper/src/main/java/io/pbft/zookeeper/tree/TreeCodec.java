@@ -192,17 +192,17 @@ final class TreeCodec {
      * close to each other are stored as differences.
      */
     private static void put(WireWriter out, Node node) {
-        small(out, node.czxid());
-        small(out, node.mzxid() - node.czxid());
-        small(out, node.pzxid() - node.czxid());
-        small(out, node.ctime());
-        small(out, node.mtime() - node.ctime());
-        small(out, node.version());
-        small(out, node.creations());
-        small(out, node.aversion());
-        small(out, node.owner());
-        small(out, node.children());
-        small(out, node.dataBytes());
+        varint(out, node.czxid());
+        varint(out, node.mzxid() - node.czxid());
+        varint(out, node.pzxid() - node.czxid());
+        varint(out, node.ctime());
+        varint(out, node.mtime() - node.ctime());
+        varint(out, node.version());
+        varint(out, node.creations());
+        varint(out, node.aversion());
+        varint(out, node.owner());
+        varint(out, node.children());
+        varint(out, node.dataBytes());
         put(out, node.data());
         boolean isOpen = node.acl().equals(Acl.OPEN);
         out.bool(isOpen);
@@ -212,28 +212,28 @@ final class TreeCodec {
     }
 
     private static Node node(WireReader in) {
-        long czxid = small(in);
-        long mzxid = czxid + small(in);
-        long pzxid = czxid + small(in);
-        long ctime = small(in);
+        long czxid = varint(in);
+        long mzxid = czxid + varint(in);
+        long pzxid = czxid + varint(in);
+        long ctime = varint(in);
         return new Node(
                 czxid,
                 mzxid,
                 pzxid,
                 ctime,
-                ctime + small(in),
-                (int) small(in),
-                (int) small(in),
-                (int) small(in),
-                small(in),
-                (int) small(in),
-                (int) small(in),
+                ctime + varint(in),
+                (int) varint(in),
+                (int) varint(in),
+                (int) varint(in),
+                varint(in),
+                (int) varint(in),
+                (int) varint(in),
                 data(in),
                 in.bool("open") ? Acl.OPEN : acl(in));
     }
 
     /** Writes a zigzag varint, as in Protocol Buffers. */
-    private static void small(WireWriter out, long number) {
+    private static void varint(WireWriter out, long number) {
         long left = number << 1 ^ number >> 63;
         while ((left & ~0x7fL) != 0) {
             out.u8((int) (left & 0x7f) | 0x80);
@@ -242,7 +242,7 @@ final class TreeCodec {
         out.u8((int) left);
     }
 
-    private static long small(WireReader in) {
+    private static long varint(WireReader in) {
         long found = 0;
         int octet = 0x80;
         for (int shift = 0; shift < Long.SIZE && (octet & 0x80) != 0; shift += 7) {

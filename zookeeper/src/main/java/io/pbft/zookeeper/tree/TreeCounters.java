@@ -22,7 +22,7 @@ final class TreeCounters {
     int speakers;
 
     /** The key at which the next scan for expired container and TTL nodes starts. */
-    Bytes fading = Bytes.EMPTY;
+    Bytes expiring = Bytes.EMPTY;
 
     /** The zxid of the oldest event in the log. */
     long oldest = ZXID_BEFORE + 1;
@@ -39,7 +39,7 @@ final class TreeCounters {
         counters.clockMillis = in.i64("clock");
         counters.beatMillis = in.i64("beat");
         counters.speakers = in.u32("speakers", Integer.MAX_VALUE);
-        counters.fading = in.bytes("fading", TreeCodec.KEY_BYTES_MAX);
+        counters.expiring = in.bytes("fading", TreeCodec.KEY_BYTES_MAX);
         counters.oldest = in.i64("oldest");
         counters.logBytes = in.i64("log");
         counters.blockBytes = in.i64("block");
@@ -52,7 +52,7 @@ final class TreeCounters {
         out.i64(clockMillis);
         out.i64(beatMillis);
         out.u32(speakers);
-        out.bytes(fading);
+        out.bytes(expiring);
         out.i64(oldest);
         out.i64(logBytes);
         out.i64(blockBytes);

@@ -18,9 +18,9 @@ import java.util.Optional;
  */
 public final class TreeMachine implements StateMachine {
     /** Limits on the work of one heartbeat: sessions to expire, and container or TTL nodes to check. */
-    private static final int ENDED_MAX = 200;
+    private static final int EXPIRED_SESSIONS_MAX = 200;
 
-    private static final int FADING_MAX = 100;
+    private static final int EXPIRY_CHECKS_MAX = 100;
 
     @Override
     public Bytes apply(Operation operation, State state) {
@@ -76,14 +76,14 @@ public final class TreeMachine implements StateMachine {
     /** Returns as many entries as fit into one result. Log entries are included only if {@code prefix} selects them. */
     private static Bytes page(StateView state, TreeCounters counters, Bytes prefix, Bytes from) {
         List<StateView.Entry> page = new ArrayList<>();
-        int room = TreeResult.Page.BYTES_MAX;
+        int capacity = TreeResult.Page.BYTES_MAX;
         Bytes next = from;
         while (true) {
             List<StateView.Entry> chunk = state.scan(prefix, next, 16);
             for (StateView.Entry entry : chunk) {
                 boolean end = prefix.isEmpty() && entry.key().startsWith(Keys.LOG);
-                room -= TreeResult.Page.sizeOf(entry);
-                if (end || room < 0) {
+                capacity -= TreeResult.Page.sizeOf(entry);
+                if (end || capacity < 0) {
                     return new TreeResult.Page(counters.zxid, counters.oldest, !end, page).encode();
                 }
                 page.add(entry);
@@ -91,7 +91,7 @@ public final class TreeMachine implements StateMachine {
             if (chunk.size() < 16) {
                 return new TreeResult.Page(counters.zxid, counters.oldest, false, page).encode();
             }
-            next = Draft.behind(chunk.get(chunk.size() - 1).key());
+            next = Draft.successor(chunk.get(chunk.size() - 1).key());
         }
     }
 
@@ -112,7 +112,7 @@ public final class TreeMachine implements StateMachine {
             Optional<Bytes> counted = draft.get(Keys.COUNTERS);
             this.counters = counted.map(TreeCounters::decode).orElseGet(TreeCounters::new);
             if (counted.isEmpty()) {
-                tree.plant();
+                tree.createBuiltInNodes();
                 draft.keep();
             }
             this.clock = new SessionClock(draft, counters);
@@ -120,7 +120,7 @@ public final class TreeMachine implements StateMachine {
         }
 
         Upload upload(long speaker) {
-            if (!clock.knows(speaker, operation.client())) {
+            if (!clock.isRegistered(speaker, operation.client())) {
                 throw new IllegalStateException("this front end has not been heard of lately");
             }
             return new Upload(draft, speaker);
@@ -186,11 +186,11 @@ public final class TreeMachine implements StateMachine {
         /** Advances the session clock, and then deletes expired sessions, containers and TTL nodes. */
         void beat(TreeRequest.Beat beat) {
             clock.beat(beat, operation.client(), operation.timeMillis());
-            for (long session : clock.over(ENDED_MAX)) {
+            for (long session : clock.expired(EXPIRED_SESSIONS_MAX)) {
                 Tree.Now now = next();
                 emit(now, 0, 0, session, Write.CLOSE_SESSION, Errors.OK, sessions.end(session, now));
             }
-            for (String path : tree.due(counters, operation.timeMillis(), FADING_MAX)) {
+            for (String path : tree.due(counters, operation.timeMillis(), EXPIRY_CHECKS_MAX)) {
                 Tree.Now now = next();
                 emit(now, 0, 0, 0, Write.DELETE, Errors.OK, List.of(tree.remove(path, tree.node(path), now)));
             }
@@ -220,7 +220,7 @@ public final class TreeMachine implements StateMachine {
                     error,
                     outcomes,
                     draft.keep().stream()
-                            .filter(change -> Keys.isFollowed(change.key()))
+                            .filter(change -> Keys.isMirrored(change.key()))
                             .toList())));
         }
 

@@ -26,7 +26,7 @@ final class Upload {
             whole = whole.concat(draft.get(Keys.upload(speaker, part))
                     .orElseThrow(() -> new IllegalArgumentException("a part of this write has not come")));
         }
-        forget();
+        discard();
         if (whole.size() > TreeRequest.LARGE_BYTES_MAX) {
             throw new IllegalArgumentException(
                     "a write has at most " + TreeRequest.LARGE_BYTES_MAX + " bytes, not " + whole.size());
@@ -37,7 +37,7 @@ final class Upload {
         return write;
     }
 
-    void forget() {
+    void discard() {
         for (int part = 0; part < PARTS_MAX; part++) {
             if (draft.get(Keys.upload(speaker, part)).isPresent()) {
                 draft.delete(Keys.upload(speaker, part));

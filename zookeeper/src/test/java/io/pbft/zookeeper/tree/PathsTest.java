@@ -11,7 +11,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 class PathsTest {
     @ParameterizedTest
     @ValueSource(strings = {"/", "/a", "/a/b", "/...", "/.a/a.", "/a b/\u00e4\u20ac", "/~"})
-    void aPathOfNamesIsOne(String path) {
+    void acceptsValidPath(String path) {
         Paths.check(path);
     }
 
@@ -31,7 +31,7 @@ class PathsTest {
                 "/\u007f",
                 "/\ud83d\ude00"
             })
-    void whatHasNoNameOrAForbiddenOneIsNone(String path) {
+    void rejectsEmptyOrForbiddenNames(String path) {
         assertThatThrownBy(() -> Paths.check(path))
                 .isInstanceOfSatisfying(
                         TreeError.class, error -> assertThat(error.code()).isEqualTo(Errors.BAD_ARGUMENTS));
@@ -39,12 +39,12 @@ class PathsTest {
 
     @ParameterizedTest
     @ValueSource(ints = {0, 7, 1_234_567_890, Integer.MAX_VALUE, -1, Integer.MIN_VALUE})
-    void sequentialNodesAreNumberedAsZooKeeperDoes(int number) {
+    void formatsSequenceNumbersLikeZooKeeper(int number) {
         assertThat(Tree.tenDigits(number)).isEqualTo(String.format(Locale.ROOT, "%010d", number));
     }
 
     @Test
-    void aPathHasABoundInBytes() {
+    void limitsPathLengthInBytes() {
         Paths.check("/" + "a".repeat(Paths.BYTES_MAX - 1));
         assertThatThrownBy(() -> Paths.check("/" + "\u00e4".repeat(Paths.BYTES_MAX / 2)))
                 .isInstanceOf(TreeError.class);

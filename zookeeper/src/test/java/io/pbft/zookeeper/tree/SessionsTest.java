@@ -33,7 +33,7 @@ class SessionsTest {
     }
 
     @Test
-    void aSessionEndsWithItsNodesOnceItsFrontEndWasSilentForLonger() {
+    void sessionAndEphemeralsExpireAfterHeartbeatsStop() {
         beatBoth(3);
         long session = tree.open(TreeDriver.SPEAKER, 4_000);
         tree.write(session, LOCK);
@@ -49,7 +49,7 @@ class SessionsTest {
     }
 
     @Test
-    void anOutageDoesNotCount() {
+    void outageDoesNotExpireSessions() {
         beatBoth(3);
         tree.write(tree.open(TreeDriver.SPEAKER, 4_000), LOCK);
         tree.timeMillis += 3_600_000;
@@ -59,7 +59,7 @@ class SessionsTest {
     }
 
     @Test
-    void neitherTheAgreedTimeNorAFrontEndHurriesTheClockAlone() {
+    void singleFastClockCannotExpireSessions() {
         beatBoth(3);
         tree.write(tree.open(TreeDriver.SPEAKER, 4_000), LOCK);
         long own = tree.timeMillis;
@@ -76,7 +76,7 @@ class SessionsTest {
     }
 
     @Test
-    void nobodyElseWritesInASession() {
+    void rejectsWritesFromOtherClientsAndFrontEnds() {
         beatBoth(1);
         tree.beat(1, 9, 0);
         long session = tree.open(TreeDriver.SPEAKER, 4_000);
@@ -89,7 +89,7 @@ class SessionsTest {
     }
 
     @Test
-    void whoShowsThePasswordTakesTheSessionAlong() {
+    void movingSessionRequiresProofOfPassword() {
         beatBoth(1);
         tree.beat(1, 9, 0);
         Signer key = Sessions.key(Bytes.utf8("the password......"));
@@ -108,7 +108,7 @@ class SessionsTest {
 
     /** The client reconnects to the same front end while a write from its old connection is still in flight. */
     @Test
-    void whatAnEarlierConnectionLeftIsRefused() {
+    void rejectsWriteFromPreviousConnection() {
         beatBoth(1);
         Signer key = Sessions.key(Bytes.utf8("the password......"));
         Bytes shown = key.publicKey().encoded();
@@ -125,7 +125,7 @@ class SessionsTest {
     }
 
     @Test
-    void aClientWithLimitsDoesNotSpeakForTheTree() {
+    void rejectsClientWithRestrictedPermissions() {
         Bytes beat = new TreeRequest.Beat(1, 0).encode();
         for (Rights rights : List.of(new Rights(true, List.of()), new Rights(false, List.of(Bytes.utf8("a"))))) {
             assertThatThrownBy(() -> tree.machine.apply(new Operation(beat, 3, 1, 1, Digest.ZERO, rights), tree.state))

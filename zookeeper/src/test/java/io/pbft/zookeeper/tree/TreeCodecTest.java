@@ -9,7 +9,7 @@ import org.junit.jupiter.api.Test;
 
 class TreeCodecTest {
     @Test
-    void aNodeKeepsEveryNumber() {
+    void nodeRoundTripsExtremeValues() {
         List<Acl> acl = List.of(new Acl(Acl.READ, new Id(Id.DIGEST, "a:b")));
         for (long number : new long[] {0, 1, -1, 63, 64, 8_191, 1L << 32, Long.MAX_VALUE, Long.MIN_VALUE}) {
             int small = (int) number;
@@ -20,10 +20,10 @@ class TreeCodecTest {
     }
 
     @Test
-    void anOrdinaryNodeIsShort() {
-        Optional<Bytes> data = Optional.of(Bytes.wrap(new byte[Node.SHORT_DATA_BYTES_MAX]));
+    void typicalNodeEncodesCompactly() {
+        Optional<Bytes> data = Optional.of(Bytes.wrap(new byte[Node.INLINE_DATA_BYTES_MAX]));
         Node node = Node.created(1L << 40, 1_800_000_000_000L, 0, data, Acl.OPEN);
-        assertThat(TreeCodec.encode(node).size()).isLessThan(Node.SHORT_DATA_BYTES_MAX + 40);
+        assertThat(TreeCodec.encode(node).size()).isLessThan(Node.INLINE_DATA_BYTES_MAX + 40);
         assertThat(TreeCodec.node(TreeCodec.encode(node))).isEqualTo(node);
     }
 }

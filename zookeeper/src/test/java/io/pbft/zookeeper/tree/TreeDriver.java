@@ -33,7 +33,7 @@ public final class TreeDriver {
     public Bytes apply(int client, Bytes payload) {
         seq++;
         notice = Optional.empty();
-        return machine.apply(new Operation(payload, client, seq, timeMillis, Digest.ZERO), new Heard());
+        return machine.apply(new Operation(payload, client, seq, timeMillis, Digest.ZERO), new CapturingState());
     }
 
     public Bytes query(int client, Bytes payload) {
@@ -41,7 +41,7 @@ public final class TreeDriver {
     }
 
     /** Wraps the state to capture emitted notices. */
-    private final class Heard implements State {
+    private final class CapturingState implements State {
         @Override
         public Optional<Bytes> get(Bytes key) {
             return state.get(key);
@@ -79,8 +79,8 @@ public final class TreeDriver {
 
     /** Executes one write and returns its event. */
     public TreeEvent write(int client, long speaker, long session, int turn, List<Id> ids, Write write) {
-        SessionWrite asked = new SessionWrite(++number, session, turn, ids, write);
-        Bytes result = apply(client, new TreeRequest.Writes(speaker, List.of(asked)).encode());
+        SessionWrite request = new SessionWrite(++number, session, turn, ids, write);
+        Bytes result = apply(client, new TreeRequest.Writes(speaker, List.of(request)).encode());
         return TreeResult.Written.decode(result).events().get(0);
     }
 
@@ -121,7 +121,8 @@ public final class TreeDriver {
             entries.addAll(page.entries());
             from = page.entries().isEmpty()
                     ? from
-                    : Draft.behind(page.entries().get(page.entries().size() - 1).key());
+                    : Draft.successor(
+                            page.entries().get(page.entries().size() - 1).key());
         } while (page.more());
         return new Mirror(entries);
     }

@@ -44,7 +44,7 @@ class TreeLogTest {
     }
 
     @Test
-    void eachEventIsReadOnceAndInOrderUntilTheOldestGo() {
+    void returnsEachRetainedEventOnceInOrder() {
         Random random = new Random(1);
         tree.beat(TreeDriver.SPEAKER, 0);
         long session = tree.open(TreeDriver.SPEAKER, 4_000);
@@ -61,6 +61,8 @@ class TreeLogTest {
             assertThat(found).isEqualTo(expected);
             trimmed += zxids.get(0) < oldest[0] ? 1 : 0;
         }
-        assertThat(trimmed).as("operations after which the log had been trimmed").isBetween(1, OPERATIONS - 1);
+        assertThat(trimmed)
+                .as("operations after which the log had been trimmed")
+                .isBetween(1, OPERATIONS - 1);
     }
 }

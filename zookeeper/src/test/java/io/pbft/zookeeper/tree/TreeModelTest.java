@@ -16,14 +16,14 @@ class TreeModelTest {
     private static final int WRITES = 400;
 
     /** A node of the model. Children are found by scanning the paths. */
-    private record Plain(Optional<Bytes> data, int version, int created, long session) {}
+    private record ModelNode(Optional<Bytes> data, int version, int created, long session) {}
 
     private static final class Model {
-        private TreeMap<String, Plain> nodes = new TreeMap<>();
+        private TreeMap<String, ModelNode> nodes = new TreeMap<>();
 
         Model() {
             for (String path : List.of("/", "/zookeeper", "/zookeeper/config", "/zookeeper/quota")) {
-                nodes.put(path, new Plain(Optional.of(Bytes.EMPTY), 0, 0, 0));
+                nodes.put(path, new ModelNode(Optional.of(Bytes.EMPTY), 0, 0, 0));
             }
         }
 
@@ -38,7 +38,7 @@ class TreeModelTest {
         /** Returns the new node's path or an error code. */
         Object create(String path, Optional<Bytes> data, int flags, long session) {
             String parent = path.lastIndexOf('/') == 0 ? "/" : path.substring(0, path.lastIndexOf('/'));
-            Plain above = nodes.get(parent);
+            ModelNode above = nodes.get(parent);
             if (above == null) {
                 return Errors.NO_NODE;
             }
@@ -49,13 +49,13 @@ class TreeModelTest {
             if (above.session != 0) {
                 return Errors.NO_CHILDREN_FOR_EPHEMERALS;
             }
-            nodes.put(parent, new Plain(above.data, above.version, above.created + 1, above.session));
-            nodes.put(made, new Plain(data, 0, 0, (flags & 1) == 0 ? 0 : session));
+            nodes.put(parent, new ModelNode(above.data, above.version, above.created + 1, above.session));
+            nodes.put(made, new ModelNode(data, 0, 0, (flags & 1) == 0 ? 0 : session));
             return made;
         }
 
         int delete(String path, int version) {
-            Plain node = nodes.get(path);
+            ModelNode node = nodes.get(path);
             if (node == null) {
                 return Errors.NO_NODE;
             }
@@ -70,14 +70,14 @@ class TreeModelTest {
         }
 
         int set(String path, Optional<Bytes> data, int version) {
-            Plain node = nodes.get(path);
+            ModelNode node = nodes.get(path);
             if (node == null) {
                 return Errors.NO_NODE;
             }
             if (version != -1 && version != node.version) {
                 return Errors.BAD_VERSION;
             }
-            nodes.put(path, new Plain(data, node.version + 1, node.created, node.session));
+            nodes.put(path, new ModelNode(data, node.version + 1, node.created, node.session));
             return Errors.OK;
         }
 
@@ -95,7 +95,7 @@ class TreeModelTest {
 
         /** Returns the error code of each part. */
         List<Integer> multi(List<Write> parts, long session) {
-            TreeMap<String, Plain> before = new TreeMap<>(nodes);
+            TreeMap<String, ModelNode> before = new TreeMap<>(nodes);
             List<Integer> errors = new ArrayList<>();
             for (Write part : parts) {
                 boolean failed = !errors.isEmpty() && errors.get(errors.size() - 1) != Errors.OK;
@@ -113,7 +113,7 @@ class TreeModelTest {
     }
 
     @Test
-    void everyWriteEndsAsInThePlainModel() {
+    void randomWritesMatchReferenceModel() {
         for (int seed = 0; seed < RUNS; seed++) {
             run(seed);
         }
@@ -121,7 +121,7 @@ class TreeModelTest {
 
     /** Data of up to 1 MiB is uploaded in parts and stored in several entries. */
     @Test
-    void largeDataComesAndGoes() {
+    void largeDataIsStoredReplacedAndDeleted() {
         TreeDriver tree = new TreeDriver();
         tree.beat(TreeDriver.SPEAKER, 0);
         Mirror mirror = tree.load();
@@ -196,16 +196,16 @@ class TreeModelTest {
 
     private static void equal(Model model, Mirror mirror, String as) {
         assertThat(mirror.nodes()).as(as).isEqualTo(model.nodes.size());
-        model.nodes.forEach((path, plain) -> {
+        model.nodes.forEach((path, expected) -> {
             Node node = mirror.node(path);
             List<String> children = model.children(path);
-            assertThat(node.version()).as("%s: %s", as, path).isEqualTo(plain.version);
-            assertThat(node.session()).as("%s: %s", as, path).isEqualTo(plain.session);
+            assertThat(node.version()).as("%s: %s", as, path).isEqualTo(expected.version);
+            assertThat(node.session()).as("%s: %s", as, path).isEqualTo(expected.session);
             assertThat(node.children()).as("%s: %s", as, path).isEqualTo(children.size());
-            assertThat(mirror.data(path)).as("%s: %s", as, path).isEqualTo(plain.data);
+            assertThat(mirror.data(path)).as("%s: %s", as, path).isEqualTo(expected.data);
             assertThat(node.dataBytes())
                     .as("%s: %s", as, path)
-                    .isEqualTo(plain.data.map(Bytes::size).orElse(0));
+                    .isEqualTo(expected.data.map(Bytes::size).orElse(0));
             assertThat(mirror.children(path).stream()
                             .map(name -> path.equals("/") ? "/" + name : path + "/" + name)
                             .toList())

@@ -16,7 +16,7 @@ import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
 /** Tests how a front end receives the writes of another front end. */
-class FeedTest {
+class EventFeedTest {
     private static final long OTHER = 2;
     private static final int TICK_MILLIS = 20;
 
@@ -25,14 +25,15 @@ class FeedTest {
     private long now = 1_000_000;
     private int reads;
 
-    private FrontEnd frontEnd = make(Long.MAX_VALUE);
+    private FrontEnd frontEnd = newFrontEnd(Long.MAX_VALUE);
 
-    private FrontEnd make(long treeBytesMax) {
-        return new FrontEnd(new FrontEnd.Settings(1, 0, treeBytesMax), () -> Bytes.wrap(new byte[16]), new Outside());
+    private FrontEnd newFrontEnd(long treeBytesMax) {
+        return new FrontEnd(
+                new FrontEnd.Settings(1, 0, treeBytesMax), () -> Bytes.wrap(new byte[16]), new FakeCluster());
     }
 
     /** Plays the replicas. Their responses are delivered by {@link #settle}. */
-    private final class Outside implements Effects {
+    private final class FakeCluster implements Effects {
         @Override
         public void send(long connection, ByteBuffer frame) {
             throw new AssertionError("No client is connected");
@@ -49,20 +50,20 @@ class FeedTest {
         }
 
         @Override
-        public void order(long question, Bytes operation) {
+        public void order(long requestId, Bytes operation) {
             tree.timeMillis = now;
             Bytes result = tree.apply(0, operation);
-            answers.add(() -> frontEnd.answered(question, result, now));
+            answers.add(() -> frontEnd.answered(requestId, result, now));
         }
 
         @Override
-        public void read(long question, Bytes operation, boolean upToDate) {
+        public void read(long requestId, Bytes operation, boolean upToDate) {
             reads++;
-            answers.add(() -> frontEnd.answered(question, tree.query(0, operation), now));
+            answers.add(() -> frontEnd.answered(requestId, tree.query(0, operation), now));
         }
 
         @Override
-        public void note(String what) {
+        public void note(String message) {
             // No test inspects the log.
         }
     }
@@ -75,65 +76,65 @@ class FeedTest {
         }
     }
 
-    private void pass(int seconds) {
+    private void advance(int seconds) {
         for (long end = now + seconds * 1_000L; now < end; now += TICK_MILLIS) {
             frontEnd.tick(now);
             settle();
         }
     }
 
-    private Notice writeAtTheOther() {
+    private Notice writeAtOtherFrontEnd() {
         tree.open(OTHER, 40_000);
         return tree.notice.orElseThrow();
     }
 
     /** Registers a second front end and lets the front end under test load the tree. */
-    private void begin(boolean told) {
+    private void begin(boolean notifications) {
         tree.beat(OTHER, now);
-        frontEnd.told(told);
-        pass(2);
+        frontEnd.setNotifications(notifications);
+        advance(2);
         reads = 0;
     }
 
     @Test
-    void whereTheClusterSaysWhatChangedNothingIsAskedUntilThen() {
+    void readsLogOnlyAfterNotification() {
         begin(true);
-        pass(10);
+        advance(10);
         assertThat(reads).isZero();
-        Notice notice = writeAtTheOther();
+        Notice notice = writeAtOtherFrontEnd();
         frontEnd.changed(notice);
         settle();
         assertThat(reads).isOne();
-        assertThat(frontEnd.place()).isEqualTo(notice.zxid());
+        assertThat(frontEnd.position()).isEqualTo(notice.zxid());
     }
 
     @Test
-    void whatIsNotToldComesWithTheNextHeartbeat() {
+    void nextHeartbeatRecoversMissedNotification() {
         begin(true);
-        Notice notice = writeAtTheOther();
-        pass(2);
-        assertThat(frontEnd.place()).isEqualTo(notice.zxid());
+        Notice notice = writeAtOtherFrontEnd();
+        advance(2);
+        assertThat(frontEnd.position()).isEqualTo(notice.zxid());
     }
 
     @Test
-    void whereTheClusterKeepsNoEventsItIsAskedAgainAndAgain() {
+    void pollsIfNotificationsAreUnavailable() {
         begin(false);
-        Notice notice = writeAtTheOther();
-        pass(1);
+        Notice notice = writeAtOtherFrontEnd();
+        advance(1);
         assertThat(reads).isGreaterThan(10);
-        assertThat(frontEnd.place()).isEqualTo(notice.zxid());
+        assertThat(frontEnd.position()).isEqualTo(notice.zxid());
     }
 
     @Test
-    void aTreeThatIsTooLargeEndsTheFrontEnd() {
-        frontEnd = make(2 << 20);
+    void stopsIfTreeExceedsMemoryLimit() {
+        frontEnd = newFrontEnd(2 << 20);
         begin(true);
         long session = tree.open(OTHER, 40_000);
-        List<Acl> everybody = List.of(new Acl(Acl.READ, new Id(Id.WORLD, "anyone")));
+        List<Acl> acl = List.of(new Acl(Acl.READ, new Id(Id.WORLD, "anyone")));
         Optional<Bytes> data = Optional.of(Bytes.wrap(new byte[200_000]));
         assertThatThrownBy(() -> {
                     for (int i = 0; i < 20; i++) {
-                        Write create = new Write.Create(Write.CREATE, "/n" + i, data, everybody, 0, -1);
+                        Write create = new Write.Create(Write.CREATE, "/n" + i, data, acl, 0, -1);
                         tree.write(0, OTHER, session, 1, List.of(), create);
                         frontEnd.changed(tree.notice.orElseThrow());
                         settle();
@@ -142,7 +143,7 @@ class FeedTest {
                 .isInstanceOf(FrontEnd.TreeTooLarge.class)
                 .hasMessageContaining("memory limit of 2 MiB");
         answers.clear();
-        frontEnd = make(2 << 20);
-        assertThatThrownBy(() -> pass(5)).as("a restarted front end").isInstanceOf(FrontEnd.TreeTooLarge.class);
+        frontEnd = newFrontEnd(2 << 20);
+        assertThatThrownBy(() -> advance(5)).as("a restarted front end").isInstanceOf(FrontEnd.TreeTooLarge.class);
     }
 }

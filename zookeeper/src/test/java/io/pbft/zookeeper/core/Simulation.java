@@ -14,15 +14,15 @@ import java.util.TreeMap;
  * Simulates front ends and their clients in virtual time, with one tree in place of the replicas. Messages have random
  * delays. Front ends can crash, pause or be partitioned, connections can break, and the cluster can lose its quorum.
  */
-final class World {
+final class Simulation {
     private static final int TICK_MILLIS = 10;
 
-    private record Step(long at, long order, Runnable what) {}
+    private record Step(long at, long order, Runnable action) {}
 
     final Random random;
     final TreeDriver tree = new TreeDriver();
     final List<Host> hosts = new ArrayList<>();
-    final List<Program> programs = new ArrayList<>();
+    final List<SimulatedClient> clients = new ArrayList<>();
     long now = 1_000_000;
     private final PriorityQueue<Step> steps = new PriorityQueue<>(
             (one, other) -> one.at == other.at ? Long.compare(one.order, other.order) : Long.compare(one.at, other.at));
@@ -31,19 +31,19 @@ final class World {
     private final boolean hasEvents;
     private long quorumBackAt;
 
-    World(long seed, int frontEnds, int programCount) {
+    Simulation(long seed, int frontEnds, int clientCount) {
         random = new Random(seed);
         hasEvents = seed % 2 == 0;
         for (int i = 0; i < frontEnds; i++) {
             hosts.add(new Host(i));
         }
-        for (int i = 0; i < programCount; i++) {
-            programs.add(new Program(this, i));
+        for (int i = 0; i < clientCount; i++) {
+            clients.add(new SimulatedClient(this, i));
         }
     }
 
-    void after(long millis, Runnable what) {
-        steps.add(new Step(now + millis, order++, what));
+    void after(long millis, Runnable action) {
+        steps.add(new Step(now + millis, order++, action));
     }
 
     void run(long millis) {
@@ -51,7 +51,7 @@ final class World {
         while (!steps.isEmpty() && steps.peek().at <= end) {
             Step next = steps.remove();
             now = Math.max(now, next.at);
-            next.what.run();
+            next.action.run();
         }
         now = end;
     }
@@ -61,7 +61,7 @@ final class World {
         if (hasEvents) {
             tree.notice.ifPresent(notice -> hosts.forEach(host -> {
                 long run = host.run;
-                after(1L + random.nextInt(20), () -> host.hear(run, notice));
+                after(1L + random.nextInt(20), () -> host.deliverNotice(run, notice));
             }));
         }
         return result;
@@ -93,10 +93,10 @@ final class World {
         /**
          * Delivers a change notification. Half of the simulations have no notifications, so that polling is tested too.
          */
-        private void hear(long mine, Notice notice) {
+        private void deliverNotice(long mine, Notice notice) {
             long wait = Math.max(reachableAt, awakeAt) - now;
             if (wait > 0) {
-                after(wait, () -> hear(mine, notice));
+                after(wait, () -> deliverNotice(mine, notice));
             } else if (run == mine) {
                 frontEnd.changed(notice);
                 frontEnd.settle(now);
@@ -119,7 +119,7 @@ final class World {
                         public void send(long connection, ByteBuffer frame) {
                             Wire wire = wires.get(connection);
                             if (wire != null) {
-                                wire.toProgram(frame);
+                                wire.toClient(frame);
                             }
                         }
 
@@ -137,45 +137,45 @@ final class World {
                         }
 
                         @Override
-                        public void order(long question, Bytes operation) {
-                            ask(mine, question, () -> apply(client, operation));
+                        public void order(long requestId, Bytes operation) {
+                            submit(mine, requestId, () -> apply(client, operation));
                         }
 
                         @Override
-                        public void read(long question, Bytes operation, boolean upToDate) {
-                            ask(mine, question, () -> tree.query(client, operation));
+                        public void read(long requestId, Bytes operation, boolean upToDate) {
+                            submit(mine, requestId, () -> tree.query(client, operation));
                         }
 
                         @Override
-                        public void note(String what) {
+                        public void note(String message) {
                             // No test inspects the log.
                         }
                     });
-            begun.told(hasEvents);
+            begun.setNotifications(hasEvents);
             return begun;
         }
 
         /** Executes an operation as soon as the cluster is reachable, like a client that retransmits. */
-        private void ask(long mine, long question, java.util.function.Supplier<Bytes> operation) {
+        private void submit(long mine, long requestId, java.util.function.Supplier<Bytes> operation) {
             long millis = 1L + random.nextInt(20);
             after(millis, () -> {
                 long wait = Math.max(reachableAt, quorumBackAt) - now;
                 if (wait > 0) {
-                    after(wait, () -> ask(mine, question, operation));
+                    after(wait, () -> submit(mine, requestId, operation));
                     return;
                 }
                 tree.timeMillis = now;
                 Bytes result = operation.get();
-                after(1L + random.nextInt(20), () -> answer(mine, question, result));
+                after(1L + random.nextInt(20), () -> answer(mine, requestId, result));
             });
         }
 
-        private void answer(long mine, long question, Bytes result) {
+        private void answer(long mine, long requestId, Bytes result) {
             long wait = Math.max(reachableAt, awakeAt) - now;
             if (wait > 0) {
-                after(wait, () -> answer(mine, question, result));
+                after(wait, () -> answer(mine, requestId, result));
             } else if (run == mine) {
-                frontEnd.answered(question, result, now);
+                frontEnd.answered(requestId, result, now);
                 frontEnd.settle(now);
             }
         }
@@ -202,8 +202,8 @@ final class World {
             reachableAt = now + millis;
         }
 
-        Wire connect(Program program) {
-            Wire wire = new Wire(this, program, ++connections);
+        Wire connect(SimulatedClient zkClient) {
+            Wire wire = new Wire(this, zkClient, ++connections);
             wires.put(wire.number, wire);
             frontEnd.connected(wire.number, "127.0.0.1", 50_000, now);
             return wire;
@@ -213,16 +213,16 @@ final class World {
     /** A client connection, which delays frames but preserves their order. */
     final class Wire {
         private final Host host;
-        private final Program program;
+        private final SimulatedClient zkClient;
         private final long number;
         private final long run;
-        private long programFreeAt;
+        private long clientFreeAt;
         private long hostFreeAt;
         private boolean open = true;
 
-        Wire(Host host, Program program, long number) {
+        Wire(Host host, SimulatedClient zkClient, long number) {
             this.host = host;
-            this.program = program;
+            this.zkClient = zkClient;
             this.number = number;
             this.run = host.run;
         }
@@ -231,13 +231,13 @@ final class World {
             return open;
         }
 
-        private void toProgram(ByteBuffer frame) {
-            programFreeAt = Math.max(programFreeAt, now + random.nextInt(5));
+        private void toClient(ByteBuffer frame) {
+            clientFreeAt = Math.max(clientFreeAt, now + random.nextInt(5));
             byte[] content = new byte[frame.remaining() - Integer.BYTES];
             frame.position(Integer.BYTES).get(content);
-            after(programFreeAt - now, () -> {
-                if (program.wire == this) {
-                    program.received(content);
+            after(clientFreeAt - now, () -> {
+                if (zkClient.wire == this) {
+                    zkClient.received(content);
                 }
             });
         }
@@ -262,7 +262,7 @@ final class World {
         void cut() {
             if (open) {
                 open = false;
-                after(random.nextInt(5), () -> program.lost(this));
+                after(random.nextInt(5), () -> zkClient.lost(this));
                 after(0, () -> {
                     if (host.run == run) {
                         host.wires.remove(number);

@@ -32,22 +32,22 @@ import org.jspecify.annotations.Nullable;
  * afterwards, before the next event. Each session therefore observes the global order of writes, and its own requests
  * in the order in which it sent them. Not thread-safe.
  */
-final class Programs {
+final class ClientHandler {
     /** The origin of a write in flight, which is either a regular request or a connect request. */
-    private record Awaited(
+    private record PendingWrite(
             long connection,
             @Nullable Request request,
-            @Nullable ConnectRequest greeting) {}
+            @Nullable ConnectRequest connect) {}
 
     private final FrontEnd.Settings settings;
     private final FrontEnd.Secrets secrets;
     private final Effects effects;
     private final WriteQueue writes;
     private final Watches watches = new Watches();
-    private final Changes changes = new Changes(watches, this::tell);
+    private final WatchNotifier notifier = new WatchNotifier(watches, this::sendEvent);
     private final TreeMap<Long, Connection> connections;
-    private final TreeMap<Long, OwnSession> sessions = new TreeMap<>();
-    private final TreeMap<Long, Awaited> awaited = new TreeMap<>();
+    private final TreeMap<Long, LocalSession> sessions = new TreeMap<>();
+    private final TreeMap<Long, PendingWrite> pendingWrites = new TreeMap<>();
     private final List<Request> syncs = new ArrayList<>();
 
     /** The IDs of the connections that have an outstanding sync. */
@@ -68,7 +68,7 @@ final class Programs {
      * @param number the number of this front end's last write
      * @param zxid the zxid that the mirror has reached
      */
-    Programs(
+    ClientHandler(
             FrontEnd.Settings settings,
             FrontEnd.Secrets secrets,
             Effects effects,
@@ -89,16 +89,16 @@ final class Programs {
         this.number = number;
         this.zxid = zxid;
         this.nowMillis = nowMillis;
-        this.reads = new ReadRequests(mirror, watches, this::tellMissed, settings.client());
+        this.reads = new ReadRequests(mirror, watches, this::sendMissedEvent, settings.client());
         mirror.sessionsOf(settings.speaker()).forEach(this::adopt);
     }
 
     @CanIgnoreReturnValue
-    private OwnSession adopt(long id, SessionRecord record) {
-        OwnSession session = sessions.computeIfAbsent(id, OwnSession::new);
+    private LocalSession adopt(long id, SessionRecord record) {
+        LocalSession session = sessions.computeIfAbsent(id, LocalSession::new);
         session.turn = record.turn();
         session.timeoutMillis = record.timeoutMillis();
-        session.heardMillis = nowMillis;
+        session.lastSeenMillis = nowMillis;
         session.ending = false;
         return session;
     }
@@ -120,63 +120,63 @@ final class Programs {
     }
 
     /** Restarts all session timers after an outage, during which clients could not keep their sessions alive. */
-    void forgive() {
-        sessions.values().forEach(session -> session.heardMillis = nowMillis);
+    void resetSessionTimers() {
+        sessions.values().forEach(session -> session.lastSeenMillis = nowMillis);
     }
 
     void disconnected(Connection gone) {
         watches.removeAll(gone.number);
-        OwnSession session = sessions.get(gone.session);
+        LocalSession session = sessions.get(gone.session);
         if (session != null && session.connection == gone.number) {
             session.connection = -1;
         }
     }
 
     void received(Connection connection, byte[] frame) {
-        OwnSession session = sessions.get(connection.session);
+        LocalSession session = sessions.get(connection.session);
         if (session != null) {
-            session.heardMillis = nowMillis;
+            session.lastSeenMillis = nowMillis;
         }
         try {
-            if (!connection.greeted) {
-                greet(connection, frame);
+            if (!connection.connectReceived) {
+                handleConnect(connection, frame);
             } else if (connection.session == 0) {
                 connection.inbox.add(frame);
             } else if (!connection.closing && session != null) {
                 request(connection, session, frame);
             }
         } catch (JuteReader.Malformed e) {
-            effects.note("Closed the connection from " + connection.address + " after a malformed ZooKeeper request: " + e.getMessage());
+            effects.note("Closed the connection from " + connection.address + " after a malformed ZooKeeper request: "
+                    + e.getMessage());
             close(connection);
         }
     }
 
-    private void greet(Connection connection, byte[] frame) {
-        ConnectRequest greeting = ConnectRequest.read(frame);
-        connection.greeted = true;
-        Bytes password = greeting.session() == 0 ? secrets.password() : greeting.password();
+    private void handleConnect(Connection connection, byte[] frame) {
+        ConnectRequest connect = ConnectRequest.read(frame);
+        connection.connectReceived = true;
+        Bytes password = connect.session() == 0 ? secrets.password() : connect.password();
         Signer key = Sessions.key(password);
-        Write write = greeting.session() == 0
-                ? new Write.OpenSession(
-                        greeting.timeoutMillis(), key.publicKey().encoded())
+        Write write = connect.session() == 0
+                ? new Write.OpenSession(connect.timeoutMillis(), key.publicKey().encoded())
                 : new Write.MoveSession(
-                        greeting.timeoutMillis(),
+                        connect.timeoutMillis(),
                         key.publicKey().encoded(),
-                        key.sign(Sessions.proofOf(greeting.session(), settings.client())));
-        Awaited waits = new Awaited(connection.number, null, greeting.withPassword(password));
-        submit(new SessionWrite(++number, greeting.session(), 0, List.of(), write), waits);
+                        key.sign(Sessions.proofOf(connect.session(), settings.client())));
+        PendingWrite pending = new PendingWrite(connection.number, null, connect.withPassword(password));
+        submit(new SessionWrite(++number, connect.session(), 0, List.of(), write), pending);
     }
 
-    private void submit(SessionWrite write, Awaited waits) {
+    private void submit(SessionWrite write, PendingWrite pending) {
         int bytes = TreeRequest.sizeOf(write);
         if (bytes > TreeRequest.LARGE_BYTES_MAX) {
             throw new TreeError(Errors.BAD_ARGUMENTS);
         }
-        awaited.put(write.number(), waits);
+        pendingWrites.put(write.number(), pending);
         writes.add(write, bytes);
     }
 
-    private void request(Connection connection, OwnSession session, byte[] frame) {
+    private void request(Connection connection, LocalSession session, byte[] frame) {
         JuteReader in = new JuteReader(frame);
         Request request = new Request(in.i32(), in.i32(), frame, nowMillis);
         switch (request.opcode) {
@@ -188,13 +188,13 @@ final class Programs {
             }
             default -> {
                 connection.requests.add(request);
-                begin(connection, session, request);
+                dispatch(connection, session, request);
                 answer(connection);
             }
         }
     }
 
-    private void begin(Connection connection, OwnSession session, Request request) {
+    private void dispatch(Connection connection, LocalSession session, Request request) {
         try {
             if (request.opcode == Opcodes.SYNC) {
                 request.syncPath = request.content().string();
@@ -205,7 +205,7 @@ final class Programs {
                         new AclLimit(connection.ids).enforce(WriteRequests.read(request.opcode, request.content()));
                 submit(
                         new SessionWrite(++number, session.id, session.turn, List.copyOf(connection.ids), write),
-                        new Awaited(connection.number, request, null));
+                        new PendingWrite(connection.number, request, null));
             } else {
                 request.isRead = true;
             }
@@ -277,8 +277,8 @@ final class Programs {
     }
 
     /** Fails syncs whose query to the replicas failed. */
-    void failed(List<Request> unanswered) {
-        unanswered.forEach(request -> request.error = Errors.CONNECTION_LOSS);
+    void failed(List<Request> requests) {
+        requests.forEach(request -> request.error = Errors.CONNECTION_LOSS);
     }
 
     /** Replies to the syncs whose zxid the mirror has reached. */
@@ -300,24 +300,24 @@ final class Programs {
      */
     void apply(TreeEvent event) {
         boolean own = event.speaker() == settings.speaker();
-        Awaited waits = own ? awaited.remove(event.number()) : null;
-        if (waits != null && waits.request() != null) {
-            answerAheadOf(waits.request(), connections.get(waits.connection()));
+        PendingWrite pending = own ? pendingWrites.remove(event.number()) : null;
+        if (pending != null && pending.request() != null) {
+            answerAheadOf(pending.request(), connections.get(pending.connection()));
         }
         zxid = event.zxid();
-        changes.apply(event, mirror);
+        notifier.apply(event, mirror);
         boolean done = event.error() == Errors.OK;
         if (done && own && (event.opcode() == Write.OPEN_SESSION || event.opcode() == Write.MOVE_SESSION)) {
             adopt(event.session(), mirror.session(event.session()).orElseThrow());
         }
-        if (waits != null && waits.greeting() != null) {
-            greeted(waits.connection(), waits.greeting(), event);
-        } else if (waits != null && waits.request() != null) {
-            written(connections.get(waits.connection()), waits.request(), event);
+        if (pending != null && pending.connect() != null) {
+            completeConnect(pending.connection(), pending.connect(), event);
+        } else if (pending != null && pending.request() != null) {
+            completeWrite(connections.get(pending.connection()), pending.request(), event);
         }
         boolean moved = event.opcode() == Write.MOVE_SESSION && !own;
         if (done && (moved || event.opcode() == Write.CLOSE_SESSION)) {
-            lost(event.session());
+            dropSession(event.session());
         }
     }
 
@@ -342,7 +342,7 @@ final class Programs {
         answer(connection);
     }
 
-    private void written(@Nullable Connection connection, Request request, TreeEvent event) {
+    private void completeWrite(@Nullable Connection connection, Request request, TreeEvent event) {
         if (connection == null) {
             return;
         }
@@ -359,40 +359,41 @@ final class Programs {
     }
 
     /** Drops a session that has ended or has moved to another front end. */
-    private void lost(long id) {
-        OwnSession session = sessions.remove(id);
+    private void dropSession(long id) {
+        LocalSession session = sessions.remove(id);
         Connection connection = session == null ? null : connections.get(session.connection);
         if (connection != null) {
             close(connection);
         }
     }
 
-    private void greeted(long number, ConnectRequest greeting, TreeEvent event) {
+    private void completeConnect(long number, ConnectRequest connect, TreeEvent event) {
         Connection connection = connections.get(number);
         if (event.error() != Errors.OK) {
             if (connection != null && event.error() == Errors.SESSION_EXPIRED) {
-                send(connection, Replies.greeting(0, 0, ConnectRequest.noPassword(), greeting.readOnly()));
+                send(connection, Replies.connectResponse(0, 0, ConnectRequest.noPassword(), connect.readOnly()));
             }
             if (connection != null) {
                 close(connection);
             }
             return;
         }
-        OwnSession session =
+        LocalSession session =
                 adopt(event.session(), mirror.session(event.session()).orElseThrow());
         Connection former = connections.get(session.connection);
         if (former != null) {
             close(former);
         }
         session.connection = -1;
-        boolean foreign = greeting.seen() > zxid;
+        boolean foreign = connect.lastZxidSeen() > zxid;
         if (connection == null || connection.closing || foreign) {
             // The client never received the password of a new session, so it cannot resume the session.
-            if (greeting.session() == 0) {
+            if (connect.session() == 0) {
                 end(session);
             }
             if (connection != null && foreign) {
-                effects.note("Closed the connection from " + connection.address + " because the client has seen a newer zxid" + " than this cluster has. It probably belongs to a different cluster.");
+                effects.note("Closed the connection from " + connection.address + " because the client has seen"
+                        + " a newer zxid than this cluster has. It probably belongs to a different cluster.");
                 close(connection);
             }
             return;
@@ -404,36 +405,38 @@ final class Programs {
         connection.lastOpcode = Opcodes.CREATE_SESSION;
         connection.lastZxid = zxid;
         connection.lastReplyMillis = nowMillis;
-        send(connection, Replies.greeting(session.timeoutMillis, session.id, greeting.password(), greeting.readOnly()));
+        send(
+                connection,
+                Replies.connectResponse(session.timeoutMillis, session.id, connect.password(), connect.readOnly()));
         while (!connection.inbox.isEmpty()) {
             received(connection, connection.inbox.remove());
         }
     }
 
     /** Closes the sessions whose clients have sent nothing within their timeout. */
-    void endSilent() {
-        for (OwnSession session : sessions.values()) {
-            if (!session.ending && nowMillis - session.heardMillis > session.timeoutMillis) {
+    void expireIdleSessions() {
+        for (LocalSession session : sessions.values()) {
+            if (!session.ending && nowMillis - session.lastSeenMillis > session.timeoutMillis) {
                 end(session);
             }
         }
     }
 
-    private void end(OwnSession session) {
+    private void end(LocalSession session) {
         session.ending = true;
         SessionWrite close = new SessionWrite(++number, session.id, session.turn, List.of(), new Write.CloseSession());
         writes.add(close, TreeRequest.sizeOf(close));
     }
 
     /** Closes the connections of writes whose outcome is unknown. ZooKeeper clients report this as ConnectionLoss. */
-    void unknown(List<SessionWrite> lost) {
+    void outcomeUnknown(List<SessionWrite> lost) {
         for (SessionWrite write : lost) {
-            Awaited waits = awaited.remove(write.number());
-            Connection connection = waits == null ? null : connections.get(waits.connection());
+            PendingWrite pending = pendingWrites.remove(write.number());
+            Connection connection = pending == null ? null : connections.get(pending.connection());
             if (connection != null) {
                 close(connection);
             }
-            OwnSession session = sessions.get(write.session());
+            LocalSession session = sessions.get(write.session());
             if (session != null) {
                 session.ending = false;
             }
@@ -466,8 +469,8 @@ final class Programs {
         }
     }
 
-    private void tell(SortedSet<Long> told, int type, String path, List<Acl> acl) {
-        for (long each : told) {
+    private void sendEvent(SortedSet<Long> watchers, int type, String path, List<Acl> acl) {
+        for (long each : watchers) {
             Connection connection = connections.get(each);
             if (connection != null && connection.caller(settings.client()).may(Acl.READ, acl)) {
                 send(connection, Replies.event(zxid, type, path));
@@ -475,7 +478,7 @@ final class Programs {
         }
     }
 
-    private void tellMissed(Connection connection, int type, String path) {
+    private void sendMissedEvent(Connection connection, int type, String path) {
         send(connection, Replies.event(-1, type, path));
     }
 }

@@ -1,11 +1,11 @@
 package io.pbft.zookeeper.core;
 
 /** A session that this front end currently owns. Not thread-safe. */
-final class OwnSession {
+final class LocalSession {
     final long id;
     int turn;
     int timeoutMillis;
-    long heardMillis;
+    long lastSeenMillis;
 
     /** The ID of the session's connection, or -1 if the client is disconnected. */
     long connection = -1;
@@ -13,7 +13,7 @@ final class OwnSession {
     /** Whether a write that closes the session has been queued. */
     boolean ending;
 
-    OwnSession(long id) {
+    LocalSession(long id) {
         this.id = id;
     }
 }

@@ -3,7 +3,7 @@ package io.pbft.zookeeper.core;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.crypto.Bytes;
-import io.pbft.zookeeper.core.World.Wire;
+import io.pbft.zookeeper.core.Simulation.Wire;
 import io.pbft.zookeeper.jute.JuteReader;
 import io.pbft.zookeeper.jute.JuteWriter;
 import java.util.ArrayDeque;
@@ -15,18 +15,18 @@ import org.jspecify.annotations.Nullable;
  * replies arrive in order, that zxids never decrease, and that a read sees the client's earlier writes but not its
  * later writes.
  */
-final class Program {
+final class SimulatedClient {
     private static final int STEP_MILLIS = 200;
     private static final int EVENT_XID = -1;
     private static final int PING_XID = -2;
 
     /** An outstanding request. For a read, {@code least} and {@code most} bound the permitted result. */
-    private record Asked(int xid, int opcode, int value, int least, int most) {}
+    private record Outstanding(int xid, int opcode, int value, int least, int most) {}
 
-    private final World world;
+    private final Simulation simulation;
     private final int index;
     private final int timeoutMillis;
-    private final ArrayDeque<Asked> open = new ArrayDeque<>();
+    private final ArrayDeque<Outstanding> open = new ArrayDeque<>();
 
     @Nullable
     Wire wire;
@@ -34,7 +34,7 @@ final class Program {
     private long session;
     private Bytes password = ConnectRequest.noPassword();
     private long seenZxid;
-    private long heardAt;
+    private long lastReplyAt;
     private boolean connected;
     private int xid;
 
@@ -45,13 +45,13 @@ final class Program {
     private boolean created;
     private boolean locked;
     int answers;
-    int ends;
+    int expirations;
 
-    Program(World world, int index) {
-        this.world = world;
+    SimulatedClient(Simulation simulation, int index) {
+        this.simulation = simulation;
         this.index = index;
-        this.timeoutMillis = 4_000 + world.random.nextInt(8) * 1_000;
-        world.after(world.random.nextInt(STEP_MILLIS), this::step);
+        this.timeoutMillis = 4_000 + simulation.random.nextInt(8) * 1_000;
+        simulation.after(simulation.random.nextInt(STEP_MILLIS), this::step);
     }
 
     String lock() {
@@ -63,12 +63,12 @@ final class Program {
     }
 
     /** Returns whether an application would still assume that it holds the lock, because it has seen no disconnect. */
-    boolean thinksItHasTheLock() {
-        return locked && connected && world.now - heardAt <= timeoutMillis * 2L / 3;
+    boolean assumesItHoldsLock() {
+        return locked && connected && simulation.now - lastReplyAt <= timeoutMillis * 2L / 3;
     }
 
     private void step() {
-        if (wire != null && world.now - heardAt > timeoutMillis * 2L / 3) {
+        if (wire != null && simulation.now - lastReplyAt > timeoutMillis * 2L / 3) {
             Wire silent = wire;
             lost(silent);
             silent.cut();
@@ -76,17 +76,20 @@ final class Program {
         if (wire == null) {
             connect();
         } else if (connected) {
-            for (int i = world.random.nextInt(4); i > 0; i--) {
+            for (int i = simulation.random.nextInt(4); i > 0; i--) {
                 request();
             }
             send(new JuteWriter().i32(PING_XID).i32(Opcodes.PING));
         }
-        world.after(1L + world.random.nextInt(STEP_MILLIS), this::step);
+        simulation.after(1L + simulation.random.nextInt(STEP_MILLIS), this::step);
     }
 
     private void connect() {
-        heardAt = world.now;
-        wire = world.hosts.get(world.random.nextInt(world.hosts.size())).connect(this);
+        lastReplyAt = simulation.now;
+        wire = simulation
+                .hosts
+                .get(simulation.random.nextInt(simulation.hosts.size()))
+                .connect(this);
         send(new JuteWriter()
                 .i32(0)
                 .i64(seenZxid)
@@ -104,7 +107,7 @@ final class Program {
 
     private JuteWriter begin(int opcode, int value, int least, int most) {
         xid++;
-        open.add(new Asked(xid, opcode, value, least, most));
+        open.add(new Outstanding(xid, opcode, value, least, most));
         return new JuteWriter().i32(xid).i32(opcode);
     }
 
@@ -113,7 +116,7 @@ final class Program {
             create(counter(), Optional.of(Bytes.utf8("0")), 0);
             return;
         }
-        switch (world.random.nextInt(4)) {
+        switch (simulation.random.nextInt(4)) {
             case 0 -> {
                 written++;
                 send(begin(Opcodes.SET_DATA, written, 0, 0)
@@ -136,7 +139,7 @@ final class Program {
 
     /** Returns the value of the last outstanding write, which a subsequent read on this connection must see. */
     private int lastOpenWrite() {
-        return open.stream().mapToInt(Asked::value).max().orElse(0);
+        return open.stream().mapToInt(Outstanding::value).max().orElse(0);
     }
 
     private void create(String path, Optional<Bytes> data, int flags) {
@@ -151,10 +154,10 @@ final class Program {
     }
 
     void received(byte[] frame) {
-        heardAt = world.now;
+        lastReplyAt = simulation.now;
         JuteReader in = new JuteReader(frame);
         if (!connected) {
-            greeted(in);
+            handleConnectResponse(in);
             return;
         }
         int answered = in.i32();
@@ -166,18 +169,18 @@ final class Program {
         answers++;
         assertThat(zxid).as("zxid of client %s", index).isGreaterThanOrEqualTo(seenZxid);
         seenZxid = zxid;
-        Asked asked = open.remove();
-        assertThat(answered).as("reply order of client %s", index).isEqualTo(asked.xid);
-        switch (asked.opcode) {
+        Outstanding request = open.remove();
+        assertThat(answered).as("reply order of client %s", index).isEqualTo(request.xid);
+        switch (request.opcode) {
             case Opcodes.GET_DATA -> {
                 assertThat(error).as("counter read by client %s", index).isZero();
                 int value = Integer.parseInt(in.buffer().orElseThrow().toUtf8());
-                assertThat(value).as("counter read by client %s", index).isBetween(asked.least, asked.most);
+                assertThat(value).as("counter read by client %s", index).isBetween(request.least, request.most);
                 certain = Math.max(certain, value);
             }
             case Opcodes.SET_DATA -> {
                 assertThat(error).as("counter write by client %s", index).isZero();
-                certain = Math.max(certain, asked.value);
+                certain = Math.max(certain, request.value);
             }
             case Opcodes.SYNC -> assertThat(error).as("client %s syncs", index).isZero();
             // NodeExists also counts, because it means that an earlier attempt succeeded and its reply was lost.
@@ -186,12 +189,12 @@ final class Program {
         }
     }
 
-    private void greeted(JuteReader in) {
+    private void handleConnectResponse(JuteReader in) {
         in.i32();
         int timeout = in.i32();
         long id = in.i64();
         if (timeout == 0) {
-            ends++;
+            expirations++;
             session = 0;
             locked = false;
             password = ConnectRequest.noPassword();

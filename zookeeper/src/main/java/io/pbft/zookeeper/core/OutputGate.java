@@ -5,12 +5,12 @@ import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
 
 /** Buffers all output to clients while the front end has no {@link Lease}. Not thread-safe. */
-final class Gate implements Effects {
+final class OutputGate implements Effects {
     private final Effects effects;
     private final ArrayDeque<Runnable> held = new ArrayDeque<>();
     private boolean open;
 
-    Gate(Effects effects) {
+    OutputGate(Effects effects) {
         this.effects = effects;
     }
 
@@ -49,17 +49,17 @@ final class Gate implements Effects {
     }
 
     @Override
-    public void order(long question, Bytes operation) {
-        effects.order(question, operation);
+    public void order(long requestId, Bytes operation) {
+        effects.order(requestId, operation);
     }
 
     @Override
-    public void read(long question, Bytes operation, boolean upToDate) {
-        effects.read(question, operation, upToDate);
+    public void read(long requestId, Bytes operation, boolean upToDate) {
+        effects.read(requestId, operation, upToDate);
     }
 
     @Override
-    public void note(String what) {
-        effects.note(what);
+    public void note(String message) {
+        effects.note(message);
     }
 }

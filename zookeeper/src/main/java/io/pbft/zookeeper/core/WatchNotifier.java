@@ -12,7 +12,7 @@ import java.util.SortedSet;
 import java.util.TreeMap;
 
 /** Applies events to the mirror and triggers the watches that they affect. Not thread-safe. */
-final class Changes {
+final class WatchNotifier {
     /** ZooKeeper's watch event types. */
     static final int CREATED = 1;
 
@@ -21,16 +21,16 @@ final class Changes {
     static final int CHILDREN = 4;
 
     /** Sends a watch event to each of the connections to which the ACL grants READ permission. */
-    interface Teller {
-        void tell(SortedSet<Long> connections, int type, String path, List<Acl> acl);
+    interface Notifier {
+        void send(SortedSet<Long> connections, int type, String path, List<Acl> acl);
     }
 
     private final Watches watches;
-    private final Teller teller;
+    private final Notifier notifier;
 
-    Changes(Watches watches, Teller teller) {
+    WatchNotifier(Watches watches, Notifier notifier) {
         this.watches = watches;
-        this.teller = teller;
+        this.notifier = notifier;
     }
 
     /** Applies an event. Notifications about a deleted node are authorized by the ACL that it had before the event. */
@@ -44,12 +44,12 @@ final class Changes {
             String path = outcome.path();
             List<Acl> acl = mirror.find(path).map(Node::acl).orElse(former.getOrDefault(path, List.of()));
             if (outcome.isDone(Write.CREATE) || outcome.isDone(Write.CREATE_2)) {
-                teller.tell(watches.changed(path), CREATED, path, acl);
+                notifier.send(watches.changed(path), CREATED, path, acl);
                 childrenChanged(path, mirror);
             } else if (outcome.isDone(Write.SET_DATA)) {
-                teller.tell(watches.changed(path), DATA, path, acl);
+                notifier.send(watches.changed(path), DATA, path, acl);
             } else if (outcome.isDone(Write.DELETE)) {
-                teller.tell(watches.deleted(path), DELETED, path, acl);
+                notifier.send(watches.deleted(path), DELETED, path, acl);
                 childrenChanged(path, mirror);
             }
         }
@@ -58,7 +58,7 @@ final class Changes {
     private void childrenChanged(String path, Mirror mirror) {
         String parent = path.substring(0, Math.max(1, path.lastIndexOf('/')));
         Optional<Node> node = mirror.find(parent);
-        teller.tell(
+        notifier.send(
                 watches.childrenChanged(parent),
                 CHILDREN,
                 parent,

@@ -10,7 +10,7 @@ import java.util.Arrays;
 import java.util.List;
 
 /** A non-blocking client socket that reads and writes length-prefixed frames. Not thread-safe. */
-final class ProgramSocket {
+final class ClientSocket {
     /**
      * The frame limit, which follows ZooKeeper's default {@code jute.maxbuffer}. A longer frame closes the connection.
      */
@@ -34,7 +34,7 @@ final class ProgramSocket {
     private int filled;
     private boolean first = true;
 
-    ProgramSocket(long number, SocketChannel channel, SelectionKey key) {
+    ClientSocket(long number, SocketChannel channel, SelectionKey key) {
         this.number = number;
         this.channel = channel;
         this.key = key;
@@ -71,9 +71,9 @@ final class ProgramSocket {
                 if (first && isWord()) {
                     return new Incoming(frames, new String(head.array(), java.nio.charset.StandardCharsets.US_ASCII));
                 }
-                begin(head.flip().getInt());
+                startFrame(head.flip().getInt());
             }
-            take(buffer);
+            fillFrame(buffer);
             if (filled == length) {
                 frames.add(frame);
                 length = -1;
@@ -92,9 +92,10 @@ final class ProgramSocket {
         return true;
     }
 
-    private void begin(int announced) throws IOException {
+    private void startFrame(int announced) throws IOException {
         if (announced < 0 || announced > FRAME_BYTES_MAX) {
-            throw new IOException("Invalid frame length " + announced + " (the limit is " + FRAME_BYTES_MAX + " bytes)");
+            throw new IOException(
+                    "Invalid frame length " + announced + " (the limit is " + FRAME_BYTES_MAX + " bytes)");
         }
         first = false;
         length = announced;
@@ -103,7 +104,7 @@ final class ProgramSocket {
     }
 
     /** Grows the frame as bytes arrive, so that a client cannot reserve memory just by announcing a large frame. */
-    private void take(ByteBuffer buffer) {
+    private void fillFrame(ByteBuffer buffer) {
         int count = Math.min(buffer.remaining(), length - filled);
         if (filled + count > frame.length) {
             frame = Arrays.copyOf(frame, Math.min(length, Math.max(filled + count, 2 * frame.length)));

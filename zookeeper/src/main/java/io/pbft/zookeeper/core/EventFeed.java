@@ -22,7 +22,7 @@ import java.util.TreeMap;
  * <p>After the load, the events of this front end's writes arrive with their results. Gaps, which writes of other front
  * ends cause, are filled from the replicated event log. Not thread-safe.
  */
-final class Feed {
+final class EventFeed {
     /** The limit on buffered out-of-order events. Further events are dropped and later read from the log. */
     private static final int WAITING_MAX = 10_000;
 
@@ -51,14 +51,14 @@ final class Feed {
     private boolean loaded;
 
     /** The zxid of the last delivered event. During the initial load, it is the zxid of the oldest page. */
-    private long place;
+    private long position;
 
     /** The highest zxid that is known to exist. */
-    private long known;
+    private long highestKnown;
 
     private LogPages pages = new LogPages(0);
 
-    Feed(Reader reader) {
+    EventFeed(Reader reader) {
         this.reader = reader;
     }
 
@@ -70,9 +70,9 @@ final class Feed {
         started = true;
         paging = true;
         loaded = false;
-        place = Long.MAX_VALUE;
-        known = 0;
-        ask(new TreeRequest.Entries(Bytes.EMPTY));
+        position = Long.MAX_VALUE;
+        highestKnown = 0;
+        query(new TreeRequest.Entries(Bytes.EMPTY));
     }
 
     boolean isStarted() {
@@ -89,8 +89,8 @@ final class Feed {
         return bytes;
     }
 
-    long place() {
-        return place;
+    long position() {
+        return position;
     }
 
     /** Removes and returns the loaded entries, which reflect the state at {@link #position}. */
@@ -104,19 +104,19 @@ final class Feed {
 
     /** Buffers the events from the result of one of this front end's operations. */
     void written(TreeResult.Written written) {
-        known = Math.max(known, written.zxid());
+        highestKnown = Math.max(highestKnown, written.zxid());
         if (waiting.size() < WAITING_MAX) {
             written.events().forEach(event -> waiting.put(event.zxid(), event));
         }
     }
 
     /** Records that a zxid exists, so that {@link #next} fetches the events up to it. */
-    void heardOf(long zxid) {
-        known = Math.max(known, zxid);
+    void observe(long zxid) {
+        highestKnown = Math.max(highestKnown, zxid);
     }
 
     /** Checks for writes of other front ends, or retries a failed query. */
-    void look() {
+    void poll() {
         if (stalled && paging) {
             start();
         } else if (stalled || (loaded && !reading)) {
@@ -131,25 +131,25 @@ final class Feed {
      */
     boolean page(TreeResult.Page page) {
         reading = false;
-        known = Math.max(known, page.zxid());
+        highestKnown = Math.max(highestKnown, page.zxid());
         if (paging) {
-            entriesCame(page);
+            addEntries(page);
             return true;
         }
-        if (page.oldest() > place + 1) {
+        if (page.oldest() > position + 1) {
             return false;
         }
         for (TreeEvent event : pages.take(page)) {
             waiting.put(event.zxid(), event);
         }
         if (page.more()) {
-            ask(pages.next());
+            query(pages.next());
         }
         return true;
     }
 
-    private void entriesCame(TreeResult.Page page) {
-        place = Math.min(place, page.zxid());
+    private void addEntries(TreeResult.Page page) {
+        position = Math.min(position, page.zxid());
         for (StateView.Entry entry : page.entries()) {
             if (Mirror.needs(entry.key())) {
                 entries.put(entry.key(), entry.value());
@@ -158,7 +158,7 @@ final class Feed {
         }
         if (page.more()) {
             Bytes last = page.entries().get(page.entries().size() - 1).key();
-            ask(new TreeRequest.Entries(last.concat(Bytes.wrap(new byte[1]))));
+            query(new TreeRequest.Entries(last.concat(Bytes.wrap(new byte[1]))));
         } else {
             paging = false;
         }
@@ -178,18 +178,18 @@ final class Feed {
         if (!started || paging) {
             return Optional.empty();
         }
-        while (!waiting.isEmpty() && waiting.firstKey() <= place + 1) {
+        while (!waiting.isEmpty() && waiting.firstKey() <= position + 1) {
             TreeEvent event = waiting.pollFirstEntry().getValue();
-            if (event.zxid() <= place) {
+            if (event.zxid() <= position) {
                 continue;
             }
-            place++;
+            position++;
             if (loaded) {
                 return Optional.of(event);
             }
             event.changes().forEach(this::apply);
         }
-        if (place >= known) {
+        if (position >= highestKnown) {
             loaded = true;
         } else if (!reading) {
             readLog();
@@ -198,8 +198,8 @@ final class Feed {
     }
 
     private void readLog() {
-        pages = new LogPages(place);
-        ask(pages.next());
+        pages = new LogPages(position);
+        query(pages.next());
     }
 
     private void apply(TreeEvent.Change change) {
@@ -210,7 +210,7 @@ final class Feed {
         }
     }
 
-    private void ask(TreeRequest request) {
+    private void query(TreeRequest request) {
         reading = true;
         stalled = false;
         reader.read(request);
