@@ -52,11 +52,13 @@ final class InspectCommand implements Callable<Integer> {
         ReplicaFolder folder = ReplicaFolder.of(clusterFolder.path(), id);
         FolderInspection found = FolderInspection.of(cluster, id, folder);
         long high = found.stable().seq() + cluster.parameters().window();
+        // The journal records no view until the first view change of an era.
+        long view = Math.max(found.view(), cluster.era().firstView());
         PrintWriter out = spec.commandLine().getOut();
         if (json) {
-            Json.print(out, document(folder, found, high));
+            Json.print(out, document(folder, found, high, view));
         } else {
-            print(out, folder, found, high);
+            print(out, folder, found, high, view);
         }
         out.flush();
         return found.damages().isEmpty() ? Exit.OK : Exit.DOES_NOT_HOLD;
@@ -69,12 +71,12 @@ final class InspectCommand implements Callable<Integer> {
                 .toList();
     }
 
-    private ObjectNode document(ReplicaFolder folder, FolderInspection found, long high) {
+    private ObjectNode document(ReplicaFolder folder, FolderInspection found, long high, long view) {
         ObjectNode document = Json.object();
         document.put("id", id).put("folder", folder.path().toString());
         document.put("neverStarted", found.neverStarted()).put("rejoining", found.rejoining());
         document.put("view", found.view()).put("viewLeftFor", found.viewLeftFor());
-        document.put("era", Era.of(found.view())).put("viewInEra", Era.within(found.view()));
+        document.put("era", Era.of(view)).put("viewInEra", Era.within(view));
         document.putObject("window").put("low", found.stable().seq()).put("high", high);
         ObjectNode stable = document.putObject("stable");
         stable.put("seq", found.stable().seq())
@@ -108,13 +110,13 @@ final class InspectCommand implements Callable<Integer> {
         return document;
     }
 
-    private void print(PrintWriter out, ReplicaFolder folder, FolderInspection found, long high) {
+    private void print(PrintWriter out, ReplicaFolder folder, FolderInspection found, long high, long view) {
         line(out, "replica %d in %s%s", id, folder.path(), note(found));
         line(
                 out,
                 "view      %s%s",
-                Era.text(found.view()),
-                found.viewLeftFor() > found.view() ? ", left for view " + Era.text(found.viewLeftFor()) : "");
+                Era.text(view),
+                found.viewLeftFor() > view ? ", left for view " + Era.text(found.viewLeftFor()) : "");
         line(
                 out,
                 "stable    %d, state root %s, signed by replicas %s",

@@ -2,6 +2,10 @@ package io.pbft.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.pbft.protocol.CheckpointCertificate;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.Link;
+import io.pbft.protocol.Plan;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -44,6 +48,17 @@ class InspectCommandTest {
             assertThat(files.map(file -> file.getFileName().toString()))
                     .containsExactlyInAnyOrder("key.pem", "cluster.first.json", "never-started");
         }
+    }
+
+    @Test
+    void viewIsShownWithinItsEra() {
+        ClusterFolder folder = new ClusterFolder(dir);
+        ClusterConfig first = folder.read();
+        Plan plan = new Plan(1, first.replicas(), first.parameters(), 1, Long.MAX_VALUE);
+        CheckpointCertificate border = new CheckpointCertificate(256, first.clusterId(), List.of());
+        folder.replaceConfig(first.next(new Link(new Plan.Approved(plan, List.of()), border)));
+        assertThat(inspect("--id", 2).out()).contains("view      1 of era 1");
+        assertThat(inspect("--id", 2, "--json").out()).contains("\"era\":1,\"viewInEra\":1");
     }
 
     @Test

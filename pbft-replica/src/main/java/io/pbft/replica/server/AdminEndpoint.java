@@ -5,6 +5,7 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpServer;
 import io.pbft.crypto.Bytes;
+import io.pbft.protocol.Addresses;
 import io.pbft.protocol.ConfigException;
 import io.pbft.replica.server.admin.RequestThreads;
 import java.io.IOException;
@@ -109,7 +110,7 @@ public final class AdminEndpoint implements AutoCloseable {
             throw new ConfigException(
                     "--admin",
                     "",
-                    "cannot listen on " + address.getHostString() + ":" + address.getPort() + ": " + e.getMessage()
+                    "cannot listen on " + Addresses.format(address) + ": " + e.getMessage()
                             + "; it must be an address of this machine, and a port that nobody else has");
         }
     }
