@@ -29,6 +29,7 @@ final class Dialer {
     private final Executor resolver;
     private final Executor eventLoop;
     private volatile boolean stopped;
+    private volatile boolean once;
 
     /** @param resolver where host names are looked up, as that blocks */
     Dialer(
@@ -49,6 +50,12 @@ final class Dialer {
     }
 
     void start() {
+        resolve();
+    }
+
+    /** Dials a single time, without reconnecting. */
+    void startOnce() {
+        once = true;
         resolve();
     }
 
@@ -106,7 +113,7 @@ final class Dialer {
     }
 
     private void again(Channel channel) {
-        if (stopped || channel.eventLoop().isShuttingDown()) {
+        if (stopped || once || channel.eventLoop().isShuttingDown()) {
             return;
         }
         channel.eventLoop().schedule(this::resolve, backoff.nextMillis(), TimeUnit.MILLISECONDS);

@@ -160,6 +160,28 @@ public final class Transport implements AutoCloseable {
         });
     }
 
+    /** Stops reconnecting to {@code peer}. An open connection stays open. */
+    public void stopDialling(NodeId peer) {
+        synchronized (lifecycle) {
+            dialers.stream().filter(dialer -> dialer.peer.equals(peer)).forEach(Dialer::stop);
+        }
+    }
+
+    /**
+     * Dials, once, each disconnected replica that would normally dial this node. A replica that has retired this node's
+     * key responds with the frames given to {@link #tellFormer}; any other replica rejects the connection.
+     */
+    public void probeUndialledReplicas() {
+        synchronized (lifecycle) {
+            config.replicas().forEach((replica, address) -> {
+                boolean undialled = !replica.equals(config.self()) && !config.dials(replica);
+                if (state == State.STARTED && undialled && !isUp(replica)) {
+                    dialer(replica, address).startOnce();
+                }
+            });
+        }
+    }
+
     /**
      * Whoever comes with one of these keys, which nobody has any more, is told these frames, and the connection ends. Nothing
      * that it says is heard. So one that was away learns what has changed.

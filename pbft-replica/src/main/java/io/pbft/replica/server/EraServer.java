@@ -14,6 +14,7 @@ import io.pbft.protocol.Era;
 import io.pbft.protocol.Learners;
 import io.pbft.protocol.Link;
 import io.pbft.protocol.Message;
+import io.pbft.protocol.MessageType;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Proposal;
 import io.pbft.protocol.Quorum;
@@ -39,6 +40,7 @@ import io.pbft.replica.core.Recovered;
 import io.pbft.replica.core.Replica;
 import io.pbft.replica.core.ReplicaReport;
 import io.pbft.replica.server.admin.RecentEvents;
+import io.pbft.replica.server.net.RemovalWatch;
 import io.pbft.transport.FrameHandler;
 import io.pbft.transport.Inbound;
 import io.pbft.transport.Transport;
@@ -189,12 +191,18 @@ final class EraServer implements AutoCloseable {
             coreThread.start();
             metrics.register(admission, inbox);
             metrics.add(cluster, id, watch);
-            watch.start(transport.listenAddress());
+            startWatching();
             announce();
         } catch (RuntimeException | Error e) {
             closeOpened();
             throw e;
         }
+    }
+
+    private void startWatching() {
+        watch.start(transport.listenAddress());
+        opened(new RemovalWatch(
+                transport, () -> !ownStatus.isRemoved() && !Readiness.hasQuorum(quorum, connected.size())));
     }
 
     private Transport connections(@Nullable Crossing before, TransportConfig config) {
@@ -574,6 +582,11 @@ final class EraServer implements AutoCloseable {
         public void onFrame(Inbound from, Bytes frame) {
             if (watch.take(from, frame)) {
                 return;
+            }
+            if (ownStatus.isRemoved() && frame.get(0) == MessageType.LINK.code()) {
+                // This peer is in a later era and will never accept this replica again. Peers that have not sent a LINK
+                // may still need this replica's vote for the era boundary.
+                transport.stopDialling(from.peer());
             }
             FollowFrame.id(from.peer(), frame).ifPresent(from::asked);
             verifiers.submit(from.peer(), frame, new ConnectionFlow(from));

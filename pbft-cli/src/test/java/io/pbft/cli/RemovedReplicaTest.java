@@ -1,0 +1,110 @@
+package io.pbft.cli;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.pbft.cli.run.LocalReplicas;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.replica.kv.KvStateMachine;
+import io.pbft.replica.server.ClusterPicture;
+import io.pbft.replica.server.Finding;
+import io.pbft.replica.server.ReplicaServer;
+import io.pbft.replica.server.ServerOptions;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+@Tag("slow")
+class RemovedReplicaTest {
+    private static final Duration PATIENCE = Duration.ofSeconds(60);
+
+    @TempDir
+    private Path dir;
+
+    private final List<ReplicaServer> servers = new ArrayList<>();
+
+    @AfterEach
+    void close() {
+        servers.forEach(ReplicaServer::close);
+    }
+
+    private ReplicaServer start(ClusterConfig cluster, int id) {
+        ReplicaServer server = ReplicaServer.start(
+                cluster, id, new ClusterFolder(dir).replica(id), new KvStateMachine(), ServerOptions.DEFAULT);
+        servers.add(server);
+        return server;
+    }
+
+    private void await(BooleanSupplier condition) {
+        long deadline = System.nanoTime() + PATIENCE.toNanos();
+        while (!condition.getAsBoolean()) {
+            assertThat(System.nanoTime())
+                    .as(() ->
+                            servers.stream().map(ReplicaServer::status).toList().toString())
+                    .isLessThan(deadline);
+            LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(50));
+        }
+    }
+
+    private void remove(int id) {
+        CommandRun run = CommandRun.of("member", "remove", "--dir", dir, id);
+        assertThat(run.exit()).as(run.err()).isZero();
+    }
+
+    private List<String> events(int id) throws IOException {
+        return Loopback.get(servers.get(id).adminPort(), "/activity", PATIENCE, JsonNode.class)
+                .findValuesAsText("text");
+    }
+
+    private void assertReportsRemoval(ReplicaServer server) throws IOException {
+        await(() -> server.status().state().equals("REMOVED"));
+        ClusterPicture picture = Loopback.get(server.adminPort(), "/cluster", PATIENCE, ClusterPicture.class);
+        assertThat(picture.headline()).contains("removed from the cluster");
+        assertThat(picture.findings()).extracting(Finding::code).containsExactly("REPLICA_REMOVED");
+        assertThat(picture.replicas().get(0).news().notReady()).isEqualTo("it was removed from the cluster");
+        assertThat(Loopback.isWell(server.adminPort(), "/health/ready", PATIENCE))
+                .isFalse();
+    }
+
+    /** Replica 0 dials no peer, so it can learn of its removal only by probing. */
+    @Test
+    void replicasRemovedOnlineAndOfflineReportTheirRemovalInsteadOfAnOutage() throws IOException {
+        ClusterConfig first =
+                new ClusterFolder(dir).create(new ClusterFolder.Plan("127.0.0.1", FreePorts.on("127.0.0.1", 6), 1));
+        for (int id = 0; id < 6; id++) {
+            start(first, id);
+        }
+        assertThat(CommandRun.of("put", "--dir", dir, "k", "v").exit()).isZero();
+        remove(5);
+        assertReportsRemoval(servers.get(5));
+        await(() -> servers.subList(0, 5).stream()
+                .allMatch(server -> server.status().era() == 1));
+        long connections =
+                events(5).stream().filter("Connected to replica 1"::equals).count();
+
+        servers.get(0).close();
+        remove(0);
+        await(() -> servers.subList(1, 5).stream()
+                .allMatch(server -> server.status().era() == 2));
+        assertThat(LocalReplicas.isRunning(dir, 0)).isFalse();
+        assertThat(LocalReplicas.isRunning(dir, 1)).isTrue();
+        assertThat(LocalReplicas.newestConfig(dir, first).era().members().ids()).containsExactly(1, 2, 3, 4);
+        assertReportsRemoval(start(first, 0));
+
+        assertThat(events(5).stream().filter("Connected to replica 1"::equals).count())
+                .as("a removed replica stops redialling")
+                .isLessThanOrEqualTo(connections + 2);
+        assertThat(events(1))
+                .as("events of earlier eras are retained")
+                .anyMatch(text -> text.contains("era 1 follows"));
+    }
+}

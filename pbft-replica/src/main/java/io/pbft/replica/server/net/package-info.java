@@ -1,0 +1,2 @@
+/** Manages the ports and peer connections of a replica. */
+package io.pbft.replica.server.net;
