@@ -46,6 +46,12 @@ public final class RestoredReplicas implements AutoCloseable {
     /** What one checkpoint takes on the way: the changes are in memory until they are on the disk. */
     private static final long PART_BYTES = 16L << 20;
 
+    /** 2025-01-01T00:00:00Z. */
+    private static final long NUMBERING_ORIGIN_MILLIS = 1_735_689_600_000L;
+
+    /** Exceeds the average rate of any cluster, because every batch waits for signatures and an fsync. */
+    private static final long BATCHES_PER_MILLI_MAX = 10;
+
     private final Path directory;
     private final ClusterConfig cluster;
     private final Completions completions = new Completions();
@@ -96,7 +102,7 @@ public final class RestoredReplicas implements AutoCloseable {
      */
     public long finish(long former) throws IOException {
         long interval = cluster.parameters().checkpointInterval();
-        long begins = (Math.max(former, parts + 1) + interval - 1) / interval * interval;
+        long begins = (Math.max(Math.max(former, parts + 1), beyondAllClusters()) + interval - 1) / interval * interval;
         completions.await();
         checkpoint(begins, FirstState.entries(Founders.of(cluster), agreedTime));
         completions.await();
@@ -110,6 +116,15 @@ public final class RestoredReplicas implements AutoCloseable {
             write(proof, folder(id));
         }
         return begins;
+    }
+
+    /**
+     * Returns a sequence number that no cluster can have reached by now. The original cluster may have run long after
+     * the backup was taken. If its numbers were used again, a subscriber that resumes at one of them would silently skip
+     * changes. The number depends on the time alone, so it also exceeds those of an earlier restore.
+     */
+    private static long beyondAllClusters() {
+        return (System.currentTimeMillis() - NUMBERING_ORIGIN_MILLIS) * BATCHES_PER_MILLI_MAX;
     }
 
     private static void copy(Path file, Path folder) throws IOException {
