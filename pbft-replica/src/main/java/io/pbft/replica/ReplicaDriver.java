@@ -87,6 +87,8 @@ public final class ReplicaDriver {
     private final ReplySealer replies;
     private final Sealer learner;
     private final OperationRunner operations;
+    private final QueryMeter queryMeter;
+    private final OperationRunner queries;
     private final ReadRoom readRoom;
     private final StateSync stateSync;
     private final StateServer stateServer;
@@ -128,6 +130,8 @@ public final class ReplicaDriver {
         this.replies = new ReplySealer(config.self(), seams.sealer());
         this.learner = seams.sealer().asLearner();
         this.operations = new OperationRunner(seams.stateMachine(), seams.store());
+        this.queryMeter = new QueryMeter(seams.stateMachine());
+        this.queries = new OperationRunner(queryMeter, seams.store());
         this.readRoom = new ReadRoom(config.parameters(), readBytes);
         this.reserved = new ReservedVotes(found);
         this.spentVotes = new SpentVotes(config.parameters().window());
@@ -457,9 +461,9 @@ public final class ReplicaDriver {
                 .orElse(0);
     }
 
-    /** Returns how many bytes the result has. */
+    /** Returns the cost in bytes: the operation, and either its result or the state that it read, whichever is larger. */
     private int answer(Effect.Query query) {
-        Input.Result result = operations.query(query);
+        Input.Result result = queries.query(query);
         Digest digest = Digest.of(result.content());
         Optional<Bytes> content = query.full() ? Optional.of(result.content()) : Optional.empty();
         seams.outbox()
@@ -467,7 +471,7 @@ public final class ReplicaDriver {
                         NodeId.client(query.client()),
                         new ReadReply(
                                 query.nonce(), query.seq(), query.timeMillis(), result.outcome(), digest, content));
-        return result.content().size();
+        return query.operation().size() + Math.max(result.content().size(), queryMeter.bytesRead());
     }
 
     private void keepProof(CheckpointCertificate stable) {

@@ -36,7 +36,7 @@ import java.util.function.BiFunction;
  * <p>NOT thread-safe: the driver's thread calls it.
  */
 final class StateServer {
-    /** What leaves in a second at most, counting {@link #BYTES_PER_NODE} more for each node. */
+    /** What leaves in a second at most, counting {@link #BYTES_PER_NODE} more for each node that is looked up. */
     static final int BYTES_PER_SECOND = 32 << 20;
 
     static final int BYTES_PER_NODE = 256;
@@ -127,18 +127,17 @@ final class StateServer {
             served.merge(request.seq(), new Served(tick, tick), (before, now) -> new Served(before.first(), tick));
         }
         bytesLeft -= BYTES_PER_NODE;
-        for (StateNodes.Node node : nodes) {
-            bytesLeft -= BYTES_PER_NODE + node.content().size();
-        }
         outbox.send(NodeId.replica(to), new StateNodes(request.seq(), held || !nodes.isEmpty(), nodes));
     }
 
-    private static List<StateNodes.Node> nodes(
-            StateFetch request, BiFunction<Long, Bytes, Optional<StateNodes.Node>> source) {
+    /** Looks up the requested nodes and charges for every lookup, including those that find or send nothing. */
+    private List<StateNodes.Node> nodes(StateFetch request, BiFunction<Long, Bytes, Optional<StateNodes.Node>> source) {
         List<StateNodes.Node> nodes = new ArrayList<>();
         int bytes = 0;
         for (Bytes path : request.paths()) {
             Optional<StateNodes.Node> node = source.apply(request.seq(), path);
+            bytesLeft -=
+                    BYTES_PER_NODE + node.map(found -> found.content().size()).orElse(0);
             if (node.isEmpty()) {
                 continue;
             }

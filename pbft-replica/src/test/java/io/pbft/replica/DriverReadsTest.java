@@ -3,6 +3,8 @@ package io.pbft.replica;
 import static io.pbft.replica.DriverBench.TICK;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.pbft.checkpoint.State;
+import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.CheckpointCertificate;
@@ -25,14 +27,14 @@ class DriverReadsTest {
     void aQueryReadsTheStateAndCannotChangeIt() {
         StateMachine cheating = new StateMachine() {
             @Override
-            public Bytes apply(Operation operation, io.pbft.checkpoint.State state) {
+            public Bytes apply(Operation operation, State state) {
                 return Bytes.EMPTY;
             }
 
             @Override
-            public Bytes query(Operation operation, io.pbft.checkpoint.StateView state) {
+            public Bytes query(Operation operation, StateView state) {
                 if (operation.payload().toUtf8().equals("cheat")) {
-                    ((io.pbft.checkpoint.State) state).put(Bytes.utf8("k"), Bytes.utf8("forged"));
+                    ((State) state).put(Bytes.utf8("k"), Bytes.utf8("forged"));
                 }
                 return state.get(Bytes.utf8("k")).orElseThrow();
             }
@@ -140,5 +142,30 @@ class DriverReadsTest {
         assertThat(answered(bench -> assertThat(bench.halts).isEmpty(), new Effect.InstallState(stable)))
                 .isEqualTo(atOnce);
         assertThat(answered(bench -> bench.core.mayRead = Optional.empty())).isEqualTo(atOnce);
+    }
+
+    @Test
+    void queryWithAShortResultIsChargedForTheStateThatItReads() {
+        StateMachine counting = new StateMachine() {
+            @Override
+            public Bytes apply(Operation operation, State state) {
+                return Bytes.EMPTY;
+            }
+
+            @Override
+            public Bytes query(Operation operation, StateView state) {
+                return Bytes.utf8(
+                        "" + state.get(operation.payload()).orElseThrow().size());
+            }
+        };
+        Bytes key = Bytes.utf8("k");
+        DriverBench bench = DriverBench.emitting(
+                counting,
+                IntStream.range(0, 30)
+                        .mapToObj(nonce -> new Effect.Query(1, nonce, 4, 400, true, key))
+                        .toArray(Effect[]::new));
+        bench.store.state.put(key, Bytes.wrap(new byte[200_000]));
+        bench.driver.handle(TICK);
+        assertThat(readReplies(bench)).hasSize((int) (ReadRoom.BYTES_MAX / 200_000) + 1);
     }
 }

@@ -10,6 +10,7 @@ import io.pbft.protocol.NodeId;
 import io.pbft.protocol.StateFetch;
 import io.pbft.protocol.StateNodes;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
@@ -69,7 +70,6 @@ class StateServerTest {
             }
             server.tick();
         }
-        int answers = sent.size();
         long bytes = sent.stream()
                 .flatMap(answer -> answer.nodes().nodes().stream())
                 .mapToLong(node -> node.content().size())
@@ -78,11 +78,14 @@ class StateServerTest {
                 .isBetween(
                         (long) seconds * StateServer.BYTES_PER_SECOND / 2,
                         (long) seconds * StateServer.BYTES_PER_SECOND + 2 * VALUE_BYTES);
+        // Replica 1 asked first, and had the budget of the first tick to itself.
+        List<Sent> shared = sent.stream().dropWhile(answer -> answer.to() == 1).toList();
+        int answers = shared.size();
         for (int from = 1; from < 4; from++) {
             int to = from;
-            assertThat(sent.stream().filter(answer -> answer.to() == to).count())
+            assertThat(shared.stream().filter(answer -> answer.to() == to).count())
                     .as("answers to replica %d", from)
-                    .isBetween(answers / 3L - 2, answers / 3L + 2);
+                    .isBetween(answers / 3L, answers / 3L + 1);
         }
     }
 
@@ -132,5 +135,16 @@ class StateServerTest {
             server.release(new CheckpointCertificate(i * SEQ, store.root(), List.of()));
         }
         assertThat(store.holds(SEQ)).isFalse();
+    }
+
+    @Test
+    void lookupsOfMissingNodesCountAgainstTheRate() {
+        StateFetch missing = new StateFetch(SEQ, Collections.nCopies(256, Bytes.fromHex("0f0f0f0f0f")));
+        for (int i = 0; i < 100; i++) {
+            server.onFetch(1, missing);
+        }
+        long perTick = (long) StateServer.BYTES_PER_SECOND * TICK_MILLIS / 1_000;
+        assertThat(sent).allMatch(answer -> answer.nodes().nodes().isEmpty());
+        assertThat((long) sent.size()).isBetween(1L, perTick / (256 * StateServer.BYTES_PER_NODE) + 1);
     }
 }

@@ -3,9 +3,10 @@ package io.pbft.replica.core;
 import java.util.TreeMap;
 
 /**
- * Limits the bytes that leave for one replica, or one client, because it asked: asking costs nothing, and a question of
- * some bytes may be answered with megabytes. Each may have {@link #BYTES_MAX} at once, and {@link #BYTES_PER_MILLI}
- * from then on: more than a cluster orders in that time, so that a replica that is behind catches up. NOT thread-safe.
+ * Limits the work that one replica or client can cause with requests, because a request of a few bytes may cost megabytes.
+ * Work is measured in bytes that are read, hashed or sent. Each requester may use {@link #BYTES_MAX} in a burst and
+ * {@link #BYTES_PER_MILLI} afterwards. That is more than a cluster orders in the same time, so a lagging replica catches
+ * up. NOT thread-safe.
  */
 final class AnswerQuota {
     /** At once. The last answer may exceed it by itself. */
@@ -14,6 +15,7 @@ final class AnswerQuota {
     static final long BYTES_PER_MILLI = 64L << 10;
 
     private final ReplicaState state;
+    private final int scale;
 
     /** Bytes that count against each asker. */
     private final TreeMap<Integer, Drawn> drawn = new TreeMap<>();
@@ -21,11 +23,17 @@ final class AnswerQuota {
     private record Drawn(long bytes, long tick) {}
 
     AnswerQuota(ReplicaState state) {
+        this(state, 1);
+    }
+
+    /** Creates a quota with {@code scale} times the usual burst and rate. */
+    AnswerQuota(ReplicaState state, int scale) {
         this.state = state;
+        this.scale = scale;
     }
 
     boolean isLeft(int asker) {
-        return bytes(asker) < BYTES_MAX;
+        return bytes(asker) < BYTES_MAX * scale;
     }
 
     void draw(int asker, long bytes) {
@@ -37,7 +45,7 @@ final class AnswerQuota {
         if (before == null) {
             return 0;
         }
-        long ranOff = (state.tick - before.tick()) * state.parameters.tickMillis() * BYTES_PER_MILLI;
+        long ranOff = (state.tick - before.tick()) * state.parameters.tickMillis() * BYTES_PER_MILLI * scale;
         return Math.max(0, before.bytes() - ranOff);
     }
 }

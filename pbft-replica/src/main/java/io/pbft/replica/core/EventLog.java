@@ -92,6 +92,8 @@ final class EventLog {
     /** How often everything was replaced. */
     private long loads;
 
+    private long decodedBytes;
+
     EventLog() {
         this(NUMBERS);
     }
@@ -122,6 +124,11 @@ final class EventLog {
 
     long loads() {
         return loads;
+    }
+
+    /** The total bytes that {@link #from} has decoded. A batch that is read twice in a row counts once. */
+    long decodedBytes() {
+        return decodedBytes;
     }
 
     /** An operation of the batch at {@code seq} emitted these. */
@@ -179,6 +186,7 @@ final class EventLog {
 
     private List<Emitted> read(Map.Entry<Long, Batch> batch) {
         boolean known = !lastRead.isEmpty() && lastRead.get(0).place().seq() == batch.getKey();
+        decodedBytes += known ? 0 : batch.getValue().bytes();
         lastRead = known
                 ? lastRead
                 : EventChain.get(new WireReader(

@@ -39,6 +39,9 @@ final class Execution {
     /** What an answer takes besides its result, about: the leaf, its path and a share of the signature. */
     private static final int ANSWER_BYTES = 512;
 
+    /** The quota charge for signing a reply, which takes about as long as hashing this many bytes. */
+    static final int SIGNATURE_BYTES = 16 << 10;
+
     /** Of a list of who is registered, besides what it lists. */
     private static final int PAGE_HEAD_BYTES = 32;
 
@@ -378,8 +381,8 @@ final class Execution {
             if (reply != null) {
                 boolean full = isFull(request, reply);
                 answers.add(answer(request.client(), request.epoch(), number, reply, full));
-                quota.draw(
-                        request.client(), ANSWER_BYTES + (full ? reply.result().size() : 0));
+                // The result is hashed again even if only its digest is sent.
+                quota.draw(request.client(), ANSWER_BYTES + reply.result().size());
             }
         }
         if (!answers.isEmpty()) {
@@ -398,7 +401,7 @@ final class Execution {
             state.ignore("REPLY-FETCH asks for too much");
             return;
         }
-        quota.draw(client.index(), ANSWER_BYTES + reply.result().size());
+        quota.draw(client.index(), SIGNATURE_BYTES + reply.result().size());
         out.add(new Effect.Reply(state.view(), List.of(answer(client.index(), epoch, number, reply, true))));
     }
 

@@ -1,6 +1,5 @@
 package io.pbft.replica.core;
 
-import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Administrators;
 import io.pbft.protocol.CheckpointCertificate;
 import io.pbft.protocol.Emitted;
@@ -12,18 +11,23 @@ import io.pbft.protocol.Follow;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Place;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Collections;
 import java.util.Comparator;
-import java.util.Iterator;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Answers those who follow events. A question waits here until there is something to tell, and is forgotten with its answer: the
- * client asks again from where it is then. So a replica keeps nothing of anybody's progress, and a client that is slow costs it
- * one question. NOT thread-safe.
+ * Answers FOLLOW requests. A request waits here until there is something to report and is discarded with its response, so
+ * a replica stores no subscriber's position. NOT thread-safe.
+ *
+ * <p>Searching the event log runs on the core thread, so it is metered even if it finds nothing. Clients take turns, one
+ * request each, within a quota per client and a quota for all clients. One turn searches at most {@link #SCAN_BYTES_MAX}
+ * and one more batch. If the search stops there, the response reports how far it got, and the client continues from that
+ * position.
  */
 final class Followers {
     /** Questions of one client, and of all, that wait. */
@@ -34,44 +38,76 @@ final class Followers {
     /** A client that still waits has asked again by then. */
     static final int FORGOTTEN_MILLIS = 10_000;
 
-    private static final Comparator<Asker> BY_CLIENT =
-            Comparator.comparingInt(Asker::client).thenComparingLong(Asker::id);
+    static final int SCAN_BYTES_MAX = 1 << 20;
 
-    private record Asker(int client, long id) {}
+    /** All clients together may use this many times the quota of one client. */
+    static final int SHARED_QUOTAS = 4;
+
+    /** The charge, in bytes, for checking a request and for matching one event against its prefix. */
+    private static final int CHECK_COST = 128;
+
+    private static final int MATCH_COST = 8;
+
+    /** The only account of {@link #sharedQuota}. */
+    private static final int ALL = 0;
 
     private static final class Waiting {
-        final Follow question;
+        Follow question;
 
         /** It is not answered before this number is executed. */
-        final long notBefore;
+        long notBefore;
 
-        final long askedTick;
+        long askedTick;
 
-        /** Up to where there is nothing for it, as the log was after so many loads. */
+        /** The log has no matching event up to this sequence number. Valid until the log is loaded again. */
         long searched;
 
         long loads;
 
-        Waiting(Follow question, long notBefore, long askedTick) {
+        /** Whether it is in {@link Client#unchecked}. */
+        boolean queued;
+
+        Waiting(Follow question) {
             this.question = question;
-            this.notBefore = notBefore;
-            this.askedTick = askedTick;
+        }
+    }
+
+    private static final class Client {
+        final int id;
+        final TreeMap<Long, Waiting> byId = new TreeMap<>();
+
+        /** Requests that were not checked since they arrived or since the last batch was executed. */
+        final ArrayDeque<Waiting> unchecked = new ArrayDeque<>();
+
+        /** Whether it is in {@link Followers#turns} or {@link Followers#throttled}. */
+        boolean scheduled;
+
+        Client(int id) {
+            this.id = id;
         }
     }
 
     private final ReplicaState state;
     private final AnswerQuota quota;
-    private final TreeMap<Asker, Waiting> waiting = new TreeMap<>(BY_CLIENT);
+    private final AnswerQuota sharedQuota;
 
-    /** What was executed when all that wait were looked at last. */
-    private long lookedAt;
+    /** Clients with at least one waiting request. */
+    private final TreeMap<Integer, Client> clients = new TreeMap<>();
 
-    /** Whether one of them is to be looked at although nothing was executed since. */
-    private boolean again;
+    private final ArrayDeque<Client> turns = new ArrayDeque<>();
+
+    /** Clients that have used up their quota. They get their next turn after a tick. */
+    private final List<Client> throttled = new ArrayList<>();
+
+    private int waitingCount;
+
+    /** The last executed sequence number when all waiting requests were last queued. */
+    private long queuedAt;
 
     Followers(ReplicaState state) {
         this.state = state;
         this.quota = new AnswerQuota(state);
+        this.sharedQuota = new AnswerQuota(state, SHARED_QUOTAS);
     }
 
     void onFollow(NodeId client, Follow question) {
@@ -90,83 +126,134 @@ final class Followers {
             state.ignore("FOLLOW across the border of an era");
             return;
         }
-        Asker asker = new Asker(client.index(), question.id());
-        Waiting before = waiting.get(asker);
-        boolean isNew = before == null;
         int own = waits(client.index());
-        if (isNew && (own >= PER_CLIENT_MAX || (waiting.size() >= WAITING_MAX && !makeRoom(own)))) {
+        Client known = clients.get(client.index());
+        boolean isNew = known == null || !known.byId.containsKey(question.id());
+        if (isNew && (own >= PER_CLIENT_MAX || (waitingCount >= WAITING_MAX && !makeRoom(own)))) {
             state.ignore("FOLLOW while too many wait");
             return;
         }
-        CheckpointCertificate installing = state.installing;
-        long promised =
-                question.upToDate() ? Math.max(state.commitPromised, installing == null ? 0 : installing.seq()) : 0;
-        if (before != null && before.question.equals(question)) {
-            // A repeated question still speaks of the moment at which it was first asked.
-            promised = before.notBefore;
+        Client owner = clients.computeIfAbsent(client.index(), Client::new);
+        Waiting asked = owner.byId.computeIfAbsent(question.id(), id -> new Waiting(question));
+        waitingCount += isNew ? 1 : 0;
+        // A repeated request still refers to the moment at which it first arrived.
+        if (isNew || !asked.question.equals(question)) {
+            CheckpointCertificate installing = state.installing;
+            asked.question = question;
+            asked.searched = 0;
+            asked.notBefore =
+                    question.upToDate() ? Math.max(state.commitPromised, installing == null ? 0 : installing.seq()) : 0;
         }
-        waiting.put(asker, new Waiting(question, promised, state.tick));
-        again = true;
+        asked.askedTick = state.tick;
+        queue(owner, asked);
     }
 
     /** Questions of a client that are not answered. */
     int waits(int client) {
-        return waiting.subMap(new Asker(client, Long.MIN_VALUE), new Asker(client + 1, Long.MIN_VALUE))
-                .size();
+        Client known = clients.get(client);
+        return known == null ? 0 : known.byId.size();
     }
 
-    /** Whoever has the most questions gives way to one with fewer: a few that ask for much shut nobody out. */
+    /** Evicts a request of the client that has the most, so that a few greedy clients cannot lock out the rest. */
     private boolean makeRoom(int own) {
-        int most = own + 1;
-        Asker victim = null;
-        Asker first = waiting.isEmpty() ? null : waiting.firstKey();
-        while (first != null) {
-            int count = waits(first.client());
-            if (count > most) {
-                most = count;
-                victim = first;
-            }
-            first = waiting.ceilingKey(new Asker(first.client() + 1, Long.MIN_VALUE));
+        Client victim = Collections.max(clients.values(), Comparator.comparingInt(client -> client.byId.size()));
+        if (victim.byId.size() <= own + 1) {
+            return false;
         }
-        return victim != null && waiting.remove(victim) != null;
+        remove(victim, victim.byId.firstEntry().getValue());
+        return true;
+    }
+
+    private void queue(Client client, Waiting asked) {
+        if (!asked.queued) {
+            asked.queued = true;
+            client.unchecked.add(asked);
+        }
+        if (!client.scheduled) {
+            client.scheduled = true;
+            turns.add(client);
+        }
+    }
+
+    private void remove(Client client, Waiting asked) {
+        client.byId.remove(asked.question.id());
+        waitingCount--;
+        if (asked.queued) {
+            client.unchecked.remove(asked);
+        }
+        if (client.byId.isEmpty()) {
+            clients.remove(client.id);
+        }
     }
 
     void tick() {
-        if (!waiting.isEmpty()) {
-            long patience = state.ticks(FORGOTTEN_MILLIS);
-            waiting.values().removeIf(question -> state.tick - question.askedTick >= patience);
+        if (clients.isEmpty() && turns.isEmpty() && throttled.isEmpty()) {
+            return;
+        }
+        long patience = state.ticks(FORGOTTEN_MILLIS);
+        for (Client client : List.copyOf(clients.values())) {
+            for (Waiting asked : List.copyOf(client.byId.values())) {
+                if (state.tick - asked.askedTick >= patience) {
+                    remove(client, asked);
+                }
+            }
+        }
+        turns.addAll(throttled);
+        throttled.clear();
+        turns.removeIf(client -> client.byId.isEmpty());
+    }
+
+    /** Answers the requests that the quotas allow. Answers none during a state transfer, as the old state may be wrong. */
+    void answer(Effects out) {
+        if (state.installing != null) {
+            queuedAt = -1;
+            return;
+        }
+        if (queuedAt != state.lastExecuted) {
+            queuedAt = state.lastExecuted;
+            clients.values().forEach(client -> client.byId.values().forEach(asked -> queue(client, asked)));
+        }
+        while (!turns.isEmpty() && sharedQuota.isLeft(ALL)) {
+            Client client = turns.remove();
+            if (!quota.isLeft(client.id)) {
+                throttled.add(client);
+                continue;
+            }
+            Waiting asked = client.unchecked.poll();
+            if (asked != null) {
+                asked.queued = false;
+                check(client, asked, out);
+            }
+            client.scheduled = !client.unchecked.isEmpty();
+            if (client.scheduled) {
+                turns.add(client);
+            }
         }
     }
 
-    /** Answers whom it can. None while the state is being replaced: the one before may be known to be wrong. */
-    void answer(Effects out) {
-        if (state.installing != null) {
-            again = true;
-            return;
-        }
-        if (waiting.isEmpty() || (lookedAt == state.lastExecuted && !again)) {
-            return;
-        }
-        lookedAt = state.lastExecuted;
-        again = false;
-        for (Iterator<Map.Entry<Asker, Waiting>> all = waiting.entrySet().iterator(); all.hasNext(); ) {
-            Map.Entry<Asker, Waiting> next = all.next();
-            int client = next.getKey().client();
-            if (!state.registry.serves(client)) {
-                all.remove();
-                continue;
+    private void check(Client client, Waiting asked, Effects out) {
+        charge(client.id, CHECK_COST);
+        Events answer;
+        if (state.registry.serves(client.id)) {
+            answer = answerTo(client.id, asked);
+            if (answer == null) {
+                return;
             }
-            if (!quota.isLeft(client)) {
-                again = true;
-                continue;
-            }
-            Events answer = answerTo(client, next.getValue());
-            if (answer != null) {
-                quota.draw(client, answer.content().map(Bytes::size).orElse(0));
-                out.add(new Effect.Send(NodeId.client(client), answer));
-                all.remove();
-            }
+        } else {
+            // Only a revocation is final. A client that is unknown here may be registered by a later batch.
+            answer = state.registry.isRevoked(client.id)
+                    ? new Events(asked.question, Standing.REFUSED, Place.endOf(state.lastExecuted))
+                    : null;
         }
+        remove(client, asked);
+        if (answer != null) {
+            out.add(new Effect.Send(NodeId.client(client.id), answer));
+        }
+    }
+
+    private void charge(int client, long bytes) {
+        quota.draw(client, bytes);
+        sharedQuota.draw(ALL, bytes);
     }
 
     private @Nullable Events answerTo(int client, Waiting asked) {
@@ -189,42 +276,49 @@ final class Followers {
         if (gone > 0 && question.after().compareTo(Place.endOf(gone)) < 0) {
             return new Events(question, Standing.GONE, Place.endOf(gone));
         }
-        Events found = found(asked);
-        return isDue || !found.marks().isEmpty() ? found : null;
+        Events found = search(client, asked);
+        return isDue || !found.marks().isEmpty() || !found.upTo().equals(executed) ? found : null;
     }
 
-    /** What there is behind the place that the question names: as much as one message takes. */
-    private Events found(Waiting asked) {
+    /** Finds the events after the requested position, as far as one response and one turn allow, and charges for it. */
+    private Events search(int client, Waiting asked) {
         Follow question = asked.question;
         if (asked.loads != state.events.loads()) {
             asked.loads = state.events.loads();
             asked.searched = 0;
         }
+        long after = question.after().seq();
+        long first = question.after().equals(Place.endOf(after)) ? after + 1 : after;
         EventChain chain = new EventChain(question.full());
         int room = Limits.EVENTS_BYTES_MAX;
-        boolean whole = true;
-        for (List<Emitted> batch : state.events.from(Math.max(question.after().seq(), asked.searched + 1))) {
+        Place upTo = Place.endOf(state.lastExecuted);
+        long decodedBefore = state.events.decodedBytes();
+        long scanned = 0;
+        long matched = 0;
+        for (List<Emitted> batch : state.events.from(Math.max(first, asked.searched + 1))) {
+            matched += batch.size();
             List<Emitted> wanted = wanted(batch, question);
-            if (wanted.isEmpty()) {
-                continue;
-            }
             List<Emitted> link = chain.marks().size() < Limits.EVENT_LINKS_MAX ? fitting(wanted, room) : List.of();
             if (!link.isEmpty()) {
                 chain.add(link);
                 room -= (int) EventChain.bytes(link);
             }
             if (link.size() < wanted.size()) {
-                whole = false;
+                upTo = chain.marks().get(chain.marks().size() - 1).place();
+                break;
+            }
+            scanned += EventChain.bytes(batch);
+            if (scanned >= SCAN_BYTES_MAX) {
+                upTo = Place.endOf(batch.get(0).place().seq());
                 break;
             }
         }
+        long decoded = state.events.decodedBytes() - decodedBefore;
+        charge(client, matched * MATCH_COST + Math.max(decoded, Limits.EVENTS_BYTES_MAX - room));
         List<Mark> marks = chain.marks();
         if (marks.isEmpty()) {
-            asked.searched = state.lastExecuted;
+            asked.searched = upTo.seq();
         }
-        Place upTo = whole
-                ? Place.endOf(state.lastExecuted)
-                : marks.get(marks.size() - 1).place();
         return new Events(
                 question.id(),
                 question.nonce(),

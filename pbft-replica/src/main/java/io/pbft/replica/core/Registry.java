@@ -167,6 +167,12 @@ final class Registry {
         return !exists() || key(id) != null;
     }
 
+    /** Whether a client was registered and has been revoked. A revocation cannot be undone. */
+    boolean isRevoked(int id) {
+        Registration found = byId.get(id);
+        return found != null && !found.active();
+    }
+
     /** The key of a node that is served, or null. */
     @Nullable
     PublicKey key(int id) {

@@ -123,8 +123,10 @@ public final class KvStateMachine implements StateMachine {
         int bytesLeft = Limits.RESULT_BYTES_MAX - KvResult.Entries.HEADER_BYTES;
         Optional<Bytes> after = scan.after();
         while (true) {
+            // One entry beyond the limit shows whether there are more.
+            int wanted = Math.min(SCAN_CHUNK - 1, scan.limit() - found.size()) + 1;
             List<StateView.Entry> chunk =
-                    state.scan(scan.prefix(), after.map(KvStateMachine::next).orElse(Bytes.EMPTY), SCAN_CHUNK);
+                    state.scan(scan.prefix(), after.map(KvStateMachine::next).orElse(Bytes.EMPTY), wanted);
             for (StateView.Entry entry : chunk) {
                 KvResult.Entry result = new KvResult.Entry(entry.key(), entry.value());
                 bytesLeft -= result.encodedBytes();
@@ -133,7 +135,7 @@ public final class KvStateMachine implements StateMachine {
                 }
                 found.add(result);
             }
-            if (chunk.size() < SCAN_CHUNK) {
+            if (chunk.size() < wanted) {
                 return new KvResult.Entries(found, false);
             }
             after = Optional.of(chunk.get(chunk.size() - 1).key());

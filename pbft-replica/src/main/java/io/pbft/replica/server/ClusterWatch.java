@@ -202,7 +202,8 @@ final class ClusterWatch implements AutoCloseable {
     /** Whether {@code frame} was for this, and was handled. Called on the network's threads. */
     boolean take(Inbound from, Bytes frame) {
         if (Inquiry.isAnswer(frame)) {
-            if (from.peer().isReplica()) {
+            // One response per request is parsed, so a faulty replica cannot fill the queue with unsolicited ones.
+            if (from.peer().isReplica() && asked.remove(from.peer().index(), Inquiry.nonce(frame))) {
                 later(() -> hear(from.peer().index(), frame));
             }
             return true;
@@ -232,11 +233,7 @@ final class ClusterWatch implements AutoCloseable {
     private void hear(int from, Bytes frame) {
         long now = nanoClock.getAsLong();
         Inquiry.readAnswer(frame).ifPresent(answer -> {
-            Long nonce = asked.get(from);
-            if (nonce == null || nonce != answer.nonce()) {
-                return;
-            }
-            long roundTrip = TimeUnit.NANOSECONDS.toMillis(now - nonce);
+            long roundTrip = TimeUnit.NANOSECONDS.toMillis(now - answer.nonce());
             long ahead = answer.news().timeMillis() - (System.currentTimeMillis() - roundTrip / 2);
             heard.put(from, new Heard(answer.news(), now, ahead, roundTrip));
         });

@@ -45,6 +45,11 @@ public final class Inquiry {
         return frame.size() > HEADER_BYTES && frame.get(0) == ANSWER;
     }
 
+    /** Returns the nonce of a frame for which {@link #isAnswer} is true, without parsing the rest. */
+    static long nonce(Bytes answer) {
+        return answer.asReadOnlyBuffer().getLong(1);
+    }
+
     static Bytes answer(long nonce, ReplicaNews news) throws IOException {
         return frame(ANSWER, nonce, JSON.writeValueAsBytes(news));
     }

@@ -42,7 +42,8 @@ public record Sighting(
 
     /** The problem of one that refuses the asker. */
     public static final String STRANGER =
-            "it does not know this client's key: its cluster.json is another one than here";
+            "it rejects this client's key: the client was revoked, its key was rotated, or the replica uses a"
+                    + " different cluster.json";
 
     /** Of one that gave no answer. */
     public static Sighting none(int id, String address, String problem) {

@@ -10,6 +10,7 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BiConsumer;
+import java.util.function.LongSupplier;
 
 /**
  * Answers each node's questions one after the other, with a pause between. Several processes may share a client's key: of each
@@ -21,6 +22,12 @@ final class Turns<Q> {
     /** A question is a few bytes, an answer some hundred times as many. */
     static final long PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
 
+    /** After an expensive response the pause is this many times as long as the response took. */
+    static final int PAUSE_FACTOR = 9;
+
+    /** Bounds the effect of a process pause that falls into a response. */
+    static final long PAUSE_NANOS_MAX = TimeUnit.SECONDS.toNanos(1);
+
     /** No node has more connections: where more questions wait, some of those who asked are gone. */
     static final int WAITING_MAX = TransportConfig.Admission.DEFAULT.connectionsPerClientMax();
 
@@ -30,6 +37,7 @@ final class Turns<Q> {
     }
 
     private final Later later;
+    private final LongSupplier nanoClock;
     private final BiConsumer<Inbound, Q> answers;
 
     /** What waits, by node; a node whose pause is not over is here without any. */
@@ -37,6 +45,11 @@ final class Turns<Q> {
     private final Map<NodeId, Map<Inbound, Q>> waiting = new HashMap<>();
 
     Turns(Later later, BiConsumer<Inbound, Q> answers) {
+        this(later, System::nanoTime, answers);
+    }
+
+    Turns(Later later, LongSupplier nanoClock, BiConsumer<Inbound, Q> answers) {
+        this.nanoClock = nanoClock;
         this.later = later;
         this.answers = answers;
     }
@@ -69,10 +82,12 @@ final class Turns<Q> {
             question = next.getValue();
             ofNode.remove();
         }
+        long started = nanoClock.getAsLong();
         try {
             answers.accept(to, question);
         } finally {
-            later.run(PAUSE_NANOS, () -> answerNext(node));
+            long earned = Math.min(PAUSE_FACTOR * (nanoClock.getAsLong() - started), PAUSE_NANOS_MAX);
+            later.run(Math.max(PAUSE_NANOS, earned), () -> answerNext(node));
         }
     }
 }

@@ -367,4 +367,31 @@ class BoundsTest {
         }
         assertThat(lives.get(0)).hasSizeGreaterThan(300).isEqualTo(lives.get(1));
     }
+
+    @Test
+    void replyFetchesForShortResultsAreChargedForTheirSignatures() {
+        world.mail.add(new CoreWorld.Letter(NodeId.client(0), 0, world.request(0, 1, "a")));
+        world.deliver();
+        int before = world.node(1).effects(Effect.Reply.class).size();
+        for (int i = 0; i < 1_000; i++) {
+            world.step(1, fetched(world, 1));
+        }
+        assertThat(world.node(1).effects(Effect.Reply.class).size() - before)
+                .isBetween(100, (int) (AnswerQuota.BYTES_MAX / Execution.SIGNATURE_BYTES));
+    }
+
+    @Test
+    void repeatedRequestsAreChargedForResultsThatAreOnlyHashed() {
+        String operation = "x".repeat(200_000);
+        List<Bytes> operations = Collections.nCopies(4, Bytes.utf8(operation));
+        CoreWorld large = new CoreWorld(4, ProtocolParameters.DEFAULT);
+        Signed<Request> request = large.request(new Request(0, CoreWorld.EPOCH, 1, 1, 2, operations));
+        large.mail.add(new CoreWorld.Letter(NodeId.client(0), 0, request));
+        large.deliver();
+        int before = large.node(1).effects(Effect.Reply.class).size();
+        for (int i = 0; i < Execution.ANSWERS_AGAIN_PER_TICK; i++) {
+            large.step(1, new Input.Received(large.verified(NodeId.client(0), request)));
+        }
+        assertThat(large.node(1).effects(Effect.Reply.class).size() - before).isEqualTo(6);
+    }
 }

@@ -22,6 +22,7 @@ class TurnsTest {
                 null, null);
     }
 
+    private long nanosPerAnswer;
     private final Deque<Runnable> tasks = new ArrayDeque<>();
     private final List<Long> pauses = new ArrayList<>();
     private final List<String> answered = new ArrayList<>();
@@ -32,7 +33,16 @@ class TurnsTest {
                 pauses.add(nanos);
                 tasks.add(task);
             },
+            () -> answered.size() * nanosPerAnswer,
             (from, question) -> answered.add(connections.indexOf(from) + " " + question));
+
+    @Test
+    void expensiveResponseLengthensThePause() {
+        nanosPerAnswer = Turns.PAUSE_NANOS;
+        turns.ask(connections.get(0), "a");
+        tasks.remove().run();
+        assertThat(pauses).containsExactly(0L, Turns.PAUSE_FACTOR * nanosPerAnswer);
+    }
 
     @Test
     void ofEachConnectionTheLastQuestionIsAnsweredAfterAPause() {

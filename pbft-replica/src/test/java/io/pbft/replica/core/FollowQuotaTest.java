@@ -1,0 +1,104 @@
+package io.pbft.replica.core;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.pbft.crypto.Bytes;
+import io.pbft.protocol.Events;
+import io.pbft.protocol.Follow;
+import io.pbft.protocol.NodeId;
+import io.pbft.protocol.Place;
+import io.pbft.protocol.ProtocolParameters;
+import io.pbft.protocol.Quorum;
+import java.util.Collections;
+import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
+import org.junit.jupiter.api.Test;
+
+/** Checks that searching a full event log is metered, and that throttled subscribers still make progress. */
+class FollowQuotaTest {
+    private static final int BATCHES = 150;
+    private static final long ONE_TURN = Followers.SCAN_BYTES_MAX + 110_000;
+
+    private final ReplicaState state =
+            new ReplicaState(new Config(0, new Quorum(4), 2, ProtocolParameters.NEW_CLUSTER), Recovered.nothing());
+    private final Followers followers = new Followers(state);
+
+    FollowQuotaTest() {
+        state.events.under(16 << 20, 1);
+        for (int i = 0; i < BATCHES; i++) {
+            execute(Collections.nCopies(100, event("other")));
+        }
+    }
+
+    private static Input.Event event(String key) {
+        return new Input.Event(Bytes.utf8(key), Bytes.wrap(new byte[1_000]));
+    }
+
+    private void execute(List<Input.Event> events) {
+        state.lastExecuted++;
+        state.events.add(state.lastExecuted, 1, 0, events);
+    }
+
+    private List<Effect.Send> follow(int client, long id, Place after) {
+        followers.onFollow(
+                NodeId.client(client),
+                new Follow(id, 1, Bytes.utf8("rare"), Bytes.EMPTY, after, Long.MAX_VALUE, false, false));
+        return answers();
+    }
+
+    private List<Effect.Send> tick() {
+        state.tick++;
+        followers.tick();
+        return answers();
+    }
+
+    private List<Effect.Send> answers() {
+        Effects out = new Effects();
+        followers.answer(out);
+        return out.drain().stream().map(Effect.Send.class::cast).toList();
+    }
+
+    @Test
+    void searchesWithoutMatchesUseUpTheClientsQuota() {
+        for (int id = 0; id < 25; id++) {
+            follow(1, id, Place.START);
+        }
+        assertThat(state.events.decodedBytes()).isBetween(ONE_TURN, AnswerQuota.BYTES_MAX + ONE_TURN);
+        assertThat(follow(2, 0, Place.START)).as("another client is served").hasSize(1);
+    }
+
+    @Test
+    void manyClientsShareOneQuotaAndAreAllServedEventually() {
+        Set<NodeId> served = new TreeSet<>();
+        for (int client = 0; client < 30; client++) {
+            follow(client, 0, Place.START).forEach(send -> served.add(send.to()));
+        }
+        assertThat(state.events.decodedBytes()).isLessThan(Followers.SHARED_QUOTAS * AnswerQuota.BYTES_MAX + ONE_TURN);
+        for (int i = 0; i < 10; i++) {
+            // The clients that were served first keep asking.
+            follow(0, 0, Place.START).forEach(send -> served.add(send.to()));
+            tick().forEach(send -> served.add(send.to()));
+        }
+        assertThat(served).hasSize(30);
+    }
+
+    @Test
+    void throttledSubscriberReachesTheEventAtTheEndOfTheLog() {
+        execute(List.of(event("rare")));
+        Place after = Place.START;
+        Events last;
+        do {
+            List<Effect.Send> answers = follow(1, 0, after);
+            while (answers.isEmpty()) {
+                assertThat(state.tick).isLessThan(100);
+                answers = tick();
+            }
+            last = (Events) answers.get(0).message();
+            assertThat(last.upTo()).isGreaterThan(after);
+            after = last.upTo();
+        } while (last.marks().isEmpty());
+        assertThat(last.marks()).extracting(Events.Mark::place).containsExactly(new Place(BATCHES + 1, 0));
+        assertThat(state.events.decodedBytes()).as("no batch is read twice").isLessThan(BATCHES * 103_000L);
+    }
+}
