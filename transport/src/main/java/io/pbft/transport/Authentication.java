@@ -65,7 +65,8 @@ final class Authentication extends ChannelInboundHandlerAdapter {
             counters.count(incident);
             LOG.debug(
                     "{} with {}: {}", incident, context.channel().remoteAddress(), String.valueOf(completion.cause()));
-            context.close();
+            // Netty writes the TLS alert after this event. The alert tells the peer that its key was rejected.
+            context.executor().execute(context::close);
             return;
         }
         // Read from the session rather than remembered from the trust manager: a resumed session has not asked it.

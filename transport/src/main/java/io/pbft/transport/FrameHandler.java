@@ -30,6 +30,12 @@ public interface FrameHandler {
      */
     default void onGreeting(NodeId peer, Bytes greeting) {}
 
+    /**
+     * Reports that {@code peer} authenticated itself and then rejected this node's key. Called for every such attempt to
+     * connect. A peer that is down or has no free connection is not reported.
+     */
+    default void onKeyRejected(NodeId peer) {}
+
     /** Somebody at {@code address} has held a place for the whole time of a handshake, while newcomers were turned away. */
     default void onStranger(InetAddress address) {}
 

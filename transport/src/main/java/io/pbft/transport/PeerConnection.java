@@ -246,7 +246,9 @@ final class PeerConnection extends ByteToMessageDecoder implements Inbound {
 
     private void comeUp() {
         up = true;
-        connections.handler().onGreeting(peer, greeting);
+        if (registered.getAsBoolean()) {
+            connections.handler().onGreeting(peer, greeting);
+        }
         if (!connections.add(this)) {
             close(Incident.REFUSED_CONNECTIONS_FULL);
         } else if (!registered.getAsBoolean()) {
@@ -345,6 +347,14 @@ final class PeerConnection extends ByteToMessageDecoder implements Inbound {
         }
         LOG.error("the handler of frames from {} failed; the connection is closed", peer, cause);
         close(Incident.CLOSED_HANDLER_FAILED);
+    }
+
+    @Override
+    public void userEventTriggered(ChannelHandlerContext current, Object event) throws Exception {
+        if (event == TlsHandler.Alert.KEY_REJECTED && !up) {
+            connections.handler().onKeyRejected(peer);
+        }
+        super.userEventTriggered(current, event);
     }
 
     // Reading

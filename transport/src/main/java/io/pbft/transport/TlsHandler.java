@@ -21,6 +21,12 @@ final class TlsHandler extends SslHandler {
 
     private static final int SHORT_RECORD_BYTES_MAX = 1 << 10;
 
+    /** Events that this handler fires for alerts from the peer. */
+    enum Alert {
+        /** The peer does not trust this node's key. After the dialler's handshake, a third party cannot forge this. */
+        KEY_REJECTED
+    }
+
     TlsHandler(SSLEngine engine, Executor tasks) {
         super(engine, false, tasks);
         // A read mostly ends within a record. What lies before that goes at once, or the buffer would grow with each
@@ -43,6 +49,11 @@ final class TlsHandler extends SslHandler {
 
     @Override
     public void exceptionCaught(ChannelHandlerContext context, Throwable cause) throws Exception {
+        // The JDK exposes the alert only in the message of its exception.
+        if (cause.getCause() instanceof SSLException alert
+                && String.valueOf(alert.getMessage()).contains("Received fatal alert: certificate_unknown")) {
+            context.fireUserEventTriggered(Alert.KEY_REJECTED);
+        }
         if (context.channel().isOpen()) {
             super.exceptionCaught(context, cause);
         }
