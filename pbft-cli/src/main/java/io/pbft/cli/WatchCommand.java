@@ -4,7 +4,6 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.cli.words.Screen;
 import io.pbft.client.EventsEndedException;
 import io.pbft.client.Follower;
-import io.pbft.client.Following;
 import io.pbft.client.PbftClient;
 import io.pbft.client.PbftException;
 import io.pbft.client.kv.KvClient;
@@ -43,7 +42,8 @@ import picocli.CommandLine.Spec;
             "",
             "To go on later, give --after the place in front of the last line that you dealt with: nothing is"
                     + " missed, and nothing comes twice.",
-            "If the changes behind it are not kept any more, the command says so and exits with 1."
+            "The command exits with 1 if those changes are no longer retained, if the place is from before a restore,"
+                    + " or if the client is revoked."
         })
 final class WatchCommand implements Callable<Integer> {
     @Spec
@@ -98,8 +98,9 @@ final class WatchCommand implements Callable<Integer> {
 
     private int watch(Bytes watched, Place from, CompletableFuture<Integer> end) throws InterruptedException {
         try (PbftClient client = PbftClient.connect(options.config())) {
-            Following following = new KvClient(client).watch(watched, from, new Printer(end));
-            CompletableFuture<Place> begun = following.sync();
+            Printer printer = new Printer(new KvClient(client), watched, from, end);
+            printer.follow(from);
+            CompletableFuture<Place> begun = printer.begun;
             CompletableFuture.anyOf(begun, end).get(options.timeout().toMillis(), TimeUnit.MILLISECONDS);
             if (!end.isDone()) {
                 String keys = watched.isEmpty() ? "" : " keys that begin with " + data.show(watched);
@@ -115,16 +116,21 @@ final class WatchCommand implements Callable<Integer> {
                             + options.directory(),
                     e);
         } catch (ExecutionException e) {
-            throw failure(e);
+            throw failure(e, from);
         }
     }
 
-    private static RuntimeException failure(ExecutionException e) {
+    private static RuntimeException failure(ExecutionException e, Place from) {
         if (e.getCause() instanceof EventsEndedException ended) {
             return switch (ended.reason()) {
                 case GONE ->
-                    CliException.failed("changes behind that place are not kept any more; go on with --after "
-                            + ended.place() + ", and see with pbft scan what there is now");
+                    CliException.failed(
+                            !from.equals(Place.NOW) && ended.place().compareTo(from) < 0
+                                    ? String.valueOf(ended.getMessage())
+                                    : "Cannot continue the watch: changes up to " + ended.place()
+                                            + " are no longer retained,"
+                                            + " or the cluster was restored from a backup. Read the current keys with pbft scan,"
+                                            + " then continue with --after " + ended.place());
                 case NOT_KEPT -> CliException.usage(String.valueOf(ended.getMessage()));
                 case NOT_ALLOWED -> CliException.failed(String.valueOf(ended.getMessage()));
             };
@@ -135,10 +141,25 @@ final class WatchCommand implements Callable<Integer> {
     private final class Printer implements Follower<KvEvent> {
         private final PrintWriter out = spec.commandLine().getOut();
         private final CompletableFuture<Integer> end;
+        private final KvClient client;
+        private final Bytes watched;
+
+        /** Whether the watch starts at the oldest retained change, wherever that is. */
+        private final boolean fromOldest;
+
+        private final CompletableFuture<Place> begun = new CompletableFuture<>();
         private long printed;
 
-        Printer(CompletableFuture<Integer> end) {
+        Printer(KvClient client, Bytes watched, Place from, CompletableFuture<Integer> end) {
+            this.client = client;
+            this.watched = watched;
+            this.fromOldest = from.equals(Place.START);
             this.end = end;
+        }
+
+        void follow(Place from) {
+            // If the subscription fails, onEnd reports the cause.
+            var unused = client.watch(watched, from, this).sync().thenAccept(begun::complete);
         }
 
         @Override
@@ -177,7 +198,15 @@ final class WatchCommand implements Callable<Integer> {
 
         @Override
         public void onEnd(PbftException why) {
-            end.completeExceptionally(why);
+            if (fromOldest
+                    && printed == 0
+                    && !begun.isDone()
+                    && why instanceof EventsEndedException ended
+                    && ended.reason() == EventsEndedException.Reason.GONE) {
+                follow(ended.place());
+            } else {
+                end.completeExceptionally(why);
+            }
         }
     }
 

@@ -15,6 +15,7 @@ import java.util.Optional;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -23,8 +24,14 @@ import org.jspecify.annotations.Nullable;
  * {@link ClientLoop} owns it. Futures are completed on the executor of callbacks.
  */
 final class Calls {
+    static final String KEY_REJECTED = "the replicas reject this client's key, because the client was revoked, its key"
+            + " was rotated, or it was never registered. Ask an administrator for a current key";
+
     private final ClientConfig config;
     private final OutstandingLimit outstanding;
+
+    /** Whether a quorum of replicas currently rejects this client's key. */
+    private final BooleanSupplier keyRejected;
 
     /** By ticket. */
     private final Map<Long, Call> open = new HashMap<>();
@@ -43,7 +50,8 @@ final class Calls {
     private boolean closing;
     private int unknownAtClose;
 
-    Calls(ClientConfig config, OutstandingLimit outstanding) {
+    Calls(ClientConfig config, OutstandingLimit outstanding, BooleanSupplier keyRejected) {
+        this.keyRejected = keyRejected;
         this.config = config;
         this.outstanding = outstanding;
     }
@@ -191,15 +199,19 @@ final class Calls {
                         call,
                         closing
                                 ? new ClosedException("the client was closed before the operation could be sent")
-                                : new NotSentException("the deadline passed before the operation could be sent: "
-                                        + "no replica can be reached, or earlier operations are not answered"));
+                                : new NotSentException(
+                                        "the deadline passed before the operation could be sent: "
+                                                + (keyRejected.getAsBoolean()
+                                                        ? KEY_REJECTED
+                                                        : "no replica can be reached, or earlier operations are not answered")));
             case OVERLOADED -> fail(call, new OverloadedException("too many operations wait to be sent"));
             case READ_UNANSWERED ->
                 fail(
                         call,
                         closing
                                 ? new ClosedException("the client was closed before the read was answered")
-                                : new ReadTimeoutException("the read was not answered before its deadline"));
+                                : new ReadTimeoutException("the read was not answered before its deadline"
+                                        + (keyRejected.getAsBoolean() ? ": " + KEY_REJECTED : "")));
             case UNKNOWN -> {
                 Late operation = new Late(call.operation, new CompletableFuture<>());
                 late.put(ticket, operation);

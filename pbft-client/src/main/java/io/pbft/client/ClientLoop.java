@@ -15,6 +15,7 @@ import io.pbft.protocol.MalformedMessage;
 import io.pbft.protocol.Message;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Place;
+import io.pbft.protocol.ReadReply;
 import io.pbft.protocol.Request;
 import io.pbft.protocol.Sealer;
 import io.pbft.protocol.Signed;
@@ -89,10 +90,6 @@ final class ClientLoop implements Network.Listener, Following.Loop {
     private final KnownCluster known;
     private final Function<ClusterConfig, Verifier> verifiers;
     private Verifier verifier;
-    private final long tickNanos;
-
-    /** How far a session may be ahead of the agreed time. */
-    private final long sessionAheadMillisMax;
 
     private final ConcurrentLinkedQueue<Event> inbox = new ConcurrentLinkedQueue<>();
     private final AtomicBoolean passAsked = new AtomicBoolean();
@@ -117,6 +114,10 @@ final class ClientLoop implements Network.Listener, Following.Loop {
     private long idleSinceNanos = System.nanoTime();
     private long badFrames;
     private final LaterReplies later = new LaterReplies();
+
+    /** Frames that arrived before {@link KnownCluster#isConfirmed}. */
+    private final LaterReplies unconfirmed = new LaterReplies();
+
     private long refusedSessions;
     private Optional<Long> closeByNanos = Optional.empty();
 
@@ -130,7 +131,7 @@ final class ClientLoop implements Network.Listener, Following.Loop {
         this.network = network;
         this.outstanding = outstanding;
         this.epochs = new SessionEpochs();
-        this.calls = new Calls(config, outstanding);
+        this.calls = new Calls(config, outstanding, this::isKeyRejected);
         var cluster = config.cluster();
         NodeId self = NodeId.client(config.clientId());
         Config limits = Config.of(
@@ -144,8 +145,6 @@ final class ClientLoop implements Network.Listener, Following.Loop {
         this.known = new KnownCluster(cluster, config.scheme(), config.clientId());
         this.verifiers = verifiers;
         this.verifier = verifiers.apply(cluster);
-        this.sessionAheadMillisMax = 2L * cluster.parameters().clockSkewMillis();
-        this.tickNanos = TimeUnit.MILLISECONDS.toNanos(cluster.parameters().tickMillis());
         for (int i = 0; i < Limits.REPLICAS_MAX; i++) {
             backlogs.add(new FrameBacklog(network, i));
         }
@@ -220,6 +219,17 @@ final class ClientLoop implements Network.Listener, Following.Loop {
         put(new Event.Connection(replica, up));
     }
 
+    @Override
+    public void onEra(int replica, long era) {
+        ClusterConfig then = cluster();
+        put(new Event.Work(() -> known.onEra(replica, era, then), () -> {}));
+    }
+
+    @Override
+    public void onKeyRejected(int replica) {
+        put(new Event.Work(() -> step(new Input.KeyRejected(replica)), () -> {}));
+    }
+
     private void put(Event event) {
         inbox.add(event);
         askForPass();
@@ -287,6 +297,7 @@ final class ClientLoop implements Network.Listener, Following.Loop {
             return;
         }
         tickAsked = true;
+        long tickNanos = TimeUnit.MILLISECONDS.toNanos(cluster().parameters().tickMillis());
         long nanos = tickNanos - Math.floorMod(System.nanoTime(), tickNanos);
         var unused = network.executor().schedule(() -> guarded(this::tick), nanos, TimeUnit.NANOSECONDS);
     }
@@ -354,7 +365,8 @@ final class ClientLoop implements Network.Listener, Following.Loop {
             long epoch = epochs.next();
             // What the replicas refuse as being in the future they might execute later. So no operation is sent in a
             // session that may be; nor in one that they may have forgotten, after this machine's clock was set back.
-            boolean fits = epoch >>> Input.SessionBegan.RANDOM_BITS <= core.agreedMillis() + sessionAheadMillisMax;
+            long aheadMillisMax = 2L * cluster().parameters().clockSkewMillis();
+            boolean fits = epoch >>> Input.SessionBegan.RANDOM_BITS <= core.agreedMillis() + aheadMillisMax;
             step(new Input.SessionBegan(epoch, !fits || epochs.hasClockStepped()));
         }
     }
@@ -367,6 +379,7 @@ final class ClientLoop implements Network.Listener, Following.Loop {
             LOG.debug("{}: replica {} is {}", config, connection.replica(), connection.up() ? "connected" : "gone");
             step(new Input.Connection(connection.replica(), connection.up()));
             if (connection.up()) {
+                replayIfConfirmed();
                 known.question(connection.replica())
                         .ifPresent(question -> network.send(connection.replica(), question));
             }
@@ -392,6 +405,7 @@ final class ClientLoop implements Network.Listener, Following.Loop {
             KnownCluster.Learned learned = known.learn(replica, frame);
             learned.question().ifPresent(question -> network.send(replica, question));
             learned.next().ifPresent(this::regroup);
+            replayIfConfirmed();
             return;
         }
         if (!cluster().has(NodeId.replica(replica))) {
@@ -409,6 +423,11 @@ final class ClientLoop implements Network.Listener, Following.Loop {
         if (message instanceof io.pbft.protocol.Reply reply && !core.wants(reply)) {
             return;
         }
+        if (!known.isConfirmed() && !(message instanceof ReadReply)) {
+            // Fast reads need a quorum anyway, and stale reads must work without one.
+            unconfirmed.add(replica, frame);
+            return;
+        }
         Verdict verdict = verifier.verify(NodeId.replica(replica), message);
         if (verdict instanceof Verdict.Accepted accepted) {
             step(new Input.Received(accepted.message()));
@@ -419,12 +438,22 @@ final class ClientLoop implements Network.Listener, Following.Loop {
         }
     }
 
+    private void replayIfConfirmed() {
+        if (known.isConfirmed()) {
+            unconfirmed.drain().forEach(kept -> onFrameTaken(kept.replica(), kept.frame()));
+        }
+    }
+
     /** What is outstanding goes on, with the same requests, among the replicas of today. */
     private void regroup(ClusterConfig next) {
         verifier = verifiers.apply(next);
-        step(new Input.Regrouped(next.era().members(), next.era().number()));
+        step(new Input.Regrouped(next.era().members(), next.era().number(), next.parameters()));
         network.regroup(next);
         later.drain().forEach(kept -> onFrameTaken(kept.replica(), kept.frame()));
+    }
+
+    private boolean isKeyRejected() {
+        return core.isKeyRejected();
     }
 
     /** The cluster as far as it is known. Any thread may ask. */

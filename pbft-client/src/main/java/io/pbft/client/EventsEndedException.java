@@ -2,17 +2,20 @@ package io.pbft.client;
 
 import io.pbft.protocol.Place;
 
-/** There is nothing to follow, or not any more: f + 1 replicas say so. */
+/** Reports that a subscription to events cannot start or continue. At least f + 1 replicas agree on the reason. */
 public final class EventsEndedException extends PbftException {
     private static final long serialVersionUID = 1L;
 
     /** Why there is not. */
     public enum Reason {
-        /** Events behind the place asked for have left the log: read the state anew, and follow from where that was read. */
+        /**
+         * The log does not contain the requested position. Either later events were already discarded, or the position
+         * is from before a restore or from a different cluster. Read the state again and follow from that read.
+         */
         GONE,
         /** This cluster keeps no events. */
         NOT_KEPT,
-        /** The client may not read what it asked for. */
+        /** The client's permissions do not cover the prefix, the client was revoked, or its key was rotated. */
         NOT_ALLOWED
     }
 

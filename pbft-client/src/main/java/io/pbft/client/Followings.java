@@ -70,9 +70,13 @@ final class Followings {
     /** The client ends. */
     void endAll(PbftException why) {
         for (long ticket : List.copyOf(byTicket.keySet())) {
-            of(ticket).end(why);
-            forget(ticket, why);
+            fail(ticket, why);
         }
+    }
+
+    private void fail(long ticket, PbftException why) {
+        of(ticket).end(why);
+        forget(ticket, why);
     }
 
     private void forget(long ticket, PbftException why) {
@@ -105,9 +109,16 @@ final class Followings {
                 sync.following().synced(sync.seen(), synced.place());
             }
         } else if (effect instanceof Effect.EndFollowing end) {
-            PbftException why = ended(end.why(), end.place());
-            of(end.ticket()).end(why);
-            forget(end.ticket(), why);
+            fail(end.ticket(), ended(end.why(), end.place()));
+        } else if (effect instanceof Effect.FollowingAhead ahead) {
+            fail(ahead.ticket(), ahead(of(ahead.ticket()).wanted.after(), ahead.reached()));
+        } else if (effect instanceof Effect.FollowingRejected rejected) {
+            fail(
+                    rejected.ticket(),
+                    new EventsEndedException(
+                            EventsEndedException.Reason.NOT_ALLOWED,
+                            rejected.place(),
+                            "Cannot follow events: " + Calls.KEY_REJECTED + "."));
         } else if (effect instanceof Effect.Distrust distrust) {
             distrusted++;
             if (Long.bitCount(distrusted) == 1) {
@@ -140,6 +151,15 @@ final class Followings {
         return following;
     }
 
+    private static EventsEndedException ahead(Place wanted, Place reached) {
+        return new EventsEndedException(
+                EventsEndedException.Reason.GONE,
+                reached,
+                "Cannot follow events after " + wanted + ": the cluster has only reached " + reached
+                        + ". The position belongs to a different cluster, or to this one before it was restored from a"
+                        + " backup. Read the state again and follow from the position of that read.");
+    }
+
     private static EventsEndedException ended(Standing why, Place place) {
         return switch (why) {
             case GONE ->
@@ -158,7 +178,7 @@ final class Followings {
                 new EventsEndedException(
                         EventsEndedException.Reason.NOT_ALLOWED,
                         place,
-                        "this client may not read all keys that it asked to follow");
+                        "Cannot follow events: this client was revoked, or its permissions do not cover the prefix.");
             case KEPT -> throw new IllegalStateException("events that are kept can be followed");
         };
     }

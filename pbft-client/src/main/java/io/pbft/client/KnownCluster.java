@@ -9,6 +9,7 @@ import io.pbft.protocol.ConfigException;
 import io.pbft.protocol.Era;
 import io.pbft.protocol.MalformedMessage;
 import io.pbft.protocol.Message;
+import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Reply;
 import java.util.Map;
 import java.util.Objects;
@@ -48,6 +49,11 @@ final class KnownCluster {
     /** Where a replica is asked to go on whose last answer did not reach the next link: {@link Chain.Reached#next}. */
     private final Map<Integer, ClusterConfig> partly = new TreeMap<>();
 
+    /** The era that each replica announced in a handshake with its key of {@link #now}. */
+    private final Map<Integer, Long> announced = new TreeMap<>();
+
+    private boolean confirmed;
+
     /** @param client whoever changes the cluster, an administrator, decides itself which era it speaks to */
     KnownCluster(ClusterConfig cluster, SignatureScheme scheme, int client) {
         this.follows = cluster.administrators().exist() && client < Administrators.FIRST_ID;
@@ -59,6 +65,34 @@ final class KnownCluster {
     /** Any thread may ask. */
     ClusterConfig now() {
         return now;
+    }
+
+    /** Records a replica's announcement. {@code then} is the configuration whose key authenticated the replica. */
+    void onEra(int replica, long era, ClusterConfig then) {
+        if (hasSameKey(replica, then, now)) {
+            announced.put(replica, era);
+        }
+    }
+
+    private static boolean hasSameKey(int replica, ClusterConfig one, ClusterConfig other) {
+        NodeId node = NodeId.replica(replica);
+        return one.has(node) && other.has(node) && one.key(node).equals(other.key(node));
+    }
+
+    /**
+     * Whether a quorum of the known replicas has confirmed, since this client started, that it knows no later era. Until
+     * then the client must not trust f + 1 signatures, because the configuration may be so old that more than f of its keys
+     * are retired and leaked. Every quorum contains a correct, up-to-date replica unless a quorum of the keys is retired or
+     * faulty, and such a replica announces the later era and proves it.
+     */
+    boolean isConfirmed() {
+        if (follows && !confirmed) {
+            long confirming = announced.values().stream()
+                    .filter(era -> era <= now.era().number())
+                    .count();
+            confirmed = confirming >= now.quorum().quorum();
+        }
+        return confirmed || !follows;
     }
 
     /** What a replica that was just connected is asked; nothing where the replicas of a cluster do not change. */
@@ -117,6 +151,8 @@ final class KnownCluster {
         } catch (MalformedMessage | ConfigException e) {
             LOG.debug("replica {} shows no chain: {}", replica, e.getMessage());
         }
+        // A later era that cannot be proven must not block the client for ever.
+        announced.replace(replica, now.era().number());
         unproven++;
         if (Long.bitCount(unproven) == 1) {
             LOG.warn(
@@ -134,10 +170,17 @@ final class KnownCluster {
     }
 
     private ClusterConfig changeTo(ClusterConfig next) {
+        if (!confirmed && !now.replicas().equals(next.replicas())) {
+            LOG.warn(
+                    "The cluster has reached era {}, which is newer than this client's cluster.json. Update the file:"
+                            + " until then, every start trusts the replica keys of the old era.",
+                    next.era().number());
+        }
         LOG.info(
                 "the cluster has changed: its replicas are {} now, in era {}",
                 next.era().members().ids(),
                 next.era().number());
+        announced.keySet().removeIf(replica -> !hasSameKey(replica, now, next));
         now = next;
         partly.clear();
         askedAnew.clear();

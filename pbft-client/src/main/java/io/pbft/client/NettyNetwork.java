@@ -13,10 +13,14 @@ import io.pbft.transport.TransportThreads;
 import java.util.Optional;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.atomic.AtomicReferenceArray;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /** The real network: a {@link Transport} that dials every replica. Thread-safe. */
 final class NettyNetwork implements Network, FrameHandler {
+    private static final Pattern ERA_LINE = Pattern.compile("^era=([0-9]{1,18})$", Pattern.MULTILINE);
+
     private final ClientConfig config;
     private final TransportThreads threads;
     private final boolean ownThreads;
@@ -55,6 +59,18 @@ final class NettyNetwork implements Network, FrameHandler {
     @Override
     public void onPeer(NodeId peer, boolean up) {
         listener.onConnection(peer.index(), up);
+    }
+
+    @Override
+    public void onGreeting(NodeId peer, Bytes greeting) {
+        // Replicas omit the line in era 0.
+        Matcher era = ERA_LINE.matcher(greeting.toUtf8());
+        listener.onEra(peer.index(), era.find() ? Long.parseLong(era.group(1)) : 0);
+    }
+
+    @Override
+    public void onKeyRejected(NodeId peer) {
+        listener.onKeyRejected(peer.index());
     }
 
     @Override

@@ -14,6 +14,12 @@ interface Network extends AutoCloseable {
         void onFrame(int replica, Bytes frame);
 
         void onConnection(int replica, boolean up);
+
+        /** Reports the era that a replica announced in its handshake, before the connection is reported as up. */
+        default void onEra(int replica, long era) {}
+
+        /** Reports that a replica rejected this client's key. */
+        default void onKeyRejected(int replica) {}
     }
 
     /** Begins to connect. Called once; until told otherwise the listener takes every connection for down. */

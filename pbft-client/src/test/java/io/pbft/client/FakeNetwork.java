@@ -3,6 +3,7 @@ package io.pbft.client;
 import io.pbft.client.testing.TestCluster;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
+import io.pbft.protocol.Chain;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Codec;
 import io.pbft.protocol.Message;
@@ -43,6 +44,7 @@ final class FakeNetwork implements Network {
     private final TestCluster cluster;
     private final boolean[] mute;
     private final boolean[] liar;
+    private final Set<Integer> unreachable = ConcurrentHashMap.newKeySet();
 
     /** Without this object's lock: a client pauses a connection while it holds locks of its own. */
     private final Set<Integer> paused = ConcurrentHashMap.newKeySet();
@@ -84,14 +86,30 @@ final class FakeNetwork implements Network {
     public void start(Listener to) {
         listener = to;
         for (int i = 0; i < mute.length; i++) {
-            listener.onConnection(i, true);
+            if (!unreachable.contains(i)) {
+                connect(i, 0);
+            }
         }
+    }
+
+    /** Makes a replica unreachable until {@link #connect} is called for it. */
+    FakeNetwork withUnreachable(int replica) {
+        unreachable.add(replica);
+        return withMute(replica);
+    }
+
+    void connect(int replica, long announcedEra) {
+        listener.onEra(replica, announcedEra);
+        listener.onConnection(replica, true);
     }
 
     @Override
     public synchronized boolean send(int replica, Bytes frame) {
         if (closed) {
             return false;
+        }
+        if (Chain.readQuestion(frame).isPresent()) {
+            return true;
         }
         Message message = Codec.decode(frame);
         if (message instanceof Signed<?> signed

@@ -1,6 +1,7 @@
 package io.pbft.client;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.pbft.client.testing.TestCluster;
 import io.pbft.crypto.Bytes;
@@ -22,6 +23,7 @@ import io.pbft.protocol.ReplyRoot;
 import io.pbft.protocol.Rights;
 import io.pbft.protocol.Signed;
 import io.pbft.protocol.Succession;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -152,5 +154,42 @@ class KnownClusterTest {
         assertThat(client.learn(2, Chain.answer(anew, links, all).orElseThrow()).next())
                 .hasValueSatisfying(next -> assertThat(next.era().number()).isEqualTo(2));
         assertThat(client.now().administrators().keys()).contains(hidden.publicKey());
+    }
+
+    /** Replicas 0 and 1 stand for an attacker who has their retired keys and their addresses. */
+    @Test
+    void freshClientDoesNotTrustTwoOfFourKeysUntilAQuorumConfirmsTheEra() {
+        FakeNetwork network = new FakeNetwork(paper).withUnreachable(2).withUnreachable(3);
+        Bytes operation = Bytes.utf8("op");
+        try (PbftClient client = PbftClient.connect(ClientConfig.of(first, 0, TestCluster.clientKey(0)), network)) {
+            assertThatThrownBy(() -> PbftClient.await(client.submit(operation, Duration.ofMillis(300))))
+                    .isInstanceOf(NotSentException.class);
+            network.connect(2, 1);
+            assertThatThrownBy(() -> PbftClient.await(client.submit(operation, Duration.ofMillis(300))))
+                    .as("a replica of a later era does not confirm this one")
+                    .isInstanceOf(NotSentException.class);
+            network.connect(3, 0);
+            assertThat(client.call(operation).result()).isEqualTo(TestCluster.reverse(operation));
+        }
+    }
+
+    @Test
+    void announcedEraCountsOnceTheClientHasReachedIt() {
+        known.onEra(0, 0, first);
+        known.onEra(1, 0, first);
+        known.onEra(2, 1, first);
+        assertThat(known.isConfirmed()).isFalse();
+        assertThat(known.learn(2, answer(link(administrator(1)))).next()).isPresent();
+        assertThat(known.isConfirmed()).isTrue();
+    }
+
+    @Test
+    void eraThatCannotBeProvenDoesNotBlockTheClient() {
+        for (int replica = 0; replica < 3; replica++) {
+            known.onEra(replica, 1, first);
+            assertThat(known.isConfirmed()).isFalse();
+            known.learn(replica, answer(link(administrator(9))));
+        }
+        assertThat(known.isConfirmed()).isTrue();
     }
 }

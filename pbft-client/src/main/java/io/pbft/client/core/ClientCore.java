@@ -2,6 +2,7 @@ package io.pbft.client.core;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
+import io.pbft.protocol.Era;
 import io.pbft.protocol.Events;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.NodeId;
@@ -28,7 +29,8 @@ import java.util.Optional;
  * A session is named by an epoch that the driver never uses twice for one key; its operations are numbered from 1. At most
  * {@link Config#window} numbers are outstanding. {@code lowest} is the lowest number whose outcome is still of interest; every
  * request carries it, so that replicas forget what lies below. A number is never given to two operations, so an operation is
- * executed once at most, however often its request is sent.
+ * executed once at most, however often its request is sent. If a reconfiguration reduces the window, requests that exceed it
+ * are split and sent again under the same numbers.
  *
  * <h2>Requests</h2>
  * Everything that waits is sent as one request: at once while fewer than {@link #FEW_OPERATIONS} are in flight, otherwise as soon
@@ -83,7 +85,9 @@ public final class ClientCore {
     /** Larger requests are no such samples: to send them to all would cost too much. */
     static final int SAMPLE_BYTES_MAX = 64 << 10;
 
-    private final Config config;
+    /** Replaced when the cluster's parameters change. */
+    private Config config;
+
     private final ViewBelief views;
     private final HeldBytes held;
     private final Replicas replicas;
@@ -122,15 +126,19 @@ public final class ClientCore {
         this.replicas = new Replicas(
                 config, (int) Math.floorMod(epoch, (long) config.members().end()));
         this.session = new Session(config, replicas, held, epoch);
-        this.resultFetches = new ResultFetches(config, replicas);
-        this.outstanding = new Outstanding(config, resultFetches);
+        this.resultFetches = new ResultFetches(this::config, replicas);
+        this.outstanding = new Outstanding(this::config, resultFetches);
         this.reads = new Reads(
-                config,
+                this::config,
                 nonceBefore(epoch),
                 replicas,
                 held,
                 (ticket, operation) -> queue.add(new OperationQueue.Waiting(ticket, operation, true)));
-        this.followers = new Followers(config, replicas, nonceBefore(~epoch));
+        this.followers = new Followers(this::config, replicas, nonceBefore(~epoch));
+    }
+
+    private Config config() {
+        return config;
     }
 
     /**
@@ -181,6 +189,10 @@ public final class ClientCore {
 
     private void settle(Effects out) {
         session.endWhenDrained(outstanding, out);
+        RequestInFlight part = outstanding.split(tick, out);
+        if (part != null) {
+            sendToAll(part, out);
+        }
         sendWhatWaits(out);
         overdue = false;
         checkInvariants();
@@ -207,6 +219,8 @@ public final class ClientCore {
             onSessionBegan(began, out);
         } else if (input instanceof Input.Regrouped next) {
             onRegrouped(next, out);
+        } else if (input instanceof Input.KeyRejected rejected) {
+            replicas.setRejectsKey(rejected.replica(), true);
         } else if (input instanceof Input.ForFollower follower) {
             followers.apply(follower, out);
         }
@@ -215,6 +229,11 @@ public final class ClientCore {
     /** Whether it needs its ticks although nothing is outstanding: somebody follows events. */
     public boolean follows() {
         return !followers.isEmpty();
+    }
+
+    /** Whether a quorum of replicas rejected this client's key at the last attempt to connect. */
+    public boolean isKeyRejected() {
+        return replicas.quorumRejectsKey();
     }
 
     public ClientReport report() {
@@ -312,6 +331,7 @@ public final class ClientCore {
                 replicas.nextReplier(),
                 operations);
         RequestInFlight inFlight = new RequestInFlight(request, tick, retransmitTicks());
+        inFlight.era = replicas.era();
         outstanding.add(inFlight);
         sentTick = tick;
         for (OperationQueue.Waiting waiting : taken) {
@@ -434,6 +454,11 @@ public final class ClientCore {
             ignore(outstanding.unknown(leaf.number()));
             return;
         }
+        if (leaf.outcome() == Outcome.OUT_OF_WINDOW && Era.of(root.statement().view()) > operation.inFlight.era) {
+            // This rejection is not final. Once the client knows the new window, it splits the request.
+            ignore(Ignored.WINDOW_REDUCED);
+            return;
+        }
         operation.offer(root, item).ifPresent(this::ignore);
         if (operation.agree(replicas.quorum())) {
             onAgreed(operation, out);
@@ -525,7 +550,7 @@ public final class ClientCore {
     }
 
     private void retransmitWhenDue(RequestInFlight inFlight, Effects out) {
-        if (inFlight.retransmitAtTick <= tick) {
+        if (inFlight.retransmitAtTick <= tick && !inFlight.oversized) {
             inFlight.retransmitTicks = Math.min(2 * inFlight.retransmitTicks, config.retransmitTicksMax());
             inFlight.retransmitAtTick = tick + inFlight.retransmitTicks;
             inFlight.overloaded = 0;
@@ -535,6 +560,9 @@ public final class ClientCore {
     }
 
     private void onConnection(int replica, boolean nowUp, Effects out) {
+        if (nowUp) {
+            replicas.setRejectsKey(replica, false);
+        }
         // The connection with one that has left may end later.
         if (!replicas.members().has(replica) || replicas.up[replica] == nowUp) {
             return;
@@ -549,10 +577,11 @@ public final class ClientCore {
 
     /** A correct replica of the next era knows what was executed in the one before, so nothing is executed again. */
     private void onRegrouped(Input.Regrouped next, Effects out) {
+        config = Config.of(config.client(), next.members(), next.era(), next.parameters(), config.spreadBytes());
         replicas.regroup(next.members(), next.era());
         views.regroup(next.members());
         reads.regroup();
-        outstanding.regroup(replicas.end());
+        outstanding.regroup(replicas.end(), tick);
         session.regroup();
         followers.regroup(out);
     }
@@ -560,7 +589,7 @@ public final class ClientCore {
     /** What was sent while the replica was away, or was lost with its connection, is sent to it again. */
     private void onUp(int replica, Effects out) {
         for (RequestInFlight inFlight : outstanding.requests()) {
-            if (inFlight.broadcast || replica == views.primary()) {
+            if (!inFlight.oversized && (inFlight.broadcast || replica == views.primary())) {
                 out.add(new Effect.SendRequest(List.of(replica), inFlight.request));
             }
         }

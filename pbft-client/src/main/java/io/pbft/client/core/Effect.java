@@ -68,6 +68,12 @@ public sealed interface Effect {
      */
     record EndFollowing(long ticket, Events.Standing why, Place place) implements Effect {}
 
+    /** Ends a subscription whose start position lies beyond {@code reached}, the cluster's current position. */
+    record FollowingAhead(long ticket, Place reached) implements Effect {}
+
+    /** Ends a subscription at {@code place} because a quorum of replicas keeps rejecting this client's key. */
+    record FollowingRejected(long ticket, Place place) implements Effect {}
+
     /** A replica sent other events than f + 1 others have: an operator may want to know. */
     record Distrust(int replica) implements Effect {}
 

@@ -18,6 +18,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.TreeMap;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -46,11 +47,16 @@ final class EventStream {
     final long id;
     private final Bytes prefix;
     private final Bytes below;
-    private final Config config;
+    private final Supplier<Config> config;
     private final Replicas replicas;
 
     /** Everything up to here was handed out. {@link Place#NOW} until it is known where that is. */
     private Place after;
+
+    /** The position that the subscriber asked for, and the first horizon question that was asked after it did. */
+    private final Place start;
+
+    private long firstQuestion = Long.MAX_VALUE;
 
     private long nonce;
     private boolean asks;
@@ -79,11 +85,12 @@ final class EventStream {
     /** Who waits for a question to the horizon, or a later one, to be reached; by their tickets. */
     private final TreeMap<Long, Long> syncs = new TreeMap<>();
 
-    EventStream(Input.Follow follow, long id, int source, Config config, Replicas replicas) {
+    EventStream(Input.Follow follow, long id, int source, Supplier<Config> config, Replicas replicas) {
         this.ticket = follow.ticket();
         this.prefix = follow.prefix();
         this.below = follow.below();
         this.after = follow.after();
+        this.start = follow.after();
         this.id = id;
         this.source = source;
         this.config = config;
@@ -97,6 +104,15 @@ final class EventStream {
         if (!after.equals(Place.NOW)) {
             ask(Long.MAX_VALUE, tick, out);
         }
+    }
+
+    /** Checks the start position against the answers to this horizon question and all later ones. */
+    void checkStartFrom(long question) {
+        firstQuestion = question;
+    }
+
+    Place position() {
+        return after;
     }
 
     /** @param number at which the replicas answer whether or not there are events */
@@ -159,12 +175,12 @@ final class EventStream {
             return;
         }
         // Once all were asked it is the network that is slow, and not they.
-        long patience = (long) config.fetchTicks()
+        long patience = (long) config.get().fetchTicks()
                 << Math.min(changes / replicas.members().ids().size(), 20);
         if (lacksSince >= 0 && tick - lacksSince >= patience) {
             askAnother(tick, out);
         }
-        if (tick - askedTick >= 2L * config.retransmitTicks()) {
+        if (tick - askedTick >= 2L * config.get().retransmitTicks()) {
             // It may have been lost, and replicas forget what nobody repeats.
             askedTick = tick;
             for (int replica : replicas.allUp()) {
@@ -223,6 +239,8 @@ final class EventStream {
         for (Standing why : List.of(Standing.GONE, Standing.NONE, Standing.REFUSED)) {
             Optional<Place> place = answered()
                     .filter(answer -> answer.standing() == why)
+                    // A faulty replica must not send the subscriber back to a position that is gone as well.
+                    .filter(answer -> why != Standing.GONE || answer.upTo().compareTo(after) > 0)
                     .map(Events::upTo)
                     .sorted(Comparator.reverseOrder())
                     .skip(replicas.quorum().weak() - 1L)
@@ -331,6 +349,14 @@ final class EventStream {
 
     /** The question to the horizon was answered, or its answer is better known. */
     void onHorizon(Horizon.Question asked, long tick, Effects out) {
+        if (!start.equals(Place.NOW) && asked.number >= firstQuestion && start.seq() > asked.seq()) {
+            // The horizon covers every position that this cluster has reported to any client. Waiting for the start
+            // position would silently skip all events up to it.
+            asks = false;
+            ended = true;
+            out.add(new Effect.FollowingAhead(ticket, Place.endOf(asked.reached())));
+            return;
+        }
         boolean begins = after.equals(Place.NOW);
         if (begins) {
             after = Place.endOf(asked.reached());

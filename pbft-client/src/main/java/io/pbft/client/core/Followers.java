@@ -4,10 +4,11 @@ import io.pbft.protocol.Events;
 import java.util.List;
 import java.util.Optional;
 import java.util.TreeMap;
+import java.util.function.Supplier;
 
 /** What this client follows: an {@link EventStream} for each follower, and one {@link Horizon} for all. NOT thread-safe. */
 final class Followers {
-    private final Config config;
+    private final Supplier<Config> config;
     private final Replicas replicas;
     private final Horizon horizon;
     private final TreeMap<Long, EventStream> byTicket = new TreeMap<>();
@@ -15,8 +16,11 @@ final class Followers {
     private long lastId;
     private long tick;
 
+    /** For how many consecutive ticks a quorum of replicas has rejected this client's key. */
+    private long rejectedTicks;
+
     /** @param idBefore ids begin behind it; not shared with any process that has the same key */
-    Followers(Config config, Replicas replicas, long idBefore) {
+    Followers(Supplier<Config> config, Replicas replicas, long idBefore) {
         this.config = config;
         this.replicas = replicas;
         this.lastId = idBefore + Horizon.IDS;
@@ -35,7 +39,7 @@ final class Followers {
             byTicket.put(stream.ticket, stream);
             byId.put(stream.id, stream);
             stream.begin(tick, out);
-            horizon.wantLater(tick, out);
+            stream.checkStartFrom(horizon.wantLater(tick, out));
             return;
         }
         EventStream stream = byTicket.get(input.ticket());
@@ -66,6 +70,9 @@ final class Followers {
             if (asked.get().isAnswered()) {
                 for (EventStream stream : List.copyOf(byTicket.values())) {
                     stream.onHorizon(asked.get(), tick, out);
+                    if (stream.hasEnded()) {
+                        forget(stream);
+                    }
                 }
                 horizon.askAgain(tick, out);
             }
@@ -84,6 +91,14 @@ final class Followers {
 
     void tick(long now, Effects out) {
         tick = now;
+        // Replicas that lag behind a new client's registration also reject its key, but only briefly.
+        rejectedTicks = replicas.quorumRejectsKey() ? rejectedTicks + 1 : 0;
+        if (rejectedTicks >= config.get().retransmitTicksMax()) {
+            for (EventStream stream : List.copyOf(byTicket.values())) {
+                out.add(new Effect.FollowingRejected(stream.ticket, stream.position()));
+                forget(stream);
+            }
+        }
         if (!isEmpty()) {
             horizon.tick(tick, out);
             byTicket.values().forEach(stream -> stream.tick(tick, out));

@@ -7,6 +7,7 @@ import io.pbft.protocol.Place;
 import io.pbft.protocol.Quorum;
 import java.util.Arrays;
 import java.util.Optional;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -74,7 +75,7 @@ final class Horizon {
         }
     }
 
-    private final Config config;
+    private final Supplier<Config> config;
     private final Replicas replicas;
     private final long firstId;
 
@@ -90,7 +91,7 @@ final class Horizon {
     private boolean again;
 
     /** @param firstId of {@link #IDS} that nobody else uses */
-    Horizon(Config config, Replicas replicas, long firstId) {
+    Horizon(Supplier<Config> config, Replicas replicas, long firstId) {
         this.config = config;
         this.replicas = replicas;
         this.firstId = firstId;
@@ -117,14 +118,14 @@ final class Horizon {
 
     /** Time has passed: asks anew now and then, and repeats what was lost. */
     void tick(long tick, Effects out) {
-        if (tick - last.askedTick >= config.retransmitTicks()) {
+        if (tick - last.askedTick >= config.get().retransmitTicks()) {
             if (last.isAnswered()) {
                 again = true;
             } else {
                 repeat(last, tick, out);
             }
         }
-        if (slow != null && tick - slow.askedTick >= 2L * config.retransmitTicks()) {
+        if (slow != null && tick - slow.askedTick >= 2L * config.get().retransmitTicks()) {
             repeat(slow, tick, out);
         }
         askAgain(tick, out);
@@ -143,7 +144,9 @@ final class Horizon {
      */
     void askAgain(long tick, Effects out) {
         boolean heard = replicas.allUp().stream().noneMatch(replica -> last.executed[replica] == UNANSWERED);
-        if (!again || !last.isAnswered() || (!heard && tick - last.askedTick < config.fetchTicks())) {
+        if (!again
+                || !last.isAnswered()
+                || (!heard && tick - last.askedTick < config.get().fetchTicks())) {
             return;
         }
         again = false;

@@ -23,5 +23,7 @@ public enum Ignored {
     /** More bytes than are kept for one replica: the digest was taken, the bytes dropped. */
     TOO_MUCH_HELD,
     /** For a read that is not known, or over. */
-    UNKNOWN_READ
+    UNKNOWN_READ,
+    /** An operation exceeded a session window that was reduced after it was sent. The client sends it again. */
+    WINDOW_REDUCED
 }

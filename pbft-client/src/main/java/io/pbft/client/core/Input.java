@@ -3,6 +3,7 @@ package io.pbft.client.core;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Members;
 import io.pbft.protocol.Place;
+import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.Verified;
 
 /** Everything that the core of a client learns. */
@@ -68,8 +69,12 @@ public sealed interface Input {
      * era in which it was made. None of them is connected until that is told.
      *
      * @param era the number of the era in which they are the members
+     * @param parameters the parameters of that era
      */
-    record Regrouped(Members members, long era) implements Input {}
+    record Regrouped(Members members, long era, ProtocolParameters parameters) implements Input {}
+
+    /** A replica rejected this client's key. This holds until a connection to that replica comes up. */
+    record KeyRejected(int replica) implements Input {}
 
     /** A tick of the clock. */
     record Tick() implements Input {}

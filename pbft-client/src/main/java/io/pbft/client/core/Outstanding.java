@@ -1,10 +1,12 @@
 package io.pbft.client.core;
 
+import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Request;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -12,7 +14,7 @@ import org.jspecify.annotations.Nullable;
  * them. NOT thread-safe.
  */
 final class Outstanding {
-    private final Config config;
+    private final Supplier<Config> config;
     private final ResultFetches fetches;
     private final TreeMap<Long, PendingOperation> operations = new TreeMap<>();
     private final TreeMap<Long, Long> numberOfTicket = new TreeMap<>();
@@ -23,7 +25,10 @@ final class Outstanding {
     /** The number of the next operation. */
     private long next = 1;
 
-    Outstanding(Config config, ResultFetches fetches) {
+    /** Whether requests that were sent under the limits of an earlier era may still be outstanding. */
+    private boolean overLimits;
+
+    Outstanding(Supplier<Config> config, ResultFetches fetches) {
         this.config = config;
         this.fetches = fetches;
     }
@@ -44,7 +49,7 @@ final class Outstanding {
 
     /** How many more numbers the window allows. */
     long room() {
-        return config.window() - (next - lowest());
+        return config.get().window() - (next - lowest());
     }
 
     int size() {
@@ -111,7 +116,7 @@ final class Outstanding {
             }
             drop(first, out);
         }
-        if (requests.size() < config.requestsMax()) {
+        if (requests.size() < config.get().requestsMax()) {
             return true;
         }
         for (RequestInFlight inFlight : requests.values()) {
@@ -177,6 +182,7 @@ final class Outstanding {
         operations.remove(operation.number);
         fetches.remove(operation);
         numberOfTicket.remove(operation.ticket);
+        overLimits &= !operations.isEmpty();
     }
 
     /** A request need not be sent again. Returns whether it was in flight. */
@@ -189,14 +195,74 @@ final class Outstanding {
     }
 
     /** Others are members of the cluster now: {@code places} is one more than the highest number of a replica. */
-    void regroup(int places) {
+    void regroup(int places, long tick) {
         operations.values().forEach(operation -> operation.regroup(places));
-        requests.values().forEach(RequestInFlight::regroup);
+        for (RequestInFlight inFlight : requests.values()) {
+            inFlight.regroup();
+            if (inFlight.request.last() - inFlight.request.lowest()
+                    >= config.get().window()) {
+                inFlight.oversized = true;
+                inFlight.retransmitAtTick = tick + config.get().retransmitTicks();
+            }
+        }
+        overLimits = true;
+    }
+
+    /**
+     * If the oldest unanswered operation is part of an oversized request, moves as many operations as the window allows
+     * into a new request. Every operation keeps its number, so it still executes at most once.
+     *
+     * @return the new request, which the caller sends; null if there is none
+     */
+    @Nullable
+    RequestInFlight split(long tick, Effects out) {
+        long first = lowest();
+        RequestInFlight whole = overLimits ? request(first) : null;
+        if (whole == null
+                || !whole.oversized
+                || operations.firstEntry().getValue().agreed()) {
+            return null;
+        }
+        if (whole.mayBeQueued && first == whole.request.first() && tick < whole.retransmitAtTick) {
+            // A replica throttles a client that has two different requests with the same first number queued.
+            return null;
+        }
+        close(whole, out);
+        long last = Math.min(whole.request.last(), first + config.get().window() - 1);
+        if (last < whole.request.last()) {
+            RequestInFlight rest = part(whole, last + 1, whole.request.last(), tick);
+            rest.oversized = true;
+            rest.mayBeQueued = false;
+        }
+        return part(whole, first, last, tick);
+    }
+
+    private RequestInFlight part(RequestInFlight whole, long first, long last, long tick) {
+        Request old = whole.request;
+        List<Bytes> payloads = old.operations().subList((int) (first - old.first()), (int) (last + 1 - old.first()));
+        RequestInFlight part = new RequestInFlight(
+                new Request(old.client(), old.epoch(), lowest(), first, old.replier(), payloads),
+                tick,
+                config.get().retransmitTicks());
+        part.era = whole.era;
+        part.broadcast = true;
+        part.open = 0;
+        part.awaited = 0;
+        for (PendingOperation operation : operations.subMap(first, last + 1).values()) {
+            operation.inFlight = part;
+            part.open += operation.agreed() ? 0 : 1;
+            part.awaited += operation.agreed() || operation.abandoned() ? 0 : 1;
+        }
+        if (part.open > 0) {
+            add(part);
+        }
+        return part;
     }
 
     void checkInvariants() {
-        ClientCore.invariant(room() >= 0, "more numbers outstanding than the window allows");
-        ClientCore.invariant(requests.size() <= config.requestsMax(), "too many requests in flight");
+        ClientCore.invariant(overLimits || room() >= 0, "more numbers outstanding than the window allows");
+        ClientCore.invariant(
+                overLimits || requests.size() <= config.get().requestsMax(), "too many requests in flight");
         ClientCore.invariant(operations.size() == numberOfTicket.size(), "a ticket without an operation");
         ClientCore.invariant(!operations.isEmpty() || requests.isEmpty(), "a request in flight without an operation");
     }

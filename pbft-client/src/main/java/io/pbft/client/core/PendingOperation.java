@@ -25,7 +25,10 @@ import org.jspecify.annotations.Nullable;
 final class PendingOperation {
     final long number;
     final long ticket;
-    final RequestInFlight inFlight;
+
+    /** The request that carries it. Changes only if that request is split. */
+    RequestInFlight inFlight;
+
     /** Whether this is a read that had to be ordered. */
     final boolean read;
 

@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
+import java.util.function.Supplier;
 
 /**
  * Reads outside of the order: those that wait to be sent, and those in flight. One that cannot be answered there, or not in time,
@@ -20,7 +21,7 @@ final class Reads {
 
     private record Waiting(Bytes operation, boolean upToDate) {}
 
-    private final Config config;
+    private final Supplier<Config> config;
     private final Replicas replicas;
     private final HeldBytes held;
     private final Order order;
@@ -31,7 +32,7 @@ final class Reads {
     private long nonce;
     private long fallbacks;
 
-    Reads(Config config, long nonceBefore, Replicas replicas, HeldBytes held, Order order) {
+    Reads(Supplier<Config> config, long nonceBefore, Replicas replicas, HeldBytes held, Order order) {
         this.config = config;
         this.nonce = nonceBefore;
         this.replicas = replicas;
@@ -66,7 +67,7 @@ final class Reads {
 
     void sendWhatWaits(long tick, Effects out) {
         int reachable = replicas.allUp().size();
-        while (!queue.isEmpty() && inFlight.size() < config.readsMax()) {
+        while (!queue.isEmpty() && inFlight.size() < config.get().readsMax()) {
             Map.Entry<Long, Waiting> entry = queue.pollFirstEntry();
             Waiting read = entry.getValue();
             int needed = read.upToDate()
@@ -121,7 +122,8 @@ final class Reads {
 
     /** They are sent in the order of their nonces and all wait equally long, so the first that is not late ends the search. */
     void tick(long tick) {
-        while (!inFlight.isEmpty() && inFlight.firstEntry().getValue().sentAtTick + config.readTicks() <= tick) {
+        while (!inFlight.isEmpty()
+                && inFlight.firstEntry().getValue().sentAtTick + config.get().readTicks() <= tick) {
             orderInstead(inFlight.firstEntry().getValue());
         }
     }
@@ -163,6 +165,7 @@ final class Reads {
 
     /** Whether each read in flight has its ticket, and no more are than may be. */
     boolean isWhole() {
-        return inFlight.size() == nonceOfTicket.size() && inFlight.size() <= config.readsMax();
+        return inFlight.size() == nonceOfTicket.size()
+                && inFlight.size() <= config.get().readsMax();
     }
 }

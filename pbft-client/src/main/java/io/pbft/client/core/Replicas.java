@@ -11,6 +11,10 @@ import java.util.List;
  */
 final class Replicas {
     boolean[] up;
+
+    /** Bit i is set if replica i rejected this client's key and has not accepted a connection since. */
+    private int rejecting;
+
     private Members members;
     private long era;
     private final int smallBytes;
@@ -32,7 +36,18 @@ final class Replicas {
     void regroup(Members next, long nextEra) {
         members = next;
         era = nextEra;
+        rejecting = 0;
         up = new boolean[next.end()];
+    }
+
+    void setRejectsKey(int replica, boolean rejects) {
+        if (members.has(replica)) {
+            rejecting = rejects ? rejecting | (1 << replica) : rejecting & ~(1 << replica);
+        }
+    }
+
+    boolean quorumRejectsKey() {
+        return Integer.bitCount(rejecting) >= quorum().quorum();
     }
 
     Members members() {

@@ -16,6 +16,15 @@ final class RequestInFlight {
     /** Whether it went to all replicas already, and not only to the primary. */
     boolean broadcast;
 
+    /** The era that the client knew when it first sent these operations. */
+    long era;
+
+    /** Whether it exceeds a reduced session window. It is then not sent again, but split: see {@link Outstanding#split}. */
+    boolean oversized;
+
+    /** Whether replicas may still have a request with this first number queued. */
+    boolean mayBeQueued = true;
+
     long retransmitAtTick;
     long retransmitTicks;
 

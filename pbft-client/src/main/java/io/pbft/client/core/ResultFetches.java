@@ -4,13 +4,14 @@ import io.pbft.protocol.ReplyFetch;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.TreeMap;
+import java.util.function.Supplier;
 
 /**
  * Operations whose outcome f + 1 replicas agree on while the result's bytes are missing. They are waited for a little where one
  * replica was named to send them; then the replicas are asked, one after the other. NOT thread-safe.
  */
 final class ResultFetches {
-    private final Config config;
+    private final Supplier<Config> config;
     private final Replicas replicas;
 
     /** By number. */
@@ -18,7 +19,7 @@ final class ResultFetches {
 
     private long sent;
 
-    ResultFetches(Config config, Replicas replicas) {
+    ResultFetches(Supplier<Config> config, Replicas replicas) {
         this.config = config;
         this.replicas = replicas;
     }
@@ -32,7 +33,7 @@ final class ResultFetches {
         withoutBytes.put(operation.number, operation);
         int named = operation.inFlight.request.replier();
         boolean worthWaiting = named >= 0 && replicas.up[named] && !operation.heardFrom(named);
-        operation.fetchAtTick = worthWaiting ? tick + config.fetchTicks() : tick;
+        operation.fetchAtTick = worthWaiting ? tick + config.get().fetchTicks() : tick;
     }
 
     void remove(PendingOperation operation) {
@@ -62,8 +63,8 @@ final class ResultFetches {
         }
         List<Integer> order = order(operation);
         int round = order.isEmpty() ? 0 : operation.fetches / order.size();
-        long delayTicks = (long) config.fetchTicks() << Math.min(round, 20);
-        operation.fetchAtTick = tick + Math.min(delayTicks, config.retransmitTicksMax());
+        long delayTicks = (long) config.get().fetchTicks() << Math.min(round, 20);
+        operation.fetchAtTick = tick + Math.min(delayTicks, config.get().retransmitTicksMax());
         if (!order.isEmpty()) {
             int replica = order.get(operation.fetches % order.size());
             out.add(new Effect.Send(replica, new ReplyFetch(operation.inFlight.request.epoch(), operation.number)));

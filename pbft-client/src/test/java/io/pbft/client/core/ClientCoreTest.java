@@ -984,6 +984,59 @@ class ClientCoreTest {
         return effects.drain();
     }
 
+    // ---- a reconfiguration reduces the session window ----
+
+    private static final long SECOND_ERA = 1L << 40;
+
+    private List<Effect> reduceWindow(int window) {
+        step(new Input.Regrouped(
+                Members.first(4),
+                1,
+                ProtocolParameters.builder().sessionWindow(window).build()));
+        List<Effect> out = new ArrayList<>();
+        for (int replica = 0; replica < 4; replica++) {
+            out.addAll(step(new Input.Connection(replica, true)));
+        }
+        return out;
+    }
+
+    @Test
+    void newRequestsObeyAReducedWindow() {
+        reduceWindow(3);
+        assertThat(onlyRequest(submit(1, 10)).operations()).hasSize(3);
+    }
+
+    @Test
+    void operationsBeyondAReducedWindowAreResentUnderTheSameNumbers() {
+        Request whole = onlyRequest(submit(1, 8));
+        List<ReplyLeaf> leaves = new ArrayList<>();
+        List<Optional<Bytes>> results = new ArrayList<>();
+        for (int i = 0; i < 8; i++) {
+            leaves.add(TestCluster.leaf(whole, i, 7, i < 3 ? Outcome.EXECUTED : Outcome.OUT_OF_WINDOW, Bytes.EMPTY));
+            results.add(Optional.of(Bytes.EMPTY));
+        }
+        receive(0, cluster.reply(0, SECOND_ERA, leaves, results));
+        assertThat(completed(receive(1, cluster.reply(1, SECOND_ERA, leaves, results))))
+                .hasSize(3);
+
+        Request second = requests(reduceWindow(3)).get(0);
+        assertThat(second).isEqualTo(new Request(0, EPOCH, 4, 4, -1, List.of(OP, OP, OP)));
+        List<Effect> out = answer(second, 0, 1);
+        assertThat(completed(out)).hasSize(3);
+        Request third = onlyRequest(out);
+        assertThat(third).isEqualTo(new Request(0, EPOCH, 7, 7, -1, List.of(OP, OP)));
+        assertThat(completed(answer(third, 0, 1))).hasSize(2);
+        assertThat(core.report().pending()).isZero();
+    }
+
+    @Test
+    void unansweredOversizedRequestIsSplitOnlyAfterATimeout() {
+        submit(1, 8);
+        assertThat(requests(reduceWindow(3))).isEmpty();
+        assertThat(onlyRequest(ticks(config.retransmitTicks())))
+                .isEqualTo(new Request(0, EPOCH, 1, 1, -1, List.of(OP, OP, OP)));
+    }
+
     private List<Effect> submit(long ticket, Bytes operation) {
         return step(new Input.Submit(ticket, operation));
     }

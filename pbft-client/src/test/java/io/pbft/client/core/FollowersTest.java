@@ -350,4 +350,42 @@ class FollowersTest {
         assertThat(asked[0].nonce()).isEqualTo(before + 2);
         assertThat(asked[0].after()).isEqualTo(Place.endOf(5));
     }
+
+    @Test
+    void startPositionBeyondTheClusterEndsTheSubscription() {
+        step(new Input.Follow(TICKET + 1, Bytes.EMPTY, Bytes.EMPTY, Place.endOf(4)));
+        step(new Input.Follow(TICKET + 2, Bytes.EMPTY, Bytes.EMPTY, new Place(5, 0)));
+        horizonAnswers(3, 3, 3, 3);
+        assertThat(seen)
+                .as("that question is older than the subscriptions")
+                .noneMatch(Effect.FollowingAhead.class::isInstance);
+        horizonAnswers(0, 3, 4);
+        assertThat(seen)
+                .filteredOn(Effect.FollowingAhead.class::isInstance)
+                .containsExactly(new Effect.FollowingAhead(TICKET + 2, Place.endOf(3)));
+    }
+
+    @Test
+    void subscriptionEndsOnlyIfAQuorumKeepsRejectingTheKey() {
+        step(new Input.KeyRejected(0));
+        step(new Input.KeyRejected(1));
+        tick(config.retransmitTicksMax());
+        step(new Input.KeyRejected(2));
+        tick(config.retransmitTicksMax() - 1);
+        step(new Input.Connection(2, true));
+        tick(config.retransmitTicksMax());
+        assertThat(core.follows()).isTrue();
+        step(new Input.KeyRejected(3));
+        tick(config.retransmitTicksMax());
+        assertThat(seen).contains(new Effect.FollowingRejected(TICKET, Place.START));
+        assertThat(core.follows()).isFalse();
+    }
+
+    @Test
+    void faultyReplicaCannotNameAResumePositionThatIsNoProgress() {
+        say(0, new Events(asked[0], Standing.GONE, Place.START));
+        say(1, new Events(asked[1], Standing.GONE, Place.endOf(7)));
+        say(2, new Events(asked[2], Standing.GONE, Place.endOf(7)));
+        assertThat(seen).contains(new Effect.EndFollowing(TICKET, Standing.GONE, Place.endOf(7)));
+    }
 }

@@ -131,6 +131,11 @@ public final class FollowedEvents {
         }
     }
 
+    /** Simulated subscribers resume only at positions that the cluster reported, so this is always a violation. */
+    public void ahead(int client, Place after) {
+        report(client, after, "is told that the cluster has not reached this position");
+    }
+
     private void report(int client, Place after, String what) {
         findings.report(Check.FOLLOWERS, "client " + client + ", which stands at " + after + ", " + what);
     }

@@ -68,6 +68,8 @@ final class EventReader {
                 last = end.place();
             }
             begin();
+        } else if (effect instanceof Effect.FollowingAhead) {
+            checks.ahead(client, last);
         } else if (effect instanceof Effect.Distrust) {
             world.probe("wrong events");
         }

@@ -1,0 +1,179 @@
+package io.pbft.cli;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.pbft.client.ClientConfig;
+import io.pbft.client.EventsEndedException;
+import io.pbft.client.Follower;
+import io.pbft.client.PbftClient;
+import io.pbft.client.PbftException;
+import io.pbft.client.kv.KvClient;
+import io.pbft.crypto.Bytes;
+import io.pbft.protocol.Place;
+import io.pbft.protocol.ProtocolParameters;
+import io.pbft.protocol.kv.KvEvent;
+import io.pbft.replica.kv.KvStateMachine;
+import io.pbft.replica.server.NewCluster;
+import io.pbft.replica.server.ReplicaServer;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Checks what clients and watches experience when an administrator changes the cluster around them. */
+@Timeout(60)
+class RunningClientTest {
+    private static final List<ReplicaServer> SERVERS = new ArrayList<>();
+
+    @TempDir
+    private static Path temp;
+
+    private static Path dir;
+
+    @BeforeAll
+    static void start() {
+        dir = temp.resolve("cluster");
+        NewCluster.local(4)
+                .withClients(3)
+                .withParameters(ProtocolParameters.builder()
+                        .checkpointInterval(8)
+                        .window(32)
+                        .eventBytesMax(2_000)
+                        .build())
+                .in(dir);
+        start(dir);
+    }
+
+    private static void start(Path cluster) {
+        for (int id = 0; id < 4; id++) {
+            SERVERS.add(ReplicaServer.fromDirectory(cluster, id, new KvStateMachine()));
+        }
+    }
+
+    @AfterAll
+    static void stop() {
+        SERVERS.forEach(ReplicaServer::close);
+    }
+
+    private static String run(Object... words) {
+        CommandRun run = CommandRun.of(words);
+        assertThat(run.exit()).as(List.of(words) + ": " + run.err()).isZero();
+        return run.out();
+    }
+
+    private static PbftClient connect(int client) {
+        return PbftClient.connect(ClientConfig.fromDirectory(dir, client).withDeadline(Duration.ofSeconds(60)));
+    }
+
+    /** Starts a watch, waits until it runs, and returns the reason for its end. */
+    private static CompletableFuture<PbftException> watch(PbftClient client) {
+        CompletableFuture<PbftException> end = new CompletableFuture<>();
+        Follower<KvEvent> follower = new Follower<>() {
+            @Override
+            public void onEvents(List<KvEvent> events) {}
+
+            @Override
+            public void onEnd(PbftException why) {
+                end.complete(why);
+            }
+        };
+        new KvClient(client).watch(Bytes.EMPTY, Place.NOW, follower).sync().join();
+        return end;
+    }
+
+    @Test
+    void burstAfterTheSessionWindowWasReducedExecutesEveryOperationOnce() {
+        Bytes key = Bytes.utf8("burst");
+        try (PbftClient client = connect(0)) {
+            KvClient kv = new KvClient(client);
+            kv.increment(key, 1);
+            run("params", "set", "--dir", dir, "sessionWindow=64");
+            for (int burst = 0; burst < 2; burst++) {
+                IntStream.range(0, 500)
+                        .mapToObj(i -> kv.incrementAsync(key, 1))
+                        .toList()
+                        .forEach(CompletableFuture::join);
+            }
+            assertThat(kv.increment(key, 0)).isEqualTo(1_001);
+        }
+    }
+
+    @Test
+    void watchesEndWhenTheirClientIsRevokedOrItsKeyIsRotated() {
+        try (PbftClient revoked = connect(1);
+                PbftClient rotated = connect(2)) {
+            List<CompletableFuture<PbftException>> ends = List.of(watch(revoked), watch(rotated));
+            run("client", "revoke", "--dir", dir, 1);
+            run("key", "rotate", "--dir", dir, "client-2");
+            CommandRun get = CommandRun.of("get", "--dir", dir, "--client", 1, "--timeout", 1, "key");
+            assertThat(get.exit()).isEqualTo(Exit.UNREACHABLE);
+            assertThat(get.err()).contains("the client was revoked");
+            for (CompletableFuture<PbftException> end : ends) {
+                EventsEndedException why = (EventsEndedException)
+                        end.orTimeout(40, TimeUnit.SECONDS).join();
+                assertThat(why.reason()).isEqualTo(EventsEndedException.Reason.NOT_ALLOWED);
+                assertThat(why).hasMessageContaining("revoked");
+            }
+        }
+    }
+
+    @Test
+    void watchAfterZeroStartsAtTheOldestRetainedChange() {
+        try (PbftClient client = connect(0)) {
+            for (int i = 0; i < 40; i++) {
+                new KvClient(client).put(Bytes.utf8("trimmed/" + i), Bytes.utf8("x".repeat(200)));
+            }
+        }
+        assertThat(run("watch", "--dir", dir, "trimmed/", "--after", 0, "--limit", 1, "--timeout", 60))
+                .contains("\ttrimmed/")
+                .doesNotContain("trimmed/0\t");
+        CommandRun explicit = CommandRun.of("watch", "--dir", dir, "--after", 1, "--limit", 1, "--timeout", 60);
+        assertThat(explicit.exit()).isEqualTo(Exit.DOES_NOT_HOLD);
+        assertThat(explicit.err()).contains("no longer retained");
+    }
+
+    @Test
+    void watchFromAPositionThatTheClusterHasNotReachedFails() {
+        CommandRun ahead = CommandRun.of("watch", "--dir", dir, "--after", 1_000_000, "--timeout", 60);
+        assertThat(ahead.exit()).isEqualTo(Exit.DOES_NOT_HOLD);
+        assertThat(ahead.err()).contains("Cannot follow events after 1000000: the cluster has only reached");
+    }
+
+    @Test
+    void restoredClusterNeverReusesThePositionsOfTheOriginal() {
+        Bytes key = Bytes.utf8("restored");
+        Path backup = temp.resolve("backup");
+        Path restored = temp.resolve("restored");
+        long lost;
+        try (PbftClient client = connect(0)) {
+            new KvClient(client).put(key, key);
+            run("backup", "--dir", dir, backup);
+            lost = new KvClient(client)
+                    .incrementAsync(Bytes.utf8("lost"), 1)
+                    .join()
+                    .seq();
+        }
+        List<Object> restore = new ArrayList<>(List.of("restore", "--dir", restored, backup));
+        FreePorts.on("127.0.0.1", 4).forEach(port -> restore.addAll(List.of("--replica", "127.0.0.1:" + port)));
+        run(restore.toArray());
+        start(restored);
+        try (PbftClient client =
+                PbftClient.connect(ClientConfig.fromDirectory(restored, 0).withDeadline(Duration.ofSeconds(60)))) {
+            // Enough batches to pass the lost position if numbering continued from the backup.
+            for (int i = 0; i < 70; i++) {
+                new KvClient(client).put(key, key);
+            }
+        }
+        CommandRun resumed = CommandRun.of("watch", "--dir", restored, "--after", lost, "--limit", 1, "--timeout", 60);
+        assertThat(resumed.exit()).as(resumed.out()).isEqualTo(Exit.DOES_NOT_HOLD);
+        assertThat(resumed.err()).contains("restored from a backup");
+    }
+}
