@@ -123,19 +123,22 @@ final class WatchCommand implements Callable<Integer> {
     private static RuntimeException failure(ExecutionException e, Place from) {
         if (e.getCause() instanceof EventsEndedException ended) {
             return switch (ended.reason()) {
-                case GONE ->
-                    CliException.failed(
-                            !from.equals(Place.NOW) && ended.place().compareTo(from) < 0
-                                    ? String.valueOf(ended.getMessage())
-                                    : "Cannot continue the watch: changes up to " + ended.place()
-                                            + " are no longer retained,"
-                                            + " or the cluster was restored from a backup. Read the current keys with pbft scan,"
-                                            + " then continue with --after " + ended.place());
+                case GONE -> CliException.failed(gone(ended, from));
                 case NOT_KEPT -> CliException.usage(String.valueOf(ended.getMessage()));
                 case NOT_ALLOWED -> CliException.failed(String.valueOf(ended.getMessage()));
             };
         }
         return e.getCause() instanceof RuntimeException why ? why : new IllegalStateException("the watch failed", e);
+    }
+
+    private static String gone(EventsEndedException ended, Place from) {
+        boolean aheadOfCluster = !from.equals(Place.NOW) && ended.place().compareTo(from) < 0;
+        if (aheadOfCluster) {
+            return String.valueOf(ended.getMessage());
+        }
+        return "Cannot continue the watch: changes up to " + ended.place() + " are no longer retained, or the cluster"
+                + " was restored from a backup. Read the current keys with pbft scan, then continue with --after "
+                + ended.place();
     }
 
     private final class Printer implements Follower<KvEvent> {
@@ -175,7 +178,10 @@ final class WatchCommand implements Callable<Integer> {
                     end.complete(Exit.OK);
                 }
             }
-            out.flush();
+            // This also flushes. Main turns the error into an exit code, unless the reader merely closed the pipe.
+            if (out.checkError()) {
+                end.complete(Exit.OK);
+            }
         }
 
         private void print(KvEvent event) {

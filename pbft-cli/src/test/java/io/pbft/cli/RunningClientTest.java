@@ -15,6 +15,8 @@ import io.pbft.protocol.kv.KvEvent;
 import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.server.NewCluster;
 import io.pbft.replica.server.ReplicaServer;
+import java.io.PrintWriter;
+import java.io.StringWriter;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -175,5 +177,17 @@ class RunningClientTest {
         CommandRun resumed = CommandRun.of("watch", "--dir", restored, "--after", lost, "--limit", 1, "--timeout", 60);
         assertThat(resumed.exit()).as(resumed.out()).isEqualTo(Exit.DOES_NOT_HOLD);
         assertThat(resumed.err()).contains("restored from a backup");
+    }
+
+    @Test
+    void watchEndsWhenItsOutputIsClosed() {
+        run("put", "--dir", dir, "closed", "value");
+        PrintWriter closed = new PrintWriter(new StringWriter());
+        closed.close();
+        String[] watch = {"watch", "--dir", dir.toString(), "closed", "--after", "0", "--timeout", "60"};
+        StringWriter err = new StringWriter();
+        assertThat(Main.run(closed, new PrintWriter(err), watch))
+                .as(err.toString())
+                .isNotEqualTo(Exit.UNREACHABLE);
     }
 }

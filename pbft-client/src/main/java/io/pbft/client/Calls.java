@@ -199,11 +199,7 @@ final class Calls {
                         call,
                         closing
                                 ? new ClosedException("the client was closed before the operation could be sent")
-                                : new NotSentException(
-                                        "the deadline passed before the operation could be sent: "
-                                                + (keyRejected.getAsBoolean()
-                                                        ? KEY_REJECTED
-                                                        : "no replica can be reached, or earlier operations are not answered")));
+                                : notSent());
             case OVERLOADED -> fail(call, new OverloadedException("too many operations wait to be sent"));
             case READ_UNANSWERED ->
                 fail(
@@ -222,6 +218,13 @@ final class Calls {
             case SESSION_LOST -> fail(call, unknown("the replicas forgot the session", call));
             case GIVEN_UP -> throw new IllegalStateException("given up without having been abandoned: " + ticket);
         }
+    }
+
+    private NotSentException notSent() {
+        String cause = keyRejected.getAsBoolean()
+                ? KEY_REJECTED
+                : "no replica can be reached, or earlier operations are not answered";
+        return new NotSentException("the deadline passed before the operation could be sent: " + cause);
     }
 
     private static OutcomeUnknownException unknown(String why, CompletableFuture<Reply> later) {
