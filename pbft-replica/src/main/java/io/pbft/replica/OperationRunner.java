@@ -12,6 +12,7 @@ import io.pbft.protocol.ServiceChange;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Input;
 import io.pbft.replica.core.ResultRoom;
+import io.pbft.replica.timer.TimerAdministration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Supplier;
@@ -41,7 +42,7 @@ final class OperationRunner {
         OperationView.EventRoom events = new OperationView.EventRoom();
         for (Effect.Call call : batch.calls()) {
             if (call.client() >= Administrators.FIRST_ID) {
-                results.add(activate(call, room, events));
+                results.add(administer(call, batch.room(), room, events));
                 continue;
             }
             Operation operation = new Operation(
@@ -49,6 +50,26 @@ final class OperationRunner {
             results.add(apply(operation, room, events));
         }
         return results;
+    }
+
+    private Input.Result administer(
+            Effect.Call call, ResultRoom limits, ResultRoom.Meter room, OperationView.EventRoom events) {
+        AdminOperation asked = AdminOperation.decode(call.operation());
+        if (asked instanceof AdminOperation.Serve) {
+            return activate(call, room, events);
+        }
+        OperationView view = new OperationView(store, true, events);
+        TimerAdministration timers = new TimerAdministration(stateMachine, view);
+        Input.Result result = outcome(() -> {
+            if (asked instanceof AdminOperation.CancelTimers cancel) {
+                int cancelled = timers.cancel(cancel.cancellation().cancellation());
+                return new AdminResult.Made(AdminResult.Verdict.DONE, cancelled).encode();
+            }
+            long pageBytes = Math.min(AdminResult.Page.BYTES, limits.share() / 2);
+            return timers.list(((AdminOperation.ListTimers) asked).from(), pageBytes)
+                    .encode();
+        });
+        return ended(view, room.take(call.client(), result.content().size()) ? result : NO_ROOM);
     }
 
     /** Activates a version of a service for an administrator, or reads the active version. */

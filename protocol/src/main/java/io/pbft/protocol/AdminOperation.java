@@ -56,6 +56,19 @@ public sealed interface AdminOperation {
      */
     record Serve(ServiceChange.Approved change) implements AdminOperation {}
 
+    /**
+     * Lists timers; answered by {@link AdminResult.Timers}.
+     *
+     * @param from empty for the first page, otherwise {@link AdminResult.Timers#next} of the previous page
+     */
+    record ListTimers(Bytes from) implements AdminOperation {}
+
+    /**
+     * Cancels a bounded number of timers; answered by {@link AdminResult.Made} with that number. The administrator repeats
+     * it until the number is 0.
+     */
+    record CancelTimers(TimerCancellation.Approved cancellation) implements AdminOperation {}
+
     default Bytes encode() {
         WireWriter out = new WireWriter();
         if (this instanceof Make make) {
@@ -86,6 +99,12 @@ public sealed interface AdminOperation {
             await.plan().put(out);
         } else if (this instanceof Ready) {
             out.u8(10);
+        } else if (this instanceof ListTimers list) {
+            out.u8(11);
+            out.bytes(list.from());
+        } else if (this instanceof CancelTimers cancel) {
+            out.u8(12);
+            cancel.cancellation().put(out);
         }
         return out.toBytes();
     }
@@ -94,7 +113,7 @@ public sealed interface AdminOperation {
     static AdminOperation decode(Bytes encoding) {
         WireReader in = new WireReader(encoding);
         try {
-            int code = in.u8("code", 10);
+            int code = in.u8("code", 12);
             AdminOperation operation = switch (code) {
                 case 1 -> new Make(Change.read(in));
                 case 2 -> new Registered(in.u32("from", Integer.MAX_VALUE));
@@ -106,7 +125,9 @@ public sealed interface AdminOperation {
                 case 8 -> new Serve(ServiceChange.read(in));
                 case 9 -> new Await(Plan.Approved.read(in));
                 case 10 -> new Ready();
-                default -> throw in.malformed(Reason.UNKNOWN_CODE, "code", "1 to 10", code);
+                case 11 -> new ListTimers(in.bytes("from", Limits.KEY_BYTES_MAX));
+                case 12 -> new CancelTimers(TimerCancellation.Approved.read(in));
+                default -> throw in.malformed(Reason.UNKNOWN_CODE, "code", "1 to 12", code);
             };
             in.end();
             return operation;

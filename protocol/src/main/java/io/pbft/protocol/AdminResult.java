@@ -93,6 +93,17 @@ public sealed interface AdminResult {
         }
     }
 
+    /**
+     * A page of timers.
+     *
+     * @param next where the next page starts; empty on the last page
+     */
+    record Timers(List<TimerInfo> timers, Bytes next) implements AdminResult {
+        public Timers {
+            timers = List.copyOf(timers);
+        }
+    }
+
     default Bytes encode() {
         WireWriter out = new WireWriter();
         if (this instanceof Made made) {
@@ -127,6 +138,11 @@ public sealed interface AdminResult {
             standing.awaited().ifPresent(plan -> plan.put(out));
             out.u32(standing.ready().size());
             standing.ready().forEach(out::u8);
+        } else if (this instanceof Timers page) {
+            out.u8(6);
+            out.u32(page.timers().size());
+            page.timers().forEach(timer -> timer.put(out));
+            out.bytes(page.next());
         }
         return out.toBytes();
     }
@@ -135,14 +151,15 @@ public sealed interface AdminResult {
     static AdminResult decode(Bytes encoding) {
         WireReader in = new WireReader(encoding);
         try {
-            int code = in.u8("code", 5);
+            int code = in.u8("code", 6);
             AdminResult result = switch (code) {
                 case 1 -> new Made(Verdict.of(in.u8("verdict", 255)), in.i64("number"));
                 case 2 -> page(in);
                 case 3 -> new Proof(in.bool("present") ? Optional.of(Change.read(in)) : Optional.empty());
                 case 4 -> new PlanProof(Plan.Approved.read(in));
                 case 5 -> standing(in);
-                default -> throw in.malformed(Reason.UNKNOWN_CODE, "code", "1 to 5", code);
+                case 6 -> timers(in);
+                default -> throw in.malformed(Reason.UNKNOWN_CODE, "code", "1 to 6", code);
             };
             in.end();
             return result;
@@ -175,6 +192,15 @@ public sealed interface AdminResult {
             ready.add(in.u8("ready", Limits.REPLICAS_MAX - 1));
         }
         return ready;
+    }
+
+    private static Timers timers(WireReader in) {
+        int count = in.count("timers", Integer.MAX_VALUE, Long.BYTES);
+        List<TimerInfo> timers = new ArrayList<>(count);
+        for (int i = 0; i < count; i++) {
+            timers.add(TimerInfo.read(in));
+        }
+        return new Timers(timers, in.bytes("next", Limits.KEY_BYTES_MAX));
     }
 
     private static Page page(WireReader in) {

@@ -493,6 +493,9 @@ public final class Verifier {
         if (asked instanceof AdminOperation.Await await) {
             return await.plan().isSigned(context.clusterId(), scheme, true);
         }
+        if (asked instanceof AdminOperation.CancelTimers cancel) {
+            return cancel.cancellation().isSigned(context.clusterId(), scheme);
+        }
         return !(asked instanceof AdminOperation.Serve serve) || serve.change().isSigned(context.clusterId(), scheme);
     }
 

@@ -17,6 +17,7 @@ import io.pbft.protocol.Request;
 import io.pbft.protocol.Rights;
 import io.pbft.protocol.Signed;
 import io.pbft.protocol.Succession;
+import io.pbft.protocol.TimerCancellation;
 import io.pbft.protocol.WireReader;
 import io.pbft.protocol.WireWriter;
 import java.nio.ByteBuffer;
@@ -286,11 +287,10 @@ final class Registry {
         if (!isInForce(seq)) {
             return new Executed(new AdminResult.Made(AdminResult.Verdict.NOT_POSSIBLE, number));
         }
-        if (asked instanceof AdminOperation.Serve serve) {
-            // Where enough have signed it in time, the application has it.
-            boolean late = isApproved(serve.change().approvals());
-            return new Executed(new AdminResult.Made(
-                    late ? AdminResult.Verdict.TOO_LATE : AdminResult.Verdict.NOT_APPROVED, number));
+        AdminResult.Verdict forService = judgeForService(asked, timeMillis);
+        if (forService != null) {
+            // It was refused, because otherwise the application would have executed it.
+            return new Executed(new AdminResult.Made(forService, number));
         }
         if (asked instanceof AdminOperation.Make make) {
             AdminResult.Verdict verdict = judge(make.change(), timeMillis);
@@ -332,12 +332,29 @@ final class Registry {
             return false;
         }
         try {
-            return AdminOperation.decode(operation) instanceof AdminOperation.Serve serve
-                    && timeMillis <= serve.change().change().validUntilMillis()
-                    && isApproved(serve.change().approvals());
+            return judgeForService(AdminOperation.decode(operation), timeMillis) == AdminResult.Verdict.DONE;
         } catch (MalformedMessage e) {
             return false;
         }
+    }
+
+    /** Decides whether an operation may access the application's state. Returns null for other kinds of operation. */
+    private AdminResult.@Nullable Verdict judgeForService(AdminOperation asked, long timeMillis) {
+        if (asked instanceof AdminOperation.Serve serve) {
+            return judge(serve.change().approvals(), serve.change().change().validUntilMillis(), timeMillis);
+        }
+        if (asked instanceof AdminOperation.CancelTimers cancel) {
+            TimerCancellation.Approved approved = cancel.cancellation();
+            return judge(approved.approvals(), approved.cancellation().validUntilMillis(), timeMillis);
+        }
+        return asked instanceof AdminOperation.ListTimers ? AdminResult.Verdict.DONE : null;
+    }
+
+    private AdminResult.Verdict judge(List<Change.Approval> approvals, long validUntilMillis, long timeMillis) {
+        if (!isApproved(approvals)) {
+            return AdminResult.Verdict.NOT_APPROVED;
+        }
+        return timeMillis <= validUntilMillis ? AdminResult.Verdict.DONE : AdminResult.Verdict.TOO_LATE;
     }
 
     private void begin(long seq) {

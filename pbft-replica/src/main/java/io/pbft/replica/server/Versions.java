@@ -20,6 +20,7 @@ import java.util.stream.Collectors;
  * @param service the name of the service that it runs; empty where the state machine has none
  * @param releases the versions of the service that its build has
  * @param services the versions of every versioned service in its build, by name; {@code service} is empty if there are several
+ * @param features the optional administrative operations that its build can execute
  */
 @JsonIgnoreProperties(ignoreUnknown = true)
 public record Versions(
@@ -28,17 +29,22 @@ public record Versions(
         int inForce,
         String service,
         List<Integer> releases,
-        Map<String, List<Integer>> services) {
+        Map<String, List<Integer>> services,
+        List<String> features) {
     /** The newest version of this build. */
     public static final int PROTOCOL = 2;
 
+    /** The feature of listing and cancelling timers. */
+    public static final String TIMER_ADMINISTRATION = "timer-administration";
+
     /** Of a build that says nothing of it. */
-    static final Versions FIRST = new Versions(1, 1, 1, "", List.of(), Map.of());
+    static final Versions FIRST = new Versions(1, 1, 1, "", List.of(), Map.of(), List.of());
 
     /** What was read may lack a part. */
     public Versions {
         service = Objects.requireNonNullElse(service, "");
         releases = List.copyOf(Objects.requireNonNullElse(releases, List.of()));
+        features = List.copyOf(Objects.requireNonNullElse(features, List.of()));
         // Replicas of 0.2.0 report at most one service, and only in the older fields.
         Map<String, List<Integer>> single = service.isEmpty() ? Map.of() : Map.of(service, releases);
         services = Collections.unmodifiableMap(new TreeMap<>(Objects.requireNonNullElse(services, single)));
@@ -66,6 +72,7 @@ public record Versions(
                 prepared && begun ? PROTOCOL : 1,
                 service.name(),
                 service.versions(),
-                service.services());
+                service.services(),
+                List.of(TIMER_ADMINISTRATION));
     }
 }

@@ -10,6 +10,7 @@ import io.pbft.replica.FailureText;
 import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.VersionedService;
+import io.pbft.replica.timer.TimerTable;
 import java.util.List;
 import java.util.Optional;
 

@@ -1,4 +1,4 @@
-package io.pbft.replica.service;
+package io.pbft.replica.timer;
 
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
@@ -24,11 +24,11 @@ import java.util.Optional;
  *   OWN 'e'                      -> the last batch in which timers emitted events, and how many bytes
  * </pre>
  */
-final class TimerTable {
+public final class TimerTable {
     /** Where all entries are. No service's name is that long. */
-    static final Bytes OWN = Bytes.wrap(new byte[] {Service.NAMED, Service.NAMED});
+    public static final Bytes OWN = Bytes.wrap(new byte[] {Service.NAMED, Service.NAMED});
 
-    private static final Bytes NAMES = OWN.concat(Bytes.utf8("n"));
+    static final Bytes NAMES = OWN.concat(Bytes.utf8("n"));
     private static final Bytes DUES = OWN.concat(Bytes.utf8("d"));
 
     private static final Bytes EMITTED = OWN.concat(Bytes.utf8("e"));
@@ -36,8 +36,8 @@ final class TimerTable {
     private final State state;
 
     /** Who set a timer, and for when. */
-    record Due(long timeMillis, int client, String name) {
-        private Bytes key() {
+    public record Due(long timeMillis, int client, String name) {
+        Bytes key() {
             WireWriter out = new WireWriter();
             out.raw(DUES);
             out.i64(timeMillis);
@@ -57,7 +57,7 @@ final class TimerTable {
     }
 
     /** A timer as it is kept: its operation, with the rights of who set it, or the failure of that. */
-    record Entry(boolean failed, long timeMillis, Rights rights, Bytes content) {
+    public record Entry(boolean failed, long timeMillis, Rights rights, Bytes content) {
         private Bytes encode() {
             WireWriter out = new WireWriter();
             out.bool(failed);
@@ -69,7 +69,7 @@ final class TimerTable {
             return out.toBytes();
         }
 
-        private static Entry decode(Bytes bytes) {
+        static Entry decode(Bytes bytes) {
             WireReader in = new WireReader(bytes);
             boolean failed = in.bool("failed");
             long timeMillis = in.i64("timeMillis");
@@ -84,12 +84,12 @@ final class TimerTable {
         }
     }
 
-    TimerTable(State state) {
+    public TimerTable(State state) {
         this.state = state;
     }
 
     /** How it stands with the timer that a client calls by this name. */
-    static Standing standing(StateView state, int client, String name) {
+    public static Standing standing(StateView state, int client, String name) {
         return state.get(key(client, name))
                 .map(Entry::decode)
                 .map(TimerTable::standing)
@@ -103,7 +103,7 @@ final class TimerTable {
                 : new Standing(Timer.Phase.WAITING, entry.timeMillis(), "");
     }
 
-    private static Bytes key(int client, String name) {
+    static Bytes key(int client, String name) {
         WireWriter out = new WireWriter();
         out.raw(NAMES);
         out.u32(client);
@@ -111,7 +111,7 @@ final class TimerTable {
         return out.toBytes();
     }
 
-    Standing set(Timer.Set set, Operation operation) {
+    public Standing set(Timer.Set set, Operation operation) {
         forget(operation.client(), set.name());
         // Nobody lives to see the end of time.
         long after = Math.min(set.after().toMillis(), Long.MAX_VALUE - operation.timeMillis());
@@ -122,7 +122,7 @@ final class TimerTable {
         return standing(entry);
     }
 
-    void forget(int client, String name) {
+    public void forget(int client, String name) {
         Optional<Entry> entry = state.get(key(client, name)).map(Entry::decode);
         if (entry.isPresent()) {
             state.delete(key(client, name));
@@ -131,7 +131,7 @@ final class TimerTable {
     }
 
     /** Those whose time has come, the first first. */
-    List<Due> due(long timeMillis, int limit) {
+    public List<Due> due(long timeMillis, int limit) {
         return state.scan(DUES, DUES, limit).stream()
                 .map(entry -> Due.of(entry.key()))
                 .filter(due -> due.timeMillis() <= timeMillis)
@@ -139,7 +139,7 @@ final class TimerTable {
     }
 
     /** Takes a timer out; empty where it waits no more: one that was due before it may have cancelled it or put it off. */
-    Optional<Entry> take(Due due) {
+    public Optional<Entry> take(Due due) {
         if (state.get(due.key()).isEmpty()) {
             return Optional.empty();
         }
@@ -149,7 +149,7 @@ final class TimerTable {
     }
 
     /** What timers have emitted so far in the batch with this number. */
-    int emitted(long seq) {
+    public int emitted(long seq) {
         Optional<Bytes> last = state.get(EMITTED);
         if (last.isEmpty()) {
             return 0;
@@ -158,7 +158,7 @@ final class TimerTable {
         return in.i64("seq") == seq ? in.u32("bytes", Integer.MAX_VALUE) : 0;
     }
 
-    void emitted(long seq, int bytes) {
+    public void emitted(long seq, int bytes) {
         WireWriter out = new WireWriter();
         out.i64(seq);
         out.u32(bytes);
@@ -166,7 +166,7 @@ final class TimerTable {
     }
 
     /** Keeps how its operation failed, until the client sets it again or cancels it. */
-    void failed(Due due, String failure) {
+    public void failed(Due due, String failure) {
         Entry entry = new Entry(true, due.timeMillis(), Rights.ALL, Bytes.utf8(failure));
         state.put(key(due.client(), due.name()), entry.encode());
     }

@@ -1,6 +1,7 @@
 package io.pbft.replica.core;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
@@ -12,6 +13,7 @@ import io.pbft.protocol.AdminResult;
 import io.pbft.protocol.AdminResult.Verdict;
 import io.pbft.protocol.Administrators;
 import io.pbft.protocol.Batch;
+import io.pbft.protocol.BatchBody;
 import io.pbft.protocol.Change;
 import io.pbft.protocol.Commit;
 import io.pbft.protocol.Events;
@@ -28,6 +30,7 @@ import io.pbft.protocol.Request;
 import io.pbft.protocol.Rights;
 import io.pbft.protocol.Sealer;
 import io.pbft.protocol.Signed;
+import io.pbft.protocol.TimerCancellation;
 import io.pbft.protocol.Verdict.Accepted;
 import java.nio.ByteBuffer;
 import java.util.List;
@@ -183,8 +186,8 @@ class RegistryTest {
         ask(0, "key 0", 1);
         assertThat(world.node(0).effects(Effect.Send.class).stream()
                         .filter(send -> send.message() instanceof Events)
-                        .map(Effect.Send::to))
-                .containsExactly(NodeId.client(0));
+                        .map(send -> send.to() + " " + ((Events) send.message()).standing()))
+                .containsExactly("client-1 REFUSED", "client-0 KEPT");
     }
 
     private void read(int replica, int client) {
@@ -427,6 +430,40 @@ class RegistryTest {
         assertThat(restarted.awaited(50)).isEqualTo(41 + window);
         restarted.load(List.of());
         assertThat(restarted.awaited(50)).as("a state from before").isZero();
+    }
+
+    private static Bytes cancellation(long untilMillis, Signer signer) {
+        return new AdminOperation.CancelTimers(
+                        new TimerCancellation(0, "", untilMillis).approve(CoreWorld.CLUSTER, List.of(signer)))
+                .encode();
+    }
+
+    @Test
+    void timerCancellationReachesTheServiceOnlyIfApprovedInTime() {
+        Registry registry = registry(founders());
+        Bytes approved = cancellation(10, signer(world, "key " + ADMIN));
+        Bytes byClient = cancellation(10, signer(world, "key 0"));
+        assertThat(registry.isForService(1, approved, 10)).isTrue();
+        assertThat(registry.isForService(1, approved, 11)).isFalse();
+        assertThat(registry.isForService(1, byClient, 10)).isFalse();
+        assertThat(AdminResult.decode(
+                        registry.execute(1, ADMIN, approved, 11, 1 << 10).result()))
+                .isEqualTo(new AdminResult.Made(Verdict.TOO_LATE, 1));
+        assertThat(AdminResult.decode(
+                        registry.execute(1, ADMIN, byClient, 10, 1 << 10).result()))
+                .isEqualTo(new AdminResult.Made(Verdict.NOT_APPROVED, 1));
+    }
+
+    @Test
+    void timerCancellationWithAnInvalidSignatureIsRejected() {
+        TimerCancellation.Approved signed =
+                new TimerCancellation(0, "", 10).approve(CoreWorld.CLUSTER, List.of(signer(world, "key " + ADMIN)));
+        TimerCancellation.Approved altered =
+                new TimerCancellation.Approved(new TimerCancellation(1, "", 10), signed.approvals());
+        Signed<Request> request = request(ADMIN, "key " + ADMIN, 1, new AdminOperation.CancelTimers(altered).encode());
+        Batch batch = new Batch(1, List.of(request), List.of(key(world, "key " + ADMIN)));
+        assertThatThrownBy(() -> world.verified(NodeId.replica(0), new BatchBody(batch)))
+                .hasMessageContaining("not signed by whom it names");
     }
 
     @Test

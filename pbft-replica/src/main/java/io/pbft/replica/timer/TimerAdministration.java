@@ -1,0 +1,167 @@
+package io.pbft.replica.timer;
+
+import io.pbft.checkpoint.State;
+import io.pbft.checkpoint.StateView;
+import io.pbft.crypto.Bytes;
+import io.pbft.protocol.AdminResult;
+import io.pbft.protocol.TimerCancellation;
+import io.pbft.protocol.TimerInfo;
+import io.pbft.protocol.WireWriter;
+import io.pbft.protocol.service.Service;
+import io.pbft.protocol.service.Timer;
+import io.pbft.replica.Operation;
+import io.pbft.replica.StateMachine;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.Predicate;
+
+/**
+ * Lists and cancels timers for administrators, within one ordered operation.
+ *
+ * <p>It accesses the timer tables directly, because an operation that passes through the timer layer first fires the
+ * timers that are due, including those that it is meant to cancel. NOT thread-safe.
+ */
+public final class TimerAdministration {
+    /** Limits the bytes that one operation reads. A timer can hold an operation of 256 KiB. */
+    private static final int READ_BYTES_MAX = 4 << 20;
+
+    private static final int TIMERS_MAX = 1_024;
+    private static final int SCAN_CHUNK = 16;
+
+    /** Limits the search for named services in a state where clients can create arbitrary keys. */
+    private static final int SERVICES_MAX = 1_024;
+
+    private static final Bytes NAMED = Bytes.wrap(new byte[] {Service.NAMED});
+
+    /** A timer table. Its keys start with {@code prefix}, which is empty for the table that wraps all services. */
+    private record Table(String service, Bytes prefix) {}
+
+    private record Stored(Bytes key, TimerInfo info) {}
+
+    private final StateMachine machine;
+    private final State state;
+    private int bytesRead;
+    private int timersRead;
+
+    public TimerAdministration(StateMachine machine, State state) {
+        this.machine = machine;
+        this.state = state;
+    }
+
+    /**
+     * Returns the page that starts at {@code from}.
+     *
+     * @param pageBytes the approximate size of the page; it has at least one timer if any is left
+     */
+    public AdminResult.Timers list(Bytes from, long pageBytes) {
+        List<TimerInfo> page = new ArrayList<>();
+        WireWriter encoded = new WireWriter();
+        for (Table table : tables()) {
+            Optional<Bytes> next = visit(table, TimerTable.NAMES, from, timer -> {
+                timer.info().put(encoded);
+                return (page.isEmpty() || encoded.size() + timer.key().size() <= pageBytes) && page.add(timer.info());
+            });
+            if (next.isPresent()) {
+                return new AdminResult.Timers(page, next.get());
+            }
+        }
+        return new AdminResult.Timers(page, Bytes.EMPTY);
+    }
+
+    /** Cancels matching timers up to the limits of one operation and returns their number, which is 0 if none is left. */
+    public int cancel(TimerCancellation order) {
+        Bytes keys = TimerTable.key(order.client(), order.name());
+        int cancelled = 0;
+        for (Table table : tables()) {
+            List<Stored> found = new ArrayList<>();
+            // The scan also finds longer names that start with the given one. They sort after it.
+            visit(
+                    table,
+                    keys,
+                    Bytes.EMPTY,
+                    timer -> (order.name().isEmpty()
+                                    || order.name().equals(timer.info().name()))
+                            && found.add(timer));
+            for (Stored timer : found) {
+                TimerInfo info = timer.info();
+                state.delete(timer.key());
+                state.delete(
+                        table.prefix().concat(new TimerTable.Due(info.timeMillis(), info.client(), info.name()).key()));
+            }
+            cancelled += found.size();
+        }
+        return cancelled;
+    }
+
+    /**
+     * Passes timers to {@code visitor} in key order, until it declines one or the limits of this operation are reached.
+     *
+     * @return the key of the first timer that was not accepted, if there is one
+     */
+    private Optional<Bytes> visit(Table table, Bytes keys, Bytes from, Predicate<Stored> visitor) {
+        Bytes prefix = table.prefix().concat(keys);
+        Bytes next = from;
+        while (true) {
+            List<StateView.Entry> chunk = state.scan(prefix, next, SCAN_CHUNK);
+            for (StateView.Entry entry : chunk) {
+                if (timersRead == TIMERS_MAX || bytesRead >= READ_BYTES_MAX || !visitor.test(parse(table, entry))) {
+                    return Optional.of(entry.key());
+                }
+                timersRead++;
+                bytesRead += entry.value().size();
+                next = entry.key().concat(Bytes.wrap(new byte[1]));
+            }
+            if (chunk.size() < SCAN_CHUNK) {
+                return Optional.empty();
+            }
+        }
+    }
+
+    private static Stored parse(Table table, StateView.Entry entry) {
+        Bytes key = entry.key();
+        int clientAt = table.prefix().size() + TimerTable.NAMES.size();
+        int client = key.asReadOnlyBuffer().getInt(clientAt);
+        String name = key.slice(clientAt + Integer.BYTES, key.size()).toUtf8();
+        TimerTable.Entry timer = TimerTable.Entry.decode(entry.value());
+        return new Stored(key, new TimerInfo(table.service(), client, name, timer.failed(), timer.timeMillis()));
+    }
+
+    /** Returns the tables that contain timers, in key order. */
+    private List<Table> tables() {
+        List<Table> candidates = new ArrayList<>();
+        Bytes from = NAMED.concat(Bytes.wrap(new byte[] {1}));
+        for (int i = 0; i < SERVICES_MAX; i++) {
+            List<StateView.Entry> first = state.scan(NAMED, from, 1);
+            if (first.isEmpty() || first.get(0).key().startsWith(TimerTable.OWN)) {
+                break;
+            }
+            Bytes key = first.get(0).key();
+            Bytes prefix = key.slice(0, Math.min(key.size(), 2 + Byte.toUnsignedInt(key.get(1))));
+            candidates.add(new Table(prefix.slice(2, prefix.size()).toUtf8(), prefix));
+            // Service names are ASCII, so their last byte does not overflow.
+            byte[] beyond = prefix.toByteArray();
+            beyond[beyond.length - 1]++;
+            from = Bytes.wrap(beyond);
+        }
+        candidates.add(new Table("", Bytes.EMPTY));
+        return candidates.stream().filter(this::hasTimers).toList();
+    }
+
+    /** Without a timer layer the same keys belong to the application, so the layer must identify itself. */
+    private boolean hasTimers(Table table) {
+        if (state.scan(table.prefix().concat(TimerTable.NAMES), Bytes.EMPTY, 1).isEmpty()) {
+            return false;
+        }
+        Bytes probe = table.prefix().concat(Timer.SERVICE.encode(new Timer.Ask("probe")));
+        try {
+            return Timer.SERVICE
+                            .results()
+                            .decode(machine.query(Operation.of(probe), state))
+                            .phase()
+                    != null;
+        } catch (RuntimeException e) {
+            return false;
+        }
+    }
+}
