@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Verifies a receipt of a pbft cluster: an independent reading of docs/receipts.md, with nothing but Python 3.
+"""Verifies a receipt of a pbft cluster: an independent reading of docs/reference/receipts.md, with nothing but Python 3.
 
     verify_receipt.py cluster.json FILE...
 

@@ -1,5 +1,5 @@
 ------------------------------- MODULE Border -------------------------------
-(* Where one era ends and the next begins, with another member (docs/changing-a-cluster.md). Pbft.tla is about what    *)
+(* Where one era ends and the next begins, with another member (docs/how-to/reconfigure.md). Pbft.tla is about what    *)
 (* happens within an era; here a vote stands for the COMMIT and all that it rests on, and views are left out.         *)
 EXTENDS Integers, FiniteSets, TLC
 

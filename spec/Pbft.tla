@@ -1,6 +1,6 @@
 -------------------------------- MODULE Pbft --------------------------------
-(* The protocol of docs/protocol.md, as far as agreement rests on it: what a replica may say, given what was said  *)
-(* before. docs/model.md explains how to read this file. Names in brackets are the places in the code.             *)
+(* The protocol of docs/explanation/protocol.md, as far as agreement rests on it: what a replica may say, given what was said  *)
+(* before. docs/contributing/model.md explains how to read this file. Names in brackets are the places in the code.             *)
 (*                                                                                                                 *)
 (* - A batch is its digest. A signature is the rule who may say what: a correct replica says what its actions below *)
 (*   allow; one of `liars' may say whatever its key can sign, at any time, to anybody. So its statements are never  *)

@@ -22,7 +22,7 @@ import picocli.CommandLine.Command;
 @Command(
         name = "benchmarks/run",
         description =
-                "Measures this project, alone and beside others. docs/performance.md says how, and what came out.",
+                "Measures this project, alone and beside others. docs/explanation/performance.md says how, and what came out.",
         mixinStandardHelpOptions = true,
         subcommands = {
             MicroCommand.class,

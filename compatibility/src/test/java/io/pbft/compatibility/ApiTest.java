@@ -77,7 +77,7 @@ class ApiTest {
     @Test
     void documentationListsTheCheckedTypes() throws IOException {
         Map<String, Set<String>> documented = new TreeMap<>();
-        for (String line : Files.readAllLines(Path.of("..", "docs", "compatibility.md"))) {
+        for (String line : Files.readAllLines(Path.of("..", "docs", "reference", "compatibility.md"))) {
             Matcher row = ROW.matcher(line);
             if (row.find()) {
                 Set<String> types = new TreeSet<>();

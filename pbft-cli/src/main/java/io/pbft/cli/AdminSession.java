@@ -79,7 +79,7 @@ final class AdminSession implements KeyRotation.Replicas {
         if (!cluster.administrators().exist()) {
             throw CliException.usage(
                     folder.configFile() + " names no administrators: the clients of this cluster are those"
-                            + " in the file. docs/changing-a-cluster.md says how to change them");
+                            + " in the file. docs/how-to/reconfigure.md says how to change them");
         }
         List<Signer> signers = new ArrayList<>();
         int first = 0;

@@ -35,7 +35,7 @@ import picocli.CommandLine.Spec;
         subcommands = {SimCampaignCommand.class, SimScaleCommand.class},
         footer = {
             "Times are milliseconds, or have a unit: 300us, 1.5s. Replicas and clients",
-            "count from 0. docs/simulation.md explains every option.",
+            "count from 0. docs/how-to/simulate.md explains every option.",
             "",
             "What runs:",
             "  --seed S                              equal options and seed, equal run",

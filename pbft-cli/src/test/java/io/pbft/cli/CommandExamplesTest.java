@@ -41,7 +41,7 @@ class CommandExamplesTest {
         List<String> unknown = new ArrayList<>();
         int examples = 0;
         List<Path> pages = new ArrayList<>(List.of(ROOT.resolve("README.md")));
-        try (Stream<Path> manual = Files.list(ROOT.resolve("docs"))) {
+        try (Stream<Path> manual = Files.walk(ROOT.resolve("docs"))) {
             manual.filter(file -> file.toString().endsWith(".md")).forEach(pages::add);
         }
         for (Path page : pages) {

@@ -28,7 +28,7 @@ import java.util.Optional;
 /**
  * A portable proof of what became of an operation: the operation and its result in full, the leaf that f + 1 replicas vouch for,
  * and their signatures with the way from the leaf to what they signed. It convinces everybody who knows the replicas' public
- * keys, without asking anybody. The format is described byte by byte in {@code docs/receipts.md}. Immutable and thread-safe.
+ * keys, without asking anybody. The format is described byte by byte in {@code docs/reference/receipts.md}. Immutable and thread-safe.
  *
  * <p>A receipt proves nothing by existing: {@link #verify} does.
  *

@@ -32,7 +32,7 @@ import org.slf4j.LoggerFactory;
 @Timeout(120)
 class ReceiptTest {
     private static final Logger LOG = LoggerFactory.getLogger(ReceiptTest.class);
-    private static final Path DOCUMENT = Path.of("..", "docs", "receipts.md");
+    private static final Path DOCUMENT = Path.of("..", "docs", "reference", "receipts.md");
     private static final Path SCRIPT = Path.of("..", "examples", "verify_receipt.py");
     private static final Bytes OPERATION = Bytes.utf8("transfer 5 from a to b");
     private static final Bytes RESULT = Bytes.utf8("done");

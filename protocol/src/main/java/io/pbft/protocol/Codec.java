@@ -14,7 +14,7 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The canonical encoding of everything that travels, is signed, or is kept (docs/wire-format.md has it byte by byte).
+ * The canonical encoding of everything that travels, is signed, or is kept (docs/reference/wire-format.md has it byte by byte).
  *
  * <p>Canonical: one value has one encoding, and one encoding is of one value. Integers have fixed widths, lists that
  * stand for sets are ordered, flags are 0 or 1, nothing is optional without a flag and nothing may follow the end. So

@@ -7,7 +7,7 @@ import java.util.List;
 /**
  * One run of PBFT among one set of members. A cluster begins in era 0. Where its members, their keys or its parameters change, an
  * era ends at a checkpoint, the <em>border</em>, and the next begins there as on a cluster's first day: with that state,
- * which all know, in the place of the empty one. docs/changing-a-cluster.md has the rules and why they are safe.
+ * which all know, in the place of the empty one. docs/how-to/reconfigure.md has the rules and why they are safe.
  *
  * <p>Views carry the number of their era in their upper part, so that they only grow, and places in a journal stay apart:
  *

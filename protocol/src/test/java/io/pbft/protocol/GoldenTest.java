@@ -44,7 +44,7 @@ class GoldenTest {
         }
     }
 
-    /** The example of docs/wire-format.md, spelt out. */
+    /** The example of docs/reference/wire-format.md, spelt out. */
     @Test
     void thePrepareOfTheDocument() {
         String expected = "03" // PREPARE

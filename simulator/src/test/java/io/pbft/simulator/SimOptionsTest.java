@@ -70,7 +70,7 @@ class SimOptionsTest {
 
     @Test
     void everyOptionStandsInTheManual() throws IOException {
-        String manual = Files.readString(Path.of("..", "docs", "simulation.md"));
+        String manual = Files.readString(Path.of("..", "docs", "how-to", "simulate.md"));
         assertThat(SimOptions.names()).allMatch(manual::contains);
     }
 

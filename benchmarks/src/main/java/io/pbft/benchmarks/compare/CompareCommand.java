@@ -31,7 +31,7 @@ import picocli.CommandLine.Option;
 public final class CompareCommand implements Callable<Integer> {
     private static final int OUTSTANDING_MAX = 16_384;
 
-    /** What the other aims of docs/performance.md compare. Explicit options win over what a preset says. */
+    /** What the other aims of docs/explanation/performance.md compare. Explicit options win over what a preset says. */
     enum Preset {
         /** 100 clients with a key of their own and one operation outstanding each. */
         IDENTITIES,

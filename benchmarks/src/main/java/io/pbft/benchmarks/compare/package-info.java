@@ -1,2 +1,2 @@
-/** Runs services in turn under the same load and reports what came out: see {@code docs/performance.md}. */
+/** Runs services in turn under the same load and reports what came out: see {@code docs/explanation/performance.md}. */
 package io.pbft.benchmarks.compare;

@@ -12,7 +12,7 @@ final class SuitePlan {
     /** Why a test is left out. */
     enum Why {
         INSIDE("look into ZooKeeper's own server or set it up"),
-        NOT_OFFERED("want what docs/zookeeper.md says is not offered"),
+        NOT_OFFERED("want what docs/how-to/zookeeper.md says is not offered"),
         NO_SERVER("have no server in them");
 
         final String text;

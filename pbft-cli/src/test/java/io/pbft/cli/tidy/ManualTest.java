@@ -46,7 +46,7 @@ class ManualTest {
         Set<String> words = new HashSet<>();
         Map<String, String> places = new TreeMap<>();
         REPOSITORY.files().forEach((path, text) -> {
-            if (path.endsWith(".md") && !path.equals("docs/zookeeper.md")) {
+            if (path.endsWith(".md") && !path.equals("docs/how-to/zookeeper.md")) {
                 CLASS.matcher(withoutListings(text)).results().forEach(named -> places.put(named.group(1), path));
             } else if (!path.startsWith("docs/")) {
                 WORD.matcher(text).results().forEach(word -> words.add(word.group()));
@@ -59,7 +59,7 @@ class ManualTest {
 
     @Test
     void everyMessageTypeIsInTheWireFormat() {
-        String frames = page("docs/wire-format.md");
+        String frames = page("docs/reference/wire-format.md");
         assertThat(MessageType.values())
                 .allSatisfy(type -> assertThat(frames).contains("| " + type.code() + " | " + type + " |"));
     }
@@ -74,14 +74,14 @@ class ManualTest {
 
     @Test
     void everyBehaviourIsInTheManualOfTheSimulator() {
-        String manual = page("docs/simulation.md");
+        String manual = page("docs/how-to/simulate.md");
         assertThat(Stream.of(BehaviourSpec.REPLICA, BehaviourSpec.CLIENT).flatMap(List::stream))
                 .allSatisfy(name -> assertThat(manual).containsPattern("`" + name + "[`=]"));
     }
 
     @Test
     void everyMetricIsInTheManualForOperators() {
-        String manual = page("docs/operations.md");
+        String manual = page("docs/how-to/operations.md");
         TreeSet<String> names = new TreeSet<>();
         REPOSITORY.sources().stream()
                 .filter(source -> source.isIn("io.pbft.replica.server") && !source.isTest())
@@ -95,7 +95,7 @@ class ManualTest {
 
     @Test
     void everythingThatTheDoctorSaysIsInTheRunbook() {
-        String runbook = page("docs/runbook.md");
+        String runbook = page("docs/how-to/troubleshoot.md");
         assertThat(Finding.Kind.values())
                 .allSatisfy(kind -> assertThat(runbook).contains("\n| `" + kind + "` | " + kind.sentence() + " | "));
     }
@@ -107,7 +107,7 @@ class ManualTest {
             defaults.put(parameter.getName(), (int) parameter.getAccessor().invoke(ProtocolParameters.DEFAULT));
         }
         Map<String, List<String>> documented = new TreeMap<>();
-        page("docs/parameters.md")
+        page("docs/reference/parameters.md")
                 .lines()
                 .filter(line -> line.startsWith("| `") && line.split("\\|").length > 6)
                 .map(line -> line.split("\\s*\\|\\s*"))

@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Test;
 /** The page with the rules of the protocol: every rule that is cited stands there, and every test that it names exists. */
 class RulesTest {
     private static final Repository REPOSITORY = Repository.open();
-    private static final String PAGE = REPOSITORY.files().get("docs/rules.md");
+    private static final String PAGE = REPOSITORY.files().get("docs/contributing/rules.md");
 
     /** How comments, planted bugs and pages cite a rule. */
     private static final Pattern CITED = Pattern.compile("\\(rule: (\\w[^)]*)\\)");
@@ -36,7 +36,7 @@ class RulesTest {
         });
         assertThat(placeOfRule).hasSizeGreaterThan(20);
         placeOfRule.keySet().removeAll(known);
-        assertThat(placeOfRule).as("rules that docs/rules.md does not know").isEmpty();
+        assertThat(placeOfRule).as("rules that docs/contributing/rules.md does not know").isEmpty();
     }
 
     /** A row names a class of tests first; {@code .method} is another test of the class before it. */

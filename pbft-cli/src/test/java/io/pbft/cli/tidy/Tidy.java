@@ -17,7 +17,7 @@ final class Tidy {
 
     private static final String BASE = "io.pbft.";
 
-    /** Folder of a module -> the packages of this project it may use: docs/architecture.md draws the same arrows. */
+    /** Folder of a module -> the packages of this project it may use: docs/contributing/architecture.md draws the same arrows. */
     static final Map<String, List<String>> DIRECTION = new TreeMap<>(Map.ofEntries(
             Map.entry("crypto", List.of("crypto")),
             Map.entry("protocol", List.of("protocol", "crypto")),

@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * The way out where more than f replicas have another state than the others: they ran another version of the
  * application, or a disk and a program failed together. Then no quorum vouches for one state, no checkpoint becomes
- * stable, and the window fills up. docs/divergence.md has the argument. NOT thread-safe.
+ * stable, and the window fills up. docs/explanation/differences.md has the argument. NOT thread-safe.
  *
  * <pre>
  *   h                                  h + L - K       h + L

@@ -238,7 +238,7 @@ class PaperNormalCaseTest {
                 .containsExactly(world.wallMillis() + skew, world.wallMillis() + skew, world.wallMillis() + skew);
     }
 
-    /** SRDS'21 and Paxos quorum reads: see docs/divergence.md. */
+    /** SRDS'21 and Paxos quorum reads: see docs/explanation/differences.md. */
     @Test
     @DisplayName("An up-to-date read waits for all that COMMIT was sent for, and sees committed state only")
     void anUpToDateReadWaitsForWhatWasCommittedTo() {

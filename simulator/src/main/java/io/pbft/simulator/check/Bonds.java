@@ -34,7 +34,7 @@ import java.util.function.Supplier;
  *   <li>where it may have voted and forgotten it: what it reserves in a view only grows, until its process ends in order. Then
  *       all its votes are there, and what an earlier process reserved holds on;
  *   <li>its COMMITs: an up-to-date read is answered only from a state that has executed every number for which it had
- *       promised COMMIT when the read came (SRDS'21, docs/divergence.md).
+ *       promised COMMIT when the read came (SRDS'21, docs/explanation/differences.md).
  * </ul>
  *
  * <p>Agreement and linearizability need all of them, but show it only when several replicas forget the same at the worst moment.

@@ -11,7 +11,7 @@ import java.util.Map;
 
 /**
  * A replica that lost its disk does not know what it has voted for. So it votes again only once its window begins beyond all of
- * that, in whichever era it is (docs/rules.md, lost disk). Such a replica counts as faulty, and no other checker hears
+ * that, in whichever era it is (docs/contributing/rules.md, lost disk). Such a replica counts as faulty, and no other checker hears
  * what it says. NOT thread-safe.
  */
 public final class LostDisks {

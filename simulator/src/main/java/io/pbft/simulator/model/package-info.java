@@ -1,5 +1,5 @@
 /**
  * The model of the protocol ({@code spec/Pbft.tla}) as a checker: what a run did, as the model's actions, is held against the
- * model's rules. {@code docs/model.md} explains both.
+ * model's rules. {@code docs/contributing/model.md} explains both.
  */
 package io.pbft.simulator.model;
