@@ -42,6 +42,9 @@ public interface DriverListener {
         throw new IllegalStateException("nobody verifies what outlines stand for");
     }
 
+    /** Reports an exception that the application's state machine threw. */
+    default void failed(OperationFailure failure) {}
+
     /** A checkpoint is stable, and its state is durable here. */
     default void stable(CheckpointCertificate checkpoint) {}
 

@@ -1,6 +1,7 @@
 package io.pbft.replica;
 
 import io.pbft.checkpoint.StateStore;
+import io.pbft.checkpoint.StorageFailure;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.AdminOperation;
@@ -15,6 +16,7 @@ import io.pbft.replica.core.ResultRoom;
 import io.pbft.replica.timer.TimerAdministration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 
 /**
@@ -29,14 +31,24 @@ final class OperationRunner {
 
     private final StateMachine stateMachine;
     private final StateStore store;
+    private final Consumer<OperationFailure> failures;
+
+    /** The sequence number of the current batch or query. */
+    private long seq;
 
     OperationRunner(StateMachine stateMachine, StateStore store) {
+        this(stateMachine, store, failure -> {});
+    }
+
+    OperationRunner(StateMachine stateMachine, StateStore store, Consumer<OperationFailure> failures) {
+        this.failures = failures;
         this.stateMachine = stateMachine;
         this.store = store;
     }
 
     /** Runs the operations of one sequence number, in order. */
     List<Input.Result> run(Effect.Execute batch) {
+        seq = batch.seq();
         List<Input.Result> results = new ArrayList<>(batch.calls().size());
         ResultRoom.Meter room = batch.room().meter();
         OperationView.EventRoom events = new OperationView.EventRoom();
@@ -60,7 +72,7 @@ final class OperationRunner {
         }
         OperationView view = new OperationView(store, true, events);
         TimerAdministration timers = new TimerAdministration(stateMachine, view);
-        Input.Result result = outcome(() -> {
+        Input.Result result = outcome(OperationFailure.Kind.OPERATION, call.client(), () -> {
             if (asked instanceof AdminOperation.CancelTimers cancel) {
                 int cancelled = timers.cancel(cancel.cancellation().cancellation());
                 return new AdminResult.Made(AdminResult.Verdict.DONE, cancelled).encode();
@@ -75,7 +87,7 @@ final class OperationRunner {
     /** Activates a version of a service for an administrator, or reads the active version. */
     private Input.Result activate(Effect.Call call, ResultRoom.Meter room, OperationView.EventRoom events) {
         OperationView view = new OperationView(store, true, events);
-        Input.Result result = outcome(() -> {
+        Input.Result result = outcome(OperationFailure.Kind.ACTIVATION, call.client(), () -> {
             AdminOperation.Serve asked = (AdminOperation.Serve) AdminOperation.decode(call.operation());
             ServiceChange change = asked.change().change();
             if (change.from() == 0 && !(stateMachine instanceof Releases)) {
@@ -105,7 +117,8 @@ final class OperationRunner {
 
     private Input.Result apply(Operation operation, ResultRoom.Meter room, OperationView.EventRoom events) {
         OperationView view = new OperationView(store, true, events);
-        Input.Result result = outcome(() -> stateMachine.apply(operation, view));
+        Input.Result result =
+                outcome(OperationFailure.Kind.OPERATION, operation.client(), () -> stateMachine.apply(operation, view));
         if (!room.take(operation.client(), result.content().size())) {
             result = NO_ROOM;
         }
@@ -123,15 +136,17 @@ final class OperationRunner {
 
     /** Answers a query on the state as it is now. */
     Input.Result query(Effect.Query query) {
+        seq = query.seq();
         Operation operation = new Operation(
                 query.operation(), query.client(), query.seq(), query.timeMillis(), Digest.ZERO, query.rights());
         OperationView view = new OperationView(store, false, new OperationView.EventRoom());
-        Input.Result result = outcome(() -> stateMachine.query(operation, view));
+        Input.Result result =
+                outcome(OperationFailure.Kind.QUERY, query.client(), () -> stateMachine.query(operation, view));
         view.end(result.outcome() == Outcome.EXECUTED);
         return result;
     }
 
-    private static Input.Result outcome(Supplier<Bytes> application) {
+    private Input.Result outcome(OperationFailure.Kind kind, int client, Supplier<Bytes> application) {
         try {
             Bytes result = OperationView.requireResultWithinLimit(application.get());
             // It is kept until the client has it, which may be long after the batch has gone.
@@ -140,6 +155,10 @@ final class OperationRunner {
             // No answer, as other replicas have another one: this one halts, and its operator reads what it lacks.
             throw new ConfigException("this build", "", String.valueOf(e.getMessage()));
         } catch (Exception e) {
+            // A storage failure is not the application's. It halts the replica when the view ends.
+            if (!(e instanceof StorageFailure)) {
+                failures.accept(new OperationFailure(kind, seq, client, e));
+            }
             return new Input.Result(Outcome.FAILED, Bytes.utf8(FailureText.describe(e)));
         }
     }

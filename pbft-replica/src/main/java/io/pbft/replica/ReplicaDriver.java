@@ -129,9 +129,9 @@ public final class ReplicaDriver {
         this.promises = new PromiseSealer(config.self(), seams.sealer().in(config.era()));
         this.replies = new ReplySealer(config.self(), seams.sealer());
         this.learner = seams.sealer().asLearner();
-        this.operations = new OperationRunner(seams.stateMachine(), seams.store());
+        this.operations = new OperationRunner(seams.stateMachine(), seams.store(), seams.listener()::failed);
         this.queryMeter = new QueryMeter(seams.stateMachine());
-        this.queries = new OperationRunner(queryMeter, seams.store());
+        this.queries = new OperationRunner(queryMeter, seams.store(), seams.listener()::failed);
         this.readRoom = new ReadRoom(config.parameters(), readBytes);
         this.reserved = new ReservedVotes(found);
         this.spentVotes = new SpentVotes(config.parameters().window());

@@ -15,6 +15,7 @@ import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Input;
 import io.pbft.replica.core.ResultRoom;
 import io.pbft.replica.service.Bundles;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
@@ -63,6 +64,24 @@ class OperationRunnerTest {
         assertThat(run(ECHO, large).get(0).outcome()).isEqualTo(Outcome.EXECUTED);
         assertThat(run(failingWith(message), ACTIVATE, large))
                 .containsExactly(failed(message), new Input.Result(Outcome.RESULTS_FULL, Bytes.EMPTY));
+    }
+
+    @Test
+    void exceptionsOfOperationsAndMigrationsAreReported() {
+        IllegalStateException bug = new IllegalStateException("bug");
+        StateMachine broken = DriverBench.machine((operation, state) -> {
+            throw bug;
+        });
+        Releases bank = Releases.of("bank", 1, broken).with(2, broken, state -> {
+            throw bug;
+        });
+        List<OperationFailure> failures = new ArrayList<>();
+        new OperationRunner(bank, store, failures::add)
+                .run(new Effect.Execute(7, 0, Digest.ZERO, List.of(new Effect.Call(1, Bytes.EMPTY), ACTIVATE), ROOM));
+        assertThat(failures)
+                .containsExactly(
+                        new OperationFailure(OperationFailure.Kind.OPERATION, 7, 1, bug),
+                        new OperationFailure(OperationFailure.Kind.ACTIVATION, 7, Administrators.FIRST_ID, bug));
     }
 
     /** These answers are replicated state, so they must equal those of 0.2.0 during a rolling upgrade. */

@@ -25,6 +25,7 @@ import io.pbft.protocol.Succession;
 import io.pbft.protocol.Verifier;
 import io.pbft.protocol.VerifierContext;
 import io.pbft.replica.DriverListener;
+import io.pbft.replica.OperationFailure;
 import io.pbft.replica.Outbox;
 import io.pbft.replica.Recovery;
 import io.pbft.replica.ReplicaDriver;
@@ -631,6 +632,13 @@ final class EraServer implements AutoCloseable {
     }
 
     private final class Listener implements DriverListener {
+        private final FailureLog failures = new FailureLog(id, System::nanoTime);
+
+        @Override
+        public void failed(OperationFailure failure) {
+            failures.log(failure);
+        }
+
         @Override
         public void note(Effect.Note note) {
             counters.noted(note.event());
