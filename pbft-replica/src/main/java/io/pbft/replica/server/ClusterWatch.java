@@ -269,7 +269,8 @@ final class ClusterWatch implements AutoCloseable {
                 EvidenceFolder.liars(new ReplicaFolder(folder).evidence()),
                 Versions.of(cluster, administratorsAfter, status, service),
                 replaced.lately(nanoClock.getAsLong()),
-                nuisances.lately());
+                nuisances.lately(),
+                ReplicaIdentity.nextPublicKey(new ReplicaFolder(folder)));
     }
 
     private String missing(ReplicaStatus status) {

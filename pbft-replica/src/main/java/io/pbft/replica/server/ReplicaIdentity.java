@@ -57,6 +57,17 @@ final class ReplicaIdentity {
                 && cluster.key(NodeId.replica(id)).equals(publicKey(KeyFiles.readPrivate(folder.nextKey())));
     }
 
+    /** Returns the public half of the next key in hexadecimal, or an empty string if this process cannot use one. */
+    static String nextPublicKey(ReplicaFolder folder) {
+        try {
+            return Files.exists(folder.nextKey())
+                    ? publicKey(KeyFiles.readPrivate(folder.nextKey())).toString()
+                    : "";
+        } catch (KeyFiles.KeyFileException e) {
+            return "";
+        }
+    }
+
     private static Bytes ownKey(ClusterConfig cluster, int id, ReplicaFolder folder) {
         Bytes privateKey = KeyFiles.readPrivate(folder.key());
         if (!cluster.key(NodeId.replica(id)).equals(publicKey(privateKey))) {

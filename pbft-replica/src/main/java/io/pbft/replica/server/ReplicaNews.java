@@ -16,6 +16,7 @@ import java.util.Objects;
  * @param liars replicas of which it holds proofs that they signed statements that contradict each other
  * @param versions which versions of the protocol it can speak
  * @param replacedPrimaries who was replaced as the primary in the last ten minutes, once for each time
+ * @param nextKey the public half of {@code key.next.pem} in hexadecimal; empty if there is none or it is not reported
  */
 @JsonIgnoreProperties(ignoreUnknown = true)
 public record ReplicaNews(
@@ -28,7 +29,8 @@ public record ReplicaNews(
         List<Integer> liars,
         Versions versions,
         List<Integer> replacedPrimaries,
-        Nuisances nuisances) {
+        Nuisances nuisances,
+        String nextKey) {
     /** A build that says nothing of liars knows of none, and one that says nothing of versions has the first. */
     public ReplicaNews {
         // Release 0.2.0 reports the number 0.1.0. The real 0.1.0 sends no such status, so the number is unambiguous.
@@ -37,8 +39,35 @@ public record ReplicaNews(
         }
         liars = List.copyOf(Objects.requireNonNullElse(liars, List.of()));
         nuisances = Objects.requireNonNullElse(nuisances, Nuisances.NONE);
+        nextKey = Objects.requireNonNullElse(nextKey, "");
         versions = Objects.requireNonNullElse(versions, Versions.FIRST);
         replacedPrimaries = List.copyOf(Objects.requireNonNullElse(replacedPrimaries, List.of()));
+    }
+
+    /** Creates the status of a replica without a next key. */
+    ReplicaNews(
+            ReplicaStatus status,
+            boolean ready,
+            String notReady,
+            String version,
+            long timeMillis,
+            long freeBytes,
+            List<Integer> liars,
+            Versions versions,
+            List<Integer> replacedPrimaries,
+            Nuisances nuisances) {
+        this(
+                status,
+                ready,
+                notReady,
+                version,
+                timeMillis,
+                freeBytes,
+                liars,
+                versions,
+                replacedPrimaries,
+                nuisances,
+                "");
     }
 
     /** Of a build that speaks the first version alone. */
@@ -50,7 +79,18 @@ public record ReplicaNews(
             long timeMillis,
             long freeBytes,
             List<Integer> liars) {
-        this(status, ready, notReady, version, timeMillis, freeBytes, liars, Versions.FIRST, List.of(), Nuisances.NONE);
+        this(
+                status,
+                ready,
+                notReady,
+                version,
+                timeMillis,
+                freeBytes,
+                liars,
+                Versions.FIRST,
+                List.of(),
+                Nuisances.NONE,
+                "");
     }
 
     /** Whether what others sent has all that is needed of it. */
