@@ -1,5 +1,7 @@
 package io.pbft.cli;
 
+import io.pbft.cli.admin.GeneratedKeys;
+import io.pbft.crypto.PublicKey;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -10,6 +12,9 @@ import picocli.CommandLine.Option;
 final class AdminOptions {
     static final String KEYS =
             "The key file of an administrator; repeat it where several must sign (D/admin-0/key.pem).";
+
+    static final String PUBLIC_KEY = "The public key that 'pbft key generate' printed on the node's own machine, or a"
+            + " PEM file with it. By default, a private key is generated in D.";
 
     @Mixin
     private ClusterDirOption dir;
@@ -35,14 +40,41 @@ final class AdminOptions {
         return json;
     }
 
-    /** @throws CliException when there are no administrators, or these are none */
-    AdminSession connect() {
-        return connect(folder(), admins);
+    List<Path> keyFiles() {
+        return keyFiles(folder(), admins);
     }
 
-    /** @param admins the files of their keys; none: that of the first */
+    List<Path> keyFilesExcept(PublicKey key) {
+        return keyFiles().stream()
+                .filter(file -> !GeneratedKeys.publicKeyOf(file).equals(key))
+                .toList();
+    }
+
+    /** Returns the files given with {@code --admin}, or by default the key of administrator 0. */
+    static List<Path> keyFiles(ClusterFolder folder, List<Path> admins) {
+        return admins.isEmpty() ? List.of(folder.admin(0).resolve("key.pem")) : admins;
+    }
+
+    /**
+     * Connects, and records in {@code cluster.json} any membership change that has completed since the last command.
+     *
+     * @throws CliException if the cluster has no administrators, or the keys are not theirs
+     */
+    AdminSession connect() {
+        AdminSession session = connect(folder(), admins);
+        try {
+            if (!dryRun) {
+                folder().advanceEra(session.inForce(session.standing()));
+            }
+            return session;
+        } catch (RuntimeException e) {
+            session.close();
+            throw e;
+        }
+    }
+
     static AdminSession connect(ClusterFolder folder, List<Path> admins) {
-        List<Path> keys = admins.isEmpty() ? List.of(folder.admin(0).resolve("key.pem")) : admins;
+        List<Path> keys = keyFiles(folder, admins);
         keys.forEach(key -> AdminSession.endRotation(folder, key));
         return AdminSession.connect(folder, folder.read(), keys);
     }

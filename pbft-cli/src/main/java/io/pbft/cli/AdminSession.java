@@ -1,5 +1,7 @@
 package io.pbft.cli;
 
+import io.pbft.cli.watch.ClientKey;
+import io.pbft.cli.watch.ClusterLook;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.OperationFailedException;
 import io.pbft.client.PbftClient;
@@ -22,6 +24,7 @@ import io.pbft.protocol.Era;
 import io.pbft.protocol.Plan;
 import io.pbft.protocol.Registration;
 import io.pbft.protocol.ServiceChange;
+import io.pbft.replica.server.Sighting;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -31,6 +34,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.IntFunction;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -40,6 +44,7 @@ final class AdminSession implements KeyRotation.Replicas {
     private static final Duration TIMEOUT = Duration.ofSeconds(30);
     private static final Duration NEXT_KEY_TIMEOUT = Duration.ofSeconds(5);
     private static final Duration READ_TIMEOUT = Duration.ofSeconds(2);
+    private static final Duration PROBE_TIMEOUT = Duration.ofSeconds(5);
 
     /** A window of numbers is used up until then, on a busy machine too. */
     private static final Duration BEGIN_PATIENCE = Duration.ofSeconds(60);
@@ -149,7 +154,13 @@ final class AdminSession implements KeyRotation.Replicas {
 
     private <R extends AdminResult> R ask(AdminOperation operation, Class<R> kind) {
         try {
-            return kind.cast(AdminResult.decode(client.call(operation.encode()).result()));
+            AdminResult result =
+                    AdminResult.decode(client.call(operation.encode()).result());
+            if (result instanceof AdminResult.Made && !kind.isInstance(result)) {
+                throw CliException.failed("administrators are not active in this cluster yet. Finish the upgrade with:"
+                        + " pbft upgrade activate --dir " + folder.path());
+            }
+            return kind.cast(result);
         } catch (RejectedException e) {
             throw e;
         } catch (OperationFailedException e) {
@@ -176,6 +187,13 @@ final class AdminSession implements KeyRotation.Replicas {
                     registered.stream()
                             .map(one -> one.id() == next.id() ? next : one)
                             .toList());
+        }
+
+        List<PublicKey> administratorKeys() {
+            return registered.stream()
+                    .filter(Registration::isAdministrator)
+                    .map(Registration::key)
+                    .toList();
         }
 
         /** The clients, served or not, in the order of their numbers. */
@@ -266,6 +284,46 @@ final class AdminSession implements KeyRotation.Replicas {
     /** What made the configuration with this number: an {@link AdminResult.Proof} or {@link AdminResult.PlanProof}. */
     AdminResult proof(long number) {
         return ask(new AdminOperation.Proof(number), AdminResult.class);
+    }
+
+    /** Returns the plans that were signed for the given era, oldest first. That era must be the next one. */
+    List<Plan> plansFor(long era) {
+        List<Plan> plans = new ArrayList<>();
+        for (long number = configuration().number(); number > 1; number--) {
+            if (proof(number) instanceof AdminResult.PlanProof proof) {
+                if (proof.plan().plan().era() < era) {
+                    break;
+                }
+                plans.add(0, proof.plan().plan());
+            }
+        }
+        return plans;
+    }
+
+    /** Queries the status of each replica with the administrator's key, so no client key is needed. */
+    List<Sighting> probe(ClusterConfig active) {
+        return ClusterLook.by(new ClientKey(identity.clientId(), identity.privateKey()), active, PROBE_TIMEOUT);
+    }
+
+    /** Rejects a change locally if it has too few signatures, so that a dry run fails as the real command would. */
+    void requireSignatures(Configuration now) {
+        if (administrators.size() < now.needed()) {
+            throw refused(AdminResult.Verdict.NOT_APPROVED, now);
+        }
+    }
+
+    /** Rejects a key that belongs to a client, an administrator, a member or a joining replica. */
+    void requireUnused(PublicKey key, Configuration now) {
+        AdminResult.Standing standing = standing();
+        Stream<PublicKey> replicaKeys = Stream.concat(
+                        inForce(standing).replicas().stream(),
+                        standing.awaited().stream().flatMap(pending -> pending.plan().replicas().stream()))
+                .map(ClusterConfig.ReplicaInfo::publicKey);
+        if (Stream.concat(replicaKeys, now.registered().stream().map(Registration::key))
+                .anyMatch(key::equals)) {
+            throw CliException.failed("--public-key: this key is already in use, and each node needs its own. To see"
+                    + " its owner, run: pbft config --dir " + folder.path());
+        }
     }
 
     /** The era in force. */
@@ -371,22 +429,27 @@ final class AdminSession implements KeyRotation.Replicas {
 
     /** The same with the replicas and parameters of this era. */
     void updateFile(Configuration now, AdminResult.Standing standing) {
+        folder.replaceConfig(config(now, standing));
+    }
+
+    /** Returns the current configuration in the form of {@code cluster.json}. */
+    ClusterConfig updatedConfig() {
+        return config(configuration(), standing());
+    }
+
+    private ClusterConfig config(Configuration now, AdminResult.Standing standing) {
         List<ClientInfo> clients = new ArrayList<>();
         for (Registration one : now.clients()) {
             clients.add(new ClientInfo(one.id(), one.key()));
         }
-        List<PublicKey> keys = now.registered().stream()
-                .filter(Registration::isAdministrator)
-                .map(Registration::key)
-                .toList();
         ClusterConfig newest = inForce(standing);
-        folder.replaceConfig(new ClusterConfig(
+        return new ClusterConfig(
                 newest.clusterId(),
                 newest.replicas(),
                 clients,
                 newest.parameters(),
-                new Administrators(now.needed(), keys, Math.toIntExact(now.number())),
-                newest.era()));
+                new Administrators(now.needed(), now.administratorKeys(), Math.toIntExact(now.number())),
+                newest.era());
     }
 
     @Override

@@ -2,10 +2,12 @@ package io.pbft.cli;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.cli.AdminSession.Configuration;
+import io.pbft.cli.admin.PublicKeyConverter;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.AdminResult;
 import io.pbft.protocol.AdminResult.Verdict;
+import io.pbft.protocol.Limits;
 import io.pbft.protocol.Registration;
 import io.pbft.protocol.Rights;
 import java.io.IOException;
@@ -14,6 +16,7 @@ import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -41,12 +44,13 @@ final class ClientCommand implements Runnable {
     @Command(
             name = "add",
             description = {
-                "Registers a new client, makes D/client-J with its key, and prints J.",
-                "It is served at once. Its machine needs D/cluster.json and D/client-J."
+                "Register a new client and print its ID, J. The client is served immediately.",
+                "With --public-key, copy D/cluster.json to the client's machine and run 'pbft key install' there."
+                        + " Otherwise, the client needs D/cluster.json and the private key in D/client-J."
             },
             footer = {
                 "Examples:",
-                "  pbft client add --dir D --name billing",
+                "  pbft client add --dir D --name billing --public-key KEY",
                 "  pbft client add --dir D --read-only --prefix public/ --prefix shared/"
             })
     static final class Add implements Callable<Integer> {
@@ -71,6 +75,13 @@ final class ClientCommand implements Runnable {
                 description = "It may only use keys that begin with P; repeatable (all keys).")
         private List<String> prefixes = new ArrayList<>();
 
+        @Option(
+                names = "--public-key",
+                paramLabel = "KEY",
+                converter = PublicKeyConverter.class,
+                description = AdminOptions.PUBLIC_KEY)
+        private Optional<PublicKey> publicKey = Optional.empty();
+
         @Override
         public Integer call() {
             Rights rights;
@@ -86,6 +97,7 @@ final class ClientCommand implements Runnable {
                 for (int attempt = 0; attempt < ATTEMPTS; attempt++) {
                     Configuration now = session.configuration();
                     int id = now.clients().size();
+                    requirePossible(session, now, id);
                     if (options.dryRun()) {
                         print(id, 0);
                         return Exit.OK;
@@ -96,7 +108,9 @@ final class ClientCommand implements Runnable {
                         print(id, made.number());
                         return Exit.OK;
                     }
-                    remove(options.folder().client(id));
+                    if (publicKey.isEmpty()) {
+                        remove(options.folder().client(id));
+                    }
                     if (made.verdict() != Verdict.OUTDATED) {
                         throw session.refused(made.verdict(), now);
                     }
@@ -105,11 +119,24 @@ final class ClientCommand implements Runnable {
             }
         }
 
+        private void requirePossible(AdminSession session, Configuration now, int id) {
+            session.requireSignatures(now);
+            if (id >= Limits.CLIENTS_MAX) {
+                throw session.refused(Verdict.NOT_POSSIBLE, now);
+            }
+            if (publicKey.isPresent()) {
+                session.requireUnused(publicKey.get(), now);
+            } else if (Files.exists(options.folder().client(id))) {
+                throw CliException.usage("cannot create " + options.folder().client(id) + " for the new client's key,"
+                        + " because it already exists. If it is left from an interrupted attempt, move it away");
+            }
+        }
+
         private AdminResult.Made add(AdminSession session, int id, Rights rights) {
             Path own = options.folder().client(id);
             PublicKey key;
             try {
-                key = ClusterFolder.newKey(own, new SecureRandom());
+                key = publicKey.isPresent() ? publicKey.get() : ClusterFolder.newKey(own, new SecureRandom());
             } catch (IOException e) {
                 throw CliException.usage(
                         "cannot make " + own + " for the key of the new client: " + e
@@ -168,6 +195,9 @@ final class ClientCommand implements Runnable {
                         .orElseThrow(() -> CliException.usage("there is no client " + id + "; see: pbft config --dir "
                                 + options.folder().path()));
                 long number = before.number();
+                if (before.active()) {
+                    session.requireSignatures(now);
+                }
                 boolean change = before.active() && !options.dryRun();
                 if (change) {
                     AdminResult.Made made = session.make(

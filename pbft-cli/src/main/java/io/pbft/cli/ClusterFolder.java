@@ -4,6 +4,7 @@ import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.KeyFiles;
+import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.Administrators;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ClusterConfig.ClientInfo;
@@ -23,6 +24,7 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.security.SecureRandom;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.UUID;
 import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -99,6 +101,11 @@ record ClusterFolder(Path path) {
         return path.resolve("replica-" + id);
     }
 
+    /** The pack of a replica whose key was generated on its own machine. It contains no secret. */
+    Path publicPack(int id) {
+        return path.resolve("packs").resolve("replica-" + id + ".pack");
+    }
+
     Path client(int id) {
         return path.resolve("client-" + id);
     }
@@ -159,6 +166,15 @@ record ClusterFolder(Path path) {
      * @param prepare what has to be there before a replica can start: until it is done there is no {@code cluster.json}
      */
     ClusterConfig create(Plan plan, Consumer<ClusterConfig> prepare) {
+        return create(plan, List.of(), prepare);
+    }
+
+    /**
+     * Creates a cluster, optionally with replica keys that were generated on other machines.
+     *
+     * @param replicaKeys one public key per replica; if empty, the replicas' keys and directories are created here
+     */
+    ClusterConfig create(Plan plan, List<PublicKey> replicaKeys, Consumer<ClusterConfig> prepare) {
         requireDirectory();
         try {
             Files.createDirectories(path);
@@ -167,9 +183,8 @@ record ClusterFolder(Path path) {
             List<ReplicaInfo> replicas = new ArrayList<>();
             for (int i = 0; i < plan.replicas().size(); i++) {
                 InetSocketAddress address = plan.replicas().get(i);
-                replicas.add(
-                        new ReplicaInfo(i, address.getHostString(), address.getPort(), newKey(replica(i), random)));
-                ReplicaFolder.of(path, i).markNew();
+                PublicKey key = replicaKeys.isEmpty() ? newKey(replica(i), random) : replicaKeys.get(i);
+                replicas.add(new ReplicaInfo(i, address.getHostString(), address.getPort(), key));
             }
             List<ClientInfo> clients = new ArrayList<>();
             for (int i = 0; i < plan.clients(); i++) {
@@ -184,7 +199,14 @@ record ClusterFolder(Path path) {
                     clients,
                     ProtocolParameters.NEW_CLUSTER,
                     administrators);
-            replicas.forEach(replica -> ReplicaFolder.of(path, replica.id()).keepFirstCluster(config));
+            for (ReplicaInfo replica : replicas) {
+                if (replicaKeys.isEmpty()) {
+                    ReplicaFolder.of(path, replica.id()).markNew();
+                    ReplicaFolder.of(path, replica.id()).keepFirstCluster(config);
+                } else {
+                    PublicPack.write(this, config, replica);
+                }
+            }
             prepare.accept(config);
             Path temporary = path.resolve("cluster.json.new");
             config.write(temporary);
@@ -205,7 +227,7 @@ record ClusterFolder(Path path) {
 
     /** Puts another configuration in place of the one that is there; that of an era that has ended stays beside it. */
     void replaceConfig(ClusterConfig next) {
-        Path temporary = path.resolve("cluster.json.new");
+        Path temporary = path.resolve("cluster.json." + UUID.randomUUID() + ".new");
         try {
             if (hasConfig()) {
                 long before =
@@ -223,8 +245,35 @@ record ClusterFolder(Path path) {
         }
     }
 
+    /**
+     * Records the replicas and parameters of {@code active} if it belongs to a later era than {@code cluster.json}. A
+     * failure is only logged, so that read-only commands work in a read-only directory.
+     */
+    void advanceEra(ClusterConfig active) {
+        ClusterConfig file = ClusterConfig.read(configFile(), new Ed25519());
+        if (active.era().number() <= file.era().number()) {
+            return;
+        }
+        try {
+            replaceConfig(new ClusterConfig(
+                    file.clusterId(),
+                    active.replicas(),
+                    file.clients(),
+                    active.parameters(),
+                    file.administrators(),
+                    active.era()));
+        } catch (CliException e) {
+            LOG.warn("The cluster was reconfigured and cluster.json is out of date: {}", e.getMessage());
+        }
+    }
+
+    /** Returns a random public key that stands in for a new one during a dry run. */
+    static PublicKey placeholderKey() {
+        return new Ed25519().signer(Ed25519.newPrivateKey(new SecureRandom())).publicKey();
+    }
+
     /** Makes a folder with a new key in it, for its owner alone. */
-    static io.pbft.crypto.PublicKey newKey(Path folder, SecureRandom random) throws IOException {
+    static PublicKey newKey(Path folder, SecureRandom random) throws IOException {
         Files.createDirectory(
                 folder, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
         Bytes privateKey = Ed25519.newPrivateKey(random);

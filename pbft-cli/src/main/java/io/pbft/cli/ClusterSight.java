@@ -5,6 +5,8 @@ import io.pbft.cli.watch.ClusterLook;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.KeyFiles;
+import io.pbft.crypto.PublicKey;
+import io.pbft.protocol.Administrators;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.NodeId;
 import io.pbft.replica.server.AdminEndpoint;
@@ -16,12 +18,15 @@ import java.nio.file.Files;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * The cluster, from this machine: over the network where there is a client's key, otherwise as a replica sees it that runs here.
  * Stateless and thread-safe.
  */
 final class ClusterSight {
+    private static final Logger LOG = LoggerFactory.getLogger(ClusterSight.class);
     private static final Duration PATIENCE = Duration.ofSeconds(5);
 
     private ClusterSight() {}
@@ -39,7 +44,10 @@ final class ClusterSight {
         }
         return cluster.replicas().stream()
                 .flatMap(replica -> byReplica(ReplicaFolder.of(folder.path(), replica.id())).stream())
-                .findFirst();
+                .findFirst()
+                // Last, because replicas that are not prepared for administrators reject this key.
+                .or(() -> administrator(folder, cluster)
+                        .map(key -> ClusterPicture.of(-1, cluster, ClusterLook.by(key, cluster, PATIENCE))));
     }
 
     static CliException nobodyAsks(ClusterFolder folder) {
@@ -50,15 +58,42 @@ final class ClusterSight {
     /** What the replicas say over the network; empty where no client's key is here. */
     static List<Sighting> overNetwork(ClusterFolder folder, ClusterConfig cluster, Duration patience) {
         return client(folder, cluster)
+                .or(() -> administrator(folder, cluster))
                 .map(client -> ClusterLook.by(client, cluster, patience))
                 .orElse(List.of());
     }
 
-    /** The cluster as its replicas prove that it is now; {@code known} where there is no client's key to ask them with. */
+    /**
+     * Returns the newest configuration that the replicas can prove, or {@code known} if no key is available to query
+     * them. In an administrator's directory, the result is also recorded in {@code cluster.json}, so that later commands
+     * know the current members even while the cluster is down.
+     */
     static ClusterConfig follow(ClusterFolder folder, ClusterConfig known) {
-        return client(folder, known)
+        Optional<ClientKey> administrator = administrator(folder, known);
+        ClusterConfig newest = client(folder, known)
+                .or(() -> administrator)
                 .map(client -> ClusterLook.follow(client, known, PATIENCE))
                 .orElse(known);
+        if (administrator.isPresent()) {
+            folder.advanceEra(newest);
+        }
+        return newest;
+    }
+
+    /** Returns the first current administrator key that is in this directory and usable. */
+    private static Optional<ClientKey> administrator(ClusterFolder folder, ClusterConfig cluster) {
+        List<PublicKey> keys = cluster.administrators().keys();
+        for (int i = 0; i < keys.size(); i++) {
+            try {
+                Bytes key = KeyFiles.readPrivate(folder.admin(i).resolve("key.pem"));
+                if (new Ed25519().signer(key).publicKey().equals(keys.get(i))) {
+                    return Optional.of(new ClientKey(Administrators.FIRST_ID + i, key));
+                }
+            } catch (KeyFiles.KeyFileException e) {
+                LOG.debug("Not using the key of administrator {}: {}", i, e.getMessage());
+            }
+        }
+        return Optional.empty();
     }
 
     /** The first client whose key is here and is the cluster's. */
@@ -75,7 +110,7 @@ final class ClusterSight {
                 other = true;
             }
         }
-        if (other) {
+        if (other && administrator(folder, cluster).isEmpty()) {
             throw CliException.usage("the keys in " + folder.path() + "/client-* do not match " + folder.configFile()
                     + ": that file is of another cluster; copy the one that the replicas have");
         }

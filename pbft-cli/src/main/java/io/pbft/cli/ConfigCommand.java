@@ -3,6 +3,7 @@ package io.pbft.cli;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.cli.AdminSession.Configuration;
+import io.pbft.cli.admin.PendingPlan;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.Ed25519;
@@ -68,10 +69,16 @@ final class ConfigCommand implements Callable<Integer> {
                     : at == 0 || standing.number() == 0
                             ? session.inForce(standing).replicas()
                             : List.of();
+            Optional<PendingPlan> pending = standing.awaited()
+                    .filter(approved -> at == 0)
+                    .map(approved -> new PendingPlan(approved, session.inForce(standing)));
             if (options.json()) {
-                Json.print(out, document(shown, standing, replicas, made));
+                ObjectNode document = document(shown, standing, replicas, made);
+                pending.ifPresent(plan -> document.set("pending", document(plan, shown)));
+                Json.print(out, document);
             } else {
                 print(shown, standing, replicas, made, out);
+                pending.ifPresent(plan -> print(plan, shown, out));
             }
         }
         out.flush();
@@ -163,6 +170,21 @@ final class ConfigCommand implements Callable<Integer> {
                             + ", is to join" + (standing.ready().contains(replica.id()) ? ", and has the state" : "")));
         }
         shown.registered().forEach(one -> out.println(line(one)));
+    }
+
+    private static ObjectNode document(PendingPlan pending, Configuration now) {
+        ObjectNode node = Json.object().put("id", pending.id());
+        node.put("signedWithRetiredKey", !pending.isApprovedBy(now.administratorKeys(), now.needed()));
+        ArrayNode leaving = node.putArray("leaving");
+        pending.leaving().forEach(replica -> leaving.add(replica.id()));
+        return node;
+    }
+
+    private static void print(PendingPlan pending, Configuration now, PrintWriter out) {
+        out.println("pending change " + pending.id() + ": " + pending.describe());
+        if (!pending.isApprovedBy(now.administratorKeys(), now.needed())) {
+            out.println("  It was signed with a retired administrator key. Cancel it with: pbft member cancel");
+        }
     }
 
     /** Those who are members once they have the state. */

@@ -38,7 +38,7 @@ import picocli.CommandLine.Spec;
             "  pbft doctor --dir D",
             "  pbft doctor --dir D --json",
             "",
-            "It asks all replicas over the network, with a client's key in D, and changes nothing. It also checks the"
+            "It asks all replicas over the network, with a key in D, and changes nothing in the cluster. It checks the"
                     + " folders of stopped replicas that are on this machine."
         })
 final class DoctorCommand implements Callable<Integer> {

@@ -1,6 +1,7 @@
 package io.pbft.cli;
 
 import io.pbft.cli.AdminSession.Configuration;
+import io.pbft.cli.admin.PendingPlan;
 import io.pbft.protocol.AdminResult;
 import io.pbft.protocol.AdminResult.Verdict;
 import io.pbft.protocol.ClusterConfig;
@@ -8,10 +9,14 @@ import io.pbft.protocol.ClusterConfig.ReplicaInfo;
 import io.pbft.protocol.Plan;
 import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.Quorum;
+import io.pbft.replica.server.ReplicaFolder;
+import java.io.PrintWriter;
+import java.nio.file.Files;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
  * Changes the replicas or the parameters of a running cluster: a plan is signed, the replicas agree on it, and it holds from a
@@ -23,14 +28,16 @@ final class EraChange {
 
     private final ClusterFolder folder;
     private final AdminSession session;
+    private final PrintWriter err;
     private final AdminResult.Standing standing;
     private final ClusterConfig before;
 
     /** Those that are to be there once all who are new have the state; as now where nobody is awaited. */
     private final List<ReplicaInfo> awaited;
 
-    EraChange(ClusterFolder folder, AdminSession session) {
+    EraChange(ClusterFolder folder, AdminSession session, PrintWriter err) {
         this.folder = folder;
+        this.err = err;
         this.session = session;
         this.standing = session.standing();
         this.before = session.inForce(standing);
@@ -48,15 +55,23 @@ final class EraChange {
         return awaited;
     }
 
+    Optional<PendingPlan> pending() {
+        return standing.awaited().map(approved -> new PendingPlan(approved, before));
+    }
+
+    /** Returns whether a plan is committed but its era has not begun. Such a plan can no longer be cancelled. */
+    boolean isUnderWay() {
+        return standing.border() > 0;
+    }
+
     /**
      * Whether the cluster could go on with these replicas.
      *
      * @return what that would mean, for people
      * @throws CliException when it could not
      */
-    String look(List<ReplicaInfo> replicas) {
-        Quorum quorum = new Quorum(replicas.size());
-        requireQuorum(quorum, staying(before.replicas(), replicas), working());
+    String look(List<ReplicaInfo> replicas, ProtocolParameters parameters) {
+        Quorum quorum = checkedPlan(replicas, parameters).members().quorum();
         return quorum.replicas() + " replicas, of which " + quorum.faulty()
                 + " may be faulty; the cluster goes on while " + quorum.quorum() + " work";
     }
@@ -66,7 +81,7 @@ final class EraChange {
      * @throws CliException when it is refused, or nobody can tell whether it was made
      */
     long make(List<ReplicaInfo> replicas, ProtocolParameters parameters) {
-        Plan plan = plan(standing.number() + 1, before.replicas(), replicas, parameters);
+        Plan plan = checkedPlan(replicas, parameters);
         Configuration now = session.configuration();
         long number = made(session.adopt(plan), now);
         AdminResult.Standing next = awaitEra(plan.era());
@@ -76,6 +91,7 @@ final class EraChange {
             try {
                 Plan later = plan(plan.era() + 1, replicas, withNewcomers(replicas), parameters);
                 number = made(session.await(later), now);
+                reportPending(later, session.inForce(next));
             } catch (CliException e) {
                 if (e.exitCode() == Exit.UNREACHABLE) {
                     throw e;
@@ -94,40 +110,88 @@ final class EraChange {
      * new any more, nobody is awaited.
      */
     long await(List<ReplicaInfo> replicas) {
-        Plan plan = plan(standing.number() + 1, before.replicas(), replicas, before.parameters());
+        Plan plan = checkedPlan(replicas, before.parameters());
+        long number = submitPending(plan);
+        reportPending(plan, before);
+        return number;
+    }
+
+    /** Cancels the pending change by replacing it with a plan that has no new replicas. */
+    long cancelPending() {
+        long number = submitPending(new Plan(
+                standing.number() + 1,
+                before.replicas(),
+                before.parameters(),
+                before.era().leader(),
+                AdminSession.validUntilMillis()));
+        pending().orElseThrow().joining().forEach(replica -> forgetJoining(replica.id()));
+        return number;
+    }
+
+    /** Keeps {@code pbft up} from starting a local replica that will no longer join. */
+    void forgetJoining(int id) {
+        ReplicaFolder replica = ReplicaFolder.of(folder.path(), id);
+        if (Files.exists(replica.path())) {
+            replica.setJoined();
+        }
+    }
+
+    /**
+     * Signs the pending change with the current keys. A client whose {@code cluster.json} has an administrator's new key
+     * does not accept a plan signed with the old one.
+     */
+    void signPendingAgain() {
+        Plan pending = pending().orElseThrow().plan();
+        submitPending(new Plan(
+                pending.era(),
+                pending.replicas(),
+                pending.parameters(),
+                pending.leader(),
+                Math.max(pending.validUntilMillis() + 1, AdminSession.validUntilMillis())));
+    }
+
+    /** Waits until the era of the committed plan begins, and records it in {@code cluster.json}. */
+    ClusterConfig awaitCommitted() {
+        Configuration now = session.configuration();
+        AdminResult.Standing next = awaitEra(standing.number() + 1);
+        session.updateFile(now, next);
+        return session.inForce(next);
+    }
+
+    private long submitPending(Plan plan) {
         Configuration now = session.configuration();
         long number = made(session.await(plan), now);
         session.updateFile(new Configuration(number, now.needed(), now.registered()), standing);
         return number;
     }
 
-    /**
-     * An administrator has another key: whoever gets the {@code cluster.json} with it believes no plan that the old one signed.
-     * So the plan that waits for new replicas is signed again, and an era that is about to begin is waited for.
-     */
-    void signAgain() {
+    /** Shows the whole pending change, because the operator has just signed all of it, including earlier parts. */
+    private void reportPending(Plan plan, ClusterConfig active) {
+        PendingPlan signed = new PendingPlan(new Plan.Approved(plan, List.of()), active);
+        if (!signed.joining().isEmpty()) {
+            err.println("Pending membership change: " + signed.describe() + ".");
+        }
+    }
+
+    /** Builds the plan for the next era. Dry runs and real changes both pass through these checks. */
+    private Plan checkedPlan(List<ReplicaInfo> replicas, ProtocolParameters parameters) {
         Configuration now = session.configuration();
-        if (standing.border() > 0) {
-            session.updateFile(now, awaitEra(standing.number() + 1));
-            return;
+        session.requireSignatures(now);
+        if (isUnderWay()) {
+            throw session.refused(Verdict.BORDER_AHEAD, now);
         }
-        if (standing.awaited().isEmpty()) {
-            return;
+        Optional<PendingPlan> orphaned =
+                pending().filter(pending -> !pending.isApprovedBy(now.administratorKeys(), now.needed()));
+        if (orphaned.isPresent()) {
+            throw CliException.failed("a membership change signed with a retired administrator key is pending: "
+                    + orphaned.get().describe() + ". Cancel it first: pbft member cancel --dir " + folder.path());
         }
-        Plan waits = standing.awaited().get().plan();
-        Plan again = new Plan(
-                waits.era(),
-                waits.replicas(),
-                waits.parameters(),
-                waits.leader(),
-                Math.max(waits.validUntilMillis() + 1, AdminSession.validUntilMillis()));
-        AdminResult.Made made = session.await(again);
-        if (made.verdict() == Verdict.OUTDATED) {
-            // All of them have just come.
-            session.updateFile(now, awaitEra(waits.era()));
-        } else {
-            session.updateFile(new Configuration(made(made, now), now.needed(), now.registered()), standing);
+        Plan plan = plan(standing.number() + 1, before.replicas(), replicas, parameters);
+        if (!replicas.equals(before.replicas())) {
+            err.println("Warning: clients of release 0.1.0 do not follow changes of replicas or their keys. They keep"
+                    + " trusting the old set and lose their tolerance of faulty replicas. Upgrade any such clients.");
         }
+        return plan;
     }
 
     private Plan plan(long era, List<ReplicaInfo> members, List<ReplicaInfo> replicas, ProtocolParameters parameters) {
@@ -164,9 +228,18 @@ final class EraChange {
 
     /** Those that answer now. */
     private List<Integer> working() {
-        return ReplicaRow.askAll(folder, before).stream()
+        List<ReplicaRow> rows = ReplicaRow.askHere(folder, before);
+        Stream<ReplicaRow> remote = rows.stream().allMatch(row -> row.status() != null)
+                ? Stream.empty()
+                : session.probe(before).stream()
+                        .map(seen -> new ReplicaRow(
+                                seen.id(),
+                                seen.news() == null ? null : seen.news().status(),
+                                seen.problem()));
+        return Stream.concat(rows.stream(), remote)
                 .filter(ReplicaRow::serves)
                 .map(ReplicaRow::id)
+                .distinct()
                 .toList();
     }
 

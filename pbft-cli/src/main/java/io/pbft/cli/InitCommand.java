@@ -1,8 +1,11 @@
 package io.pbft.cli;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.pbft.cli.admin.PublicKeyConverter;
+import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Quorum;
+import java.util.List;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -24,7 +27,7 @@ import picocli.CommandLine.Spec;
             "      --replica c.example:7000 --replica d.example:7000",
             "",
             "The replicas listen on --host, on --base-port and the ports above it, or where --replica says.",
-            "For several machines, write a file for each with pbft pack."
+            "For several machines, run 'pbft key generate' on each and pass the results with --public-key."
         })
 final class InitCommand implements Callable<Integer> {
     @Spec
@@ -36,13 +39,23 @@ final class InitCommand implements Callable<Integer> {
     @Mixin
     private PlanOptions plan;
 
+    @Option(
+            names = "--public-key",
+            paramLabel = "KEY",
+            converter = PublicKeyConverter.class,
+            description = "The public key that 'pbft key generate' printed on a replica's machine, or a PEM file with"
+                    + " it. Repeat it for each replica, in order. By default, the private keys are generated in D.")
+    private List<PublicKey> replicaKeys = List.of();
+
     @Option(names = "--json", description = "Print one JSON document.")
     private boolean json;
 
     @Override
     public Integer call() {
         ClusterFolder folder = dir.folder();
-        ClusterConfig config = folder.create(plan.plan());
+        ClusterFolder.Plan planned = plan.plan();
+        requireOneKeyPerReplica(planned.replicas().size());
+        ClusterConfig config = folder.create(planned, replicaKeys, created -> {});
         Quorum quorum = config.quorum();
         if (json) {
             ObjectNode document = Json.object();
@@ -60,7 +73,20 @@ final class InitCommand implements Callable<Integer> {
         return Exit.OK;
     }
 
-    private static String next(ClusterConfig config, ClusterFolder folder) {
+    private void requireOneKeyPerReplica(int replicas) {
+        long distinct = replicaKeys.stream().distinct().count();
+        if (!replicaKeys.isEmpty() && (replicaKeys.size() != replicas || distinct != replicas)) {
+            throw CliException.usage("--public-key: expected one key for each of the " + replicas + " replicas, found "
+                    + replicaKeys.size() + (distinct < replicaKeys.size() ? " with duplicates" : "")
+                    + "; run 'pbft key generate' once per replica");
+        }
+    }
+
+    private String next(ClusterConfig config, ClusterFolder folder) {
+        if (!replicaKeys.isEmpty()) {
+            return ". Copy each file in " + folder.publicPack(0).getParent() + " to its replica's machine, and start"
+                    + " the replica there with: pbft replica --dir D --pack replica-I.pack";
+        }
         long hosts = config.replicas().stream()
                 .map(ClusterConfig.ReplicaInfo::host)
                 .distinct()

@@ -1,11 +1,14 @@
 package io.pbft.cli;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.pbft.cli.admin.PendingPlan;
+import io.pbft.cli.admin.PublicKeyConverter;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.ClusterConfig.ReplicaInfo;
 import io.pbft.protocol.Limits;
 import io.pbft.replica.server.ReplicaFolder;
 import java.io.IOException;
+import java.io.PrintWriter;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -16,6 +19,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Callable;
 import java.util.function.LongSupplier;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -29,27 +33,39 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "member",
         description = "Adds, replaces and removes replicas of a running cluster.",
-        subcommands = {MemberCommand.Add.class, MemberCommand.Replace.class, MemberCommand.Remove.class})
+        subcommands = {
+            MemberCommand.Add.class,
+            MemberCommand.Replace.class,
+            MemberCommand.Remove.class,
+            MemberCommand.Cancel.class,
+            MemberWaitCommand.class
+        })
 final class MemberCommand implements Runnable {
+    private static final String OLD_CLIENTS =
+            "Upgrade clients of release 0.1.0 first, because they do not follow membership changes.";
+
     @Spec
     private CommandSpec spec;
 
     @Override
     public void run() {
-        throw new ParameterException(spec.commandLine(), "a command is needed: add, replace or remove");
+        throw new ParameterException(spec.commandLine(), "a command is needed: add, replace, remove, cancel or wait");
     }
 
-    /** What the three have in common. */
+    /** Computes and submits the next set of replicas. */
     private static final class Members {
         private final AdminOptions options;
         private final CommandSpec spec;
+        private final AdminSession session;
         private final EraChange change;
         private final List<ReplicaInfo> replicas;
 
         Members(AdminOptions options, CommandSpec spec, AdminSession session) {
             this.options = options;
             this.spec = spec;
-            this.change = new EraChange(options.folder(), session);
+            this.session = session;
+            this.change =
+                    new EraChange(options.folder(), session, spec.commandLine().getErr());
             this.replicas = new ArrayList<>(change.awaited());
         }
 
@@ -77,7 +93,7 @@ final class MemberCommand implements Runnable {
             }
             if (id >= Limits.REPLICAS_MAX) {
                 throw CliException.usage("all numbers up to " + (Limits.REPLICAS_MAX - 1)
-                        + " are taken: move the folders of replicas that have left out of "
+                        + " are taken: move the folders and packs of replicas that have left out of "
                         + options.folder().path());
             }
             return id;
@@ -86,39 +102,54 @@ final class MemberCommand implements Runnable {
         private boolean isTaken(int id) {
             return change.before().replica(id).isPresent()
                     || replicas.stream().anyMatch(replica -> replica.id() == id)
-                    || Files.exists(options.folder().replica(id));
+                    || Files.exists(options.folder().replica(id))
+                    || Files.exists(options.folder().publicPack(id));
         }
 
-        /** Lets a new replica come in, for {@code leaving} where one is named. */
-        int bring(Optional<ReplicaInfo> leaving, String host, int port) {
+        /** Adds a replica, in place of {@code leaving} if that is present, and returns its ID. */
+        int bring(Optional<ReplicaInfo> leaving, String host, int port, Optional<PublicKey> publicKey) {
             leaving.ifPresent(this::requireStays);
+            publicKey.ifPresent(key -> session.requireUnused(key, session.configuration()));
             int id = nextId();
-            Path folder = options.folder().replica(id);
-            PublicKey key;
+            boolean local = publicKey.isEmpty() && !options.dryRun();
+            PublicKey key = local ? createDirectory(id) : publicKey.orElseGet(ClusterFolder::placeholderKey);
+            ReplicaInfo joining = new ReplicaInfo(id, host, port, key);
+            leaving.ifPresent(one -> replicas.removeIf(replica -> replica.id() == one.id()));
+            replicas.add(joining);
+            replicas.sort(Comparator.comparingInt(ReplicaInfo::id));
+            Path pack = options.folder().publicPack(id);
             try {
-                key = ClusterFolder.newKey(folder, new SecureRandom());
+                // The files are written first, because the change may take effect even if this command is interrupted.
+                if (local) {
+                    ReplicaFolder.of(options.folder().path(), id).markJoining(joining.address());
+                } else if (!options.dryRun()) {
+                    PublicPack.write(options.folder(), session.updatedConfig(), joining);
+                }
+                make(id, () -> change.await(replicas));
+            } catch (CliException e) {
+                if (!options.dryRun() && e.exitCode() != Exit.UNREACHABLE) {
+                    remove(local ? options.folder().replica(id) : pack);
+                }
+                throw e;
+            }
+            if (!options.dryRun()) {
+                spec.commandLine()
+                        .getErr()
+                        .println((local ? "Start" : "Copy " + pack + " to its machine and start") + " replica " + id
+                                + ". Then run 'pbft member wait' here to update cluster.json.");
+            }
+            return id;
+        }
+
+        private PublicKey createDirectory(int id) {
+            Path folder = options.folder().replica(id);
+            try {
+                PublicKey key = ClusterFolder.newKey(folder, new SecureRandom());
                 ReplicaFolder.of(options.folder().path(), id).markNew();
+                return key;
             } catch (IOException e) {
                 throw CliException.usage("cannot make " + folder + " for the key of the new replica: " + e, e);
             }
-            leaving.ifPresent(one -> replicas.removeIf(replica -> replica.id() == one.id()));
-            ReplicaInfo joining = new ReplicaInfo(id, host, port, key);
-            replicas.add(joining);
-            replicas.sort(Comparator.comparingInt(ReplicaInfo::id));
-            boolean kept = false;
-            try {
-                ReplicaFolder.of(options.folder().path(), id).markJoining(joining.address());
-                kept = make(id, () -> change.await(replicas)) || !options.dryRun();
-            } catch (CliException e) {
-                // Where nobody can tell whether it was made, its key may be needed.
-                kept = e.exitCode() == Exit.UNREACHABLE;
-                throw e;
-            } finally {
-                if (!kept) {
-                    remove(folder);
-                }
-            }
-            return id;
         }
 
         /** One that another is to replace already leaves once: a second one in its place would come in beside the first. */
@@ -137,27 +168,41 @@ final class MemberCommand implements Runnable {
         }
 
         void without(ReplicaInfo leaving) {
-            boolean isMember = change.before().replica(leaving.id()).isPresent();
-            // Whom one was to replace that does not come stays.
-            List<ReplicaInfo> others = isMember ? List.of() : newcomers();
+            if (change.before().replica(leaving.id()).isEmpty()) {
+                withdraw(leaving.id());
+                return;
+            }
             replicas.clear();
             replicas.addAll(change.before().replicas());
-            replicas.addAll(others);
-            replicas.sort(Comparator.comparingInt(ReplicaInfo::id));
             replicas.removeIf(replica -> replica.id() == leaving.id());
-            make(
-                    leaving.id(),
-                    () -> isMember ? change.make(replicas, change.before().parameters()) : change.await(replicas));
-            ReplicaFolder folder = ReplicaFolder.of(options.folder().path(), leaving.id());
-            if (!isMember && !options.dryRun() && Files.exists(folder.path())) {
-                folder.setJoined();
-            }
+            make(leaving.id(), () -> change.make(replicas, change.before().parameters()));
+            say("replica " + leaving.id() + " is no longer a member; stop it");
         }
 
-        private boolean make(int id, LongSupplier command) {
+        private void withdraw(int id) {
+            PendingPlan pending = change.pending().orElseThrow();
+            List<ReplicaInfo> remaining = pending.withdraw(
+                            id, () -> session.plansFor(pending.plan().era()))
+                    .orElseThrow(() -> CliException.failed("cannot withdraw only replica " + id + ": the pending change"
+                            + " does not record which member it replaces (" + pending.describe() + "). Run 'pbft member"
+                            + " cancel', then repeat the changes that you want. Nothing was changed"));
+            replicas.clear();
+            replicas.addAll(remaining);
+            make(id, () -> change.await(replicas));
+            if (!options.dryRun()) {
+                change.forgetJoining(id);
+            }
+            say("replica " + id + " will not join; stop it"
+                    + pending.leaving().stream()
+                            .filter(member -> remaining.stream().anyMatch(one -> one.id() == member.id()))
+                            .map(member -> ". Replica " + member.id() + " stays a member")
+                            .collect(Collectors.joining()));
+        }
+
+        private void make(int id, LongSupplier command) {
             long number = 0;
             if (options.dryRun()) {
-                String said = change.look(replicas);
+                String said = change.look(replicas, change.before().parameters());
                 if (!options.json()) {
                     spec.commandLine().getOut().println(said);
                 }
@@ -171,17 +216,23 @@ final class MemberCommand implements Runnable {
                 document.put("changed", number > 0);
                 Json.print(spec.commandLine().getOut(), document);
             }
-            return number > 0;
         }
 
-        private static void remove(Path folder) {
-            try (DirectoryStream<Path> files = Files.newDirectoryStream(folder)) {
-                for (Path file : files) {
-                    Files.delete(file);
+        /** Deletes the pack or the new directory of a replica that was rejected. */
+        private static void remove(Path path) {
+            try {
+                if (Files.isDirectory(path)) {
+                    try (DirectoryStream<Path> files = Files.newDirectoryStream(path)) {
+                        for (Path file : files) {
+                            Files.delete(file);
+                        }
+                    }
                 }
-                Files.delete(folder);
+                if (Files.exists(path)) {
+                    Files.delete(path);
+                }
             } catch (IOException e) {
-                throw CliException.usage("cannot remove " + folder + ", whose replica is no member: " + e, e);
+                throw CliException.usage("cannot remove " + path + ", whose replica is no member: " + e, e);
             }
         }
 
@@ -196,11 +247,11 @@ final class MemberCommand implements Runnable {
     @Command(
             name = "add",
             description = {
-                "Adds a replica: makes D/replica-K with its key, and prints K.",
-                "Start it on its machine, which needs D/cluster.json and D/replica-K.",
-                "It copies the state, and is a member once it has it."
+                "Add a replica and print its ID, K. It becomes a member once it has copied the state.",
+                "With --public-key, start it from D/packs/replica-K.pack. Otherwise, its key is in D/replica-K.",
+                OLD_CLIENTS
             },
-            footer = {"Example:", "  pbft member add --dir D --host 10.0.0.5 --port 7000"})
+            footer = {"Example:", "  pbft member add --dir D --host 10.0.0.5 --port 7000 --public-key KEY"})
     static final class Add implements Callable<Integer> {
         @Spec
         private CommandSpec spec;
@@ -214,11 +265,18 @@ final class MemberCommand implements Runnable {
         @Option(names = "--port", paramLabel = "P", required = true, description = "And on which port.")
         private int port;
 
+        @Option(
+                names = "--public-key",
+                paramLabel = "KEY",
+                converter = PublicKeyConverter.class,
+                description = AdminOptions.PUBLIC_KEY)
+        private Optional<PublicKey> publicKey = Optional.empty();
+
         @Override
         public Integer call() {
             try (AdminSession session = options.connect()) {
                 Members members = new Members(options, spec, session);
-                members.say(String.valueOf(members.bring(Optional.empty(), host, port)));
+                members.say(String.valueOf(members.bring(Optional.empty(), host, port, publicKey)));
             }
             return Exit.OK;
         }
@@ -228,9 +286,10 @@ final class MemberCommand implements Runnable {
     @Command(
             name = "replace",
             description = {
-                "Puts a new replica in the place of another, in one step: makes D/replica-K, and prints K.",
+                "Puts a new replica in the place of another, in one step, and prints its ID.",
                 "For a machine that is gone, a disk that is lost, or a key that may be known to others.",
-                "The other stays a member until the new one has the state."
+                "The other stays a member until the new one has the state.",
+                OLD_CLIENTS
             },
             footer = {
                 "Examples:",
@@ -253,13 +312,20 @@ final class MemberCommand implements Runnable {
         @Option(names = "--port", paramLabel = "P", description = "On which port (that of I).")
         private Optional<Integer> port = Optional.empty();
 
+        @Option(
+                names = "--public-key",
+                paramLabel = "KEY",
+                converter = PublicKeyConverter.class,
+                description = AdminOptions.PUBLIC_KEY)
+        private Optional<PublicKey> publicKey = Optional.empty();
+
         @Override
         public Integer call() {
             try (AdminSession session = options.connect()) {
                 Members members = new Members(options, spec, session);
                 ReplicaInfo leaving = members.find(id);
-                int made =
-                        members.bring(Optional.of(leaving), host.orElse(leaving.host()), port.orElse(leaving.port()));
+                int made = members.bring(
+                        Optional.of(leaving), host.orElse(leaving.host()), port.orElse(leaving.port()), publicKey);
                 members.say(String.valueOf(made));
             }
             return Exit.OK;
@@ -269,7 +335,10 @@ final class MemberCommand implements Runnable {
     /** {@code pbft member remove}. */
     @Command(
             name = "remove",
-            description = {"Removes a replica. Stop its process afterwards: it has no vote any more."},
+            description = {
+                "Remove a member, or withdraw a replica that has not joined yet. Stop its process afterwards.",
+                OLD_CLIENTS
+            },
             footer = {"Example:", "  pbft member remove --dir D 4"})
     static final class Remove implements Callable<Integer> {
         @Spec
@@ -286,7 +355,44 @@ final class MemberCommand implements Runnable {
             try (AdminSession session = options.connect()) {
                 Members members = new Members(options, spec, session);
                 members.without(members.find(id));
-                members.say("replica " + id + " is no member any more; stop it");
+            }
+            return Exit.OK;
+        }
+    }
+
+    /** {@code pbft member cancel}. */
+    @Command(
+            name = "cancel",
+            description = "Cancel all pending additions and replacements. The current members stay.",
+            footer = {"Example:", "  pbft member cancel --dir D"})
+    static final class Cancel implements Callable<Integer> {
+        @Spec
+        private CommandSpec spec;
+
+        @Mixin
+        private AdminOptions options;
+
+        @Override
+        public Integer call() {
+            try (AdminSession session = options.connect()) {
+                EraChange change = new EraChange(
+                        options.folder(), session, spec.commandLine().getErr());
+                if (change.isUnderWay()) {
+                    throw CliException.failed("cannot cancel the reconfiguration, because it is already committed. Wait"
+                            + " for it with 'pbft member wait', then undo it with the other 'pbft member' commands");
+                }
+                Optional<PendingPlan> pending = change.pending();
+                if (pending.isPresent()) {
+                    session.requireSignatures(session.configuration());
+                }
+                long number = pending.isEmpty() || options.dryRun() ? 0 : change.cancelPending();
+                PrintWriter out = spec.commandLine().getOut();
+                if (options.json()) {
+                    Json.print(out, Json.object().put("configuration", number).put("changed", number > 0));
+                } else {
+                    out.println(pending.map(plan -> (number > 0 ? "Cancelled: " : "Would cancel: ") + plan.describe())
+                            .orElse("No membership change is pending."));
+                }
             }
             return Exit.OK;
         }

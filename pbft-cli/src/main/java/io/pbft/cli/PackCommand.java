@@ -2,6 +2,7 @@ package io.pbft.cli;
 
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.replica.server.ReplicaFolder;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Optional;
 import java.util.concurrent.Callable;
@@ -40,6 +41,10 @@ final class PackCommand implements Callable<Integer> {
     public Integer call() {
         ClusterFolder folder = dir.folder();
         ClusterConfig cluster = folder.read();
+        if (Files.exists(folder.publicPack(id)) && !Files.exists(folder.replica(id))) {
+            throw CliException.usage("replica " + id + " generated its key on its own machine, so its pack already"
+                    + " exists: copy " + folder.publicPack(id) + " there");
+        }
         Optional<String> address = cluster.replica(id)
                 .map(ClusterConfig.ReplicaInfo::address)
                 .or(() -> ReplicaFolder.of(folder.path(), id).joinsAt().map(ReplicaPack::address));

@@ -96,11 +96,12 @@ final class ParamsCommand implements Runnable {
             long number = 0;
             String said;
             try (AdminSession session = AdminOptions.connect(folder, admins)) {
-                EraChange change = new EraChange(folder, session);
+                EraChange change =
+                        new EraChange(folder, session, spec.commandLine().getErr());
                 ClusterConfig before = change.before();
                 ClusterConfig next = changed(folder.configFile(), before);
                 if (terms.dryRun()) {
-                    change.look(before.replicas());
+                    change.look(before.replicas(), next.parameters());
                     said = "They could hold as soon as the replicas agree. Nothing was changed.";
                 } else {
                     number = change.make(before.replicas(), next.parameters());

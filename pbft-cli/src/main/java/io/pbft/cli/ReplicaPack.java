@@ -71,7 +71,7 @@ final class ReplicaPack {
         try {
             JsonNode pack = JSON.readTree(Files.readAllBytes(file));
             if (!pack.path("replica").isInt()
-                    || !pack.path("privateKey").isTextual()
+                    || !(pack.path("privateKey").isTextual() || PublicPack.isPublic(pack))
                     || !pack.path("cluster").isTextual()) {
                 throw CliException.usage("--pack: " + file + " is no pack; make one with: pbft pack --dir D --id I");
             }
@@ -85,6 +85,11 @@ final class ReplicaPack {
             }
             // A pack of an earlier build has only one.
             ClusterConfig first = pack.has("firstCluster") ? cluster(file, pack, "firstCluster") : cluster;
+            if (PublicPack.isPublic(pack)) {
+                PublicPack.requireGeneratedHere(file, pack, folder);
+                lay(folder, cluster, id, pack, true, first);
+                return id;
+            }
             boolean fresh = pack.path("neverStarted").asBoolean();
             if (fresh) {
                 Path next = file.resolveSibling(file.getFileName() + ".new");
@@ -127,9 +132,14 @@ final class ReplicaPack {
         Files.createDirectories(folder.path());
         Files.createDirectory(
                 folder.replica(id), PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
-        Path keyFile = folder.replica(id).resolve("key.pem");
-        Files.createFile(keyFile, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")));
-        Files.writeString(keyFile, pack.get("privateKey").textValue());
+        if (PublicPack.isPublic(pack)) {
+            PublicPack.installKey(pack, folder, id);
+        } else {
+            Path keyFile = folder.replica(id).resolve("key.pem");
+            Files.createFile(
+                    keyFile, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")));
+            Files.writeString(keyFile, pack.get("privateKey").textValue());
+        }
         if (pack.has("joins")) {
             ReplicaFolder.of(folder.path(), id).markJoining(pack.get("joins").asText());
         }

@@ -26,6 +26,7 @@ final class RunningUpgrade {
      *
      * @param after the sequence number after which version 2 is in force; 0: it is not yet
      * @param waitsFor replicas on other machines that have to be prepared there
+     *     (if it is empty and {@code after} is 0, only the administrator's key is missing on this machine)
      */
     record Done(long after, List<Integer> waitsFor) {}
 
@@ -39,8 +40,11 @@ final class RunningUpgrade {
         this.next = next;
     }
 
-    /** @throws CliException when a replica does not come back */
-    Done run() {
+    /**
+     * @param admins the key files given with {@code --admin}
+     * @throws CliException when a replica does not come back
+     */
+    Done run(List<Path> admins) {
         for (ReplicaInfo replica : next.replicas()) {
             ReplicaFolder own = ReplicaFolder.of(folder.path(), replica.id());
             if (Files.isDirectory(own.path())) {
@@ -49,11 +53,11 @@ final class RunningUpgrade {
         }
         folder.replaceConfig(next);
         List<Integer> unprepared = UpgradeSight.of(folder, next).unprepared();
-        if (!unprepared.isEmpty()) {
+        List<Path> keys = AdminOptions.keyFiles(folder, admins);
+        if (!unprepared.isEmpty() || (admins.isEmpty() && !Files.exists(keys.get(0)))) {
             return new Done(0, unprepared);
         }
-        Path key = folder.admin(0).resolve("key.pem");
-        try (AdminSession session = AdminSession.connect(folder, next, List.of(key))) {
+        try (AdminSession session = AdminSession.connect(folder, next, keys)) {
             return new Done(session.begin(), List.of());
         }
     }

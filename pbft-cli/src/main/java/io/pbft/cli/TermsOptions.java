@@ -61,7 +61,7 @@ final class TermsOptions {
         }
         List<ReplicaFolder> here = here(folder, before);
         TermsChange change = look(before, here);
-        if (dryRun) {
+        if (dryRun && after == 0) {
             return change.lowest();
         }
         if (here.size() < before.replicas().size() && after == 0) {
@@ -71,6 +71,10 @@ final class TermsOptions {
                     + " --after; the lowest for this one is " + change.lowest());
         }
         try {
+            if (dryRun) {
+                change.check(next, after);
+                return after;
+            }
             return change.apply(next, after);
         } catch (IllegalArgumentException e) {
             throw CliException.usage("--after: " + e.getMessage() + "; nothing was changed", e);

@@ -85,9 +85,11 @@ final class UpgradeCommand implements Runnable {
                 "  pbft upgrade activate --dir D --after 640    on each machine, all stopped",
                 "  pbft upgrade activate --dir D --service bank=2",
                 "",
-                "With replicas on several machines: take cluster.json from the first to the others, and give the",
-                "same command on each. Where all are stopped, first ask each with --dry-run, and give the greatest",
-                "number everywhere."
+                "With several machines, run the command on the operator's machine, which creates the administrator's"
+                        + " key. Copy its cluster.json to each replica's machine and run the command there. Then run it"
+                        + " on the operator's machine again to activate.",
+                "If all replicas are stopped, run it with --dry-run on each machine first, and pass the greatest number"
+                        + " to --after everywhere."
             })
     static final class Activate implements Callable<Integer> {
         @Spec
@@ -105,7 +107,7 @@ final class UpgradeCommand implements Runnable {
                 description = "Activate this version of the application's state machine instead.")
         private @Nullable String service;
 
-        @Option(names = "--admin", paramLabel = "FILE", description = "With --service. " + AdminOptions.KEYS)
+        @Option(names = "--admin", paramLabel = "FILE", description = AdminOptions.KEYS)
         private List<Path> admins = new ArrayList<>();
 
         @Override
@@ -132,11 +134,17 @@ final class UpgradeCommand implements Runnable {
                     && here.stream().allMatch(replica -> Files.exists(replica.firstCluster()))) {
                 throw CliException.usage("this cluster has administrators: " + folder.configFile() + " names them");
             }
-            ClusterConfig next =
-                    found.administrators().exist() || terms.dryRun() ? found : administered(folder, before);
+            ClusterConfig next = found;
+            if (!found.administrators().exist()) {
+                next = terms.dryRun()
+                        ? before.with(new Administrators(1, List.of(ClusterFolder.placeholderKey())))
+                        : administered(folder, before);
+            }
             long after = terms.change(folder, before, next);
             if (!terms.dryRun()) {
-                here.forEach(replica -> replica.keepFirstCluster(next));
+                for (ReplicaFolder replica : here) {
+                    replica.keepFirstCluster(next);
+                }
                 folder.replaceConfig(next);
             }
             print(folder, after);
@@ -180,11 +188,12 @@ final class UpgradeCommand implements Runnable {
             if (!sight.mayActivate()) {
                 throw CliException.failed("version 2 cannot be activated: " + sight.why() + ". Nothing was changed");
             }
+            requireSameAdministrator(folder, found, sight);
             PrintWriter out = spec.commandLine().getOut();
             RunningUpgrade.Done done = new RunningUpgrade.Done(0, List.of());
             if (!terms.dryRun()) {
                 ClusterConfig next = found.administrators().exist() ? found : administered(folder, found);
-                done = new RunningUpgrade(folder, next).run();
+                done = new RunningUpgrade(folder, next).run(admins);
             }
             if (terms.json()) {
                 ObjectNode document = Json.object();
@@ -197,13 +206,29 @@ final class UpgradeCommand implements Runnable {
                 out.println("Version 2 can be activated. Nothing was changed.");
             } else if (done.after() > 0) {
                 out.println("Version 2 is in force after sequence number " + done.after()
-                        + ". The administrator's key is " + folder.admin(0).resolve("key.pem") + ".");
+                        + ". The administrator's key is "
+                        + AdminOptions.keyFiles(folder, admins).get(0) + ".");
+            } else if (done.waitsFor().isEmpty()) {
+                out.println("All replicas are prepared, but version 2 is not active yet. To activate it, run this"
+                        + " command again on the machine where you ran it first, which has the administrator's key.");
             } else {
-                out.println("The replicas here are prepared. Replicas " + done.waitsFor()
-                        + " are on other machines: take " + folder.configFile()
-                        + " there, and give this command on each. The last one activates.");
+                out.println("Replicas " + done.waitsFor() + " are not prepared yet. Copy " + folder.configFile()
+                        + " to their machines and run this command on each. Then run it again on the machine that has"
+                        + " the administrator's key.");
             }
             return Exit.OK;
+        }
+
+        /** Replicas that were prepared with different administrators would diverge after the activation. */
+        private static void requireSameAdministrator(ClusterFolder folder, ClusterConfig found, UpgradeSight sight) {
+            boolean begun = sight.unprepared().size() < sight.replicas().size();
+            if (begun
+                    && !found.administrators().exist()
+                    && !Files.exists(folder.admin(0).resolve("key.pem"))) {
+                throw CliException.usage("the upgrade was started on another machine, and " + folder.configFile()
+                        + " does not list its administrator. Copy cluster.json from that machine and retry."
+                        + " Nothing was changed");
+            }
         }
 
         /** With a new administrator, or the one of an attempt that was cut short. */

@@ -50,13 +50,17 @@ class AwayClientTest {
 
     /** Who has the file with the new key does not believe what the old one signed. */
     @Test
-    void aPlanThatWaitsIsSignedWithTheNewKey() {
+    void keptPendingPlanIsSignedWithTheNewKey() {
         Path dir = temp.resolve("cluster");
         ClusterFolder folder = new ClusterFolder(dir);
         ClusterConfig old = start(folder, 1);
         int port = FreePorts.on("127.0.0.1", 1).get(0);
         run("member", "add", "--dir", dir, "--host", "127.0.0.1", "--port", port);
-        run("key", "rotate", "--dir", dir, "admin-0");
+        String reviewed = Json.parse(
+                        CommandRun.of("config", "--dir", dir, "--json").out())
+                .at("/pending/id")
+                .asText();
+        run("key", "rotate", "--dir", dir, "admin-0", "--keep-pending", reviewed);
         ClusterConfig given = ClusterConfig.read(dir.resolve("cluster.json"), new Ed25519());
         assertThat(given.era().number()).isZero();
         assertThat(given.administrators().keys())

@@ -2,6 +2,7 @@ package io.pbft.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.server.ReplicaServer;
@@ -13,6 +14,7 @@ import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
@@ -21,6 +23,7 @@ import java.util.zip.ZipEntry;
 import java.util.zip.ZipInputStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -136,6 +139,47 @@ class UpgradeTest {
         assertThat(again.status().halted()).isNull();
     }
 
+    @Test
+    void dryRunRejectsASequenceNumberThatReplicasHavePassed() {
+        CommandRun real = CommandRun.of("upgrade", "activate", "--dir", dir, "--after", 5);
+        assertThat(real.err()).contains("nothing can change after 5");
+        assertThat(CommandRun.of("upgrade", "activate", "--dir", dir, "--after", 5, "--dry-run"))
+                .isEqualTo(real);
+    }
+
+    @Test
+    @Tag("slow")
+    void operatorActivatesAfterEachMachineIsPrepared() throws IOException {
+        List<Path> machines = new ArrayList<>();
+        for (int id = 0; id < 4; id++) {
+            Path machine = Files.createDirectory(temp.resolve("machine-" + id));
+            Files.move(dir.resolve("replica-" + id), machine.resolve("replica-" + id));
+            copy(dir.resolve("cluster.json"), machine);
+            start(machine, id, ServerOptions.DEFAULT);
+            machines.add(machine);
+        }
+        awaitNoObstacle();
+        assertThat(run("upgrade", "activate", "--dir", dir)).startsWith("Replicas [0, 1, 2, 3] are not prepared");
+        String lastReport = "";
+        for (Path machine : machines) {
+            awaitPrepared(machine, machines.indexOf(machine));
+            if (!lastReport.isEmpty()) {
+                assertThat(CommandRun.of("upgrade", "activate", "--dir", machine)
+                                .err())
+                        .contains("the upgrade was started on another machine");
+            }
+            copy(dir.resolve("cluster.json"), machine);
+            lastReport = run("upgrade", "activate", "--dir", machine);
+            assertThat(machine.resolve("admin-0")).doesNotExist();
+        }
+        assertThat(lastReport).contains("All replicas are prepared", "administrator's key");
+        assertThat(CommandRun.of("config", "--dir", dir).err()).contains("administrators are not active");
+        awaitNoObstacle();
+        assertThat(run("upgrade", "activate", "--dir", dir)).contains("Version 2 is in force");
+        assertThat(run("client", "add", "--dir", dir)).isEqualTo("3");
+        assertThat(run("get", "--dir", dir, "--client", 3, "greeting")).isEqualTo("goodbye");
+    }
+
     /** Those that have just started are named too until they are ready. */
     private void awaitThatOnlyTheMissingOneStandsInTheWay() {
         long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(60);
@@ -149,12 +193,18 @@ class UpgradeTest {
 
     /** A replica that has just started is not ready at once. */
     private void awaitNoObstacle() {
+        awaitPrepared(dir, 0);
+    }
+
+    /** Waits until a machine sees no obstacle and this many prepared replicas. Replicas poll their peers' status. */
+    private void awaitPrepared(Path machine, int count) {
         long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(60);
-        while (!Json.parse(run("upgrade", "status", "--dir", dir, "--json"))
-                .path("mayActivate")
-                .asBoolean()) {
+        JsonNode status;
+        do {
             assertThat(System.nanoTime()).isLessThan(deadline);
-        }
+            status = Json.parse(run("upgrade", "status", "--dir", machine, "--json"));
+        } while (!status.path("mayActivate").asBoolean()
+                || Collections.frequency(status.findValuesAsText("prepared"), "2") < count);
     }
 
     /** The fourth replica is on a machine where nobody gave the command. */

@@ -112,6 +112,27 @@ public final class TermsChange {
     public long apply(ClusterConfig next, long after) {
         Terms wanted = terms(0, next);
         long from = after > 0 ? after : begun(wanted);
+        for (Present each : changing(wanted, from)) {
+            List<Terms> terms = new ArrayList<>(each.terms());
+            if (each.last().sameAs(wanted)) {
+                terms.remove(terms.size() - 1);
+            }
+            terms.add(terms(from, next));
+            TermsFile.write(each.folder().terms(), terms);
+        }
+        return from;
+    }
+
+    /**
+     * Runs the checks of {@link #apply} for an explicit sequence number without writing anything.
+     *
+     * @throws IllegalArgumentException if a replica may have passed {@code after}
+     */
+    public void check(ClusterConfig next, long after) {
+        changing(terms(0, next), after);
+    }
+
+    private List<Present> changing(Terms wanted, long from) {
         List<Present> changing = new ArrayList<>();
         for (Present each : present) {
             Terms last = each.last();
@@ -131,14 +152,6 @@ public final class TermsChange {
                 changing.add(each);
             }
         }
-        for (Present each : changing) {
-            List<Terms> terms = new ArrayList<>(each.terms());
-            if (each.last().sameAs(wanted)) {
-                terms.remove(terms.size() - 1);
-            }
-            terms.add(terms(from, next));
-            TermsFile.write(each.folder().terms(), terms);
-        }
-        return from;
+        return changing;
     }
 }

@@ -1,0 +1,95 @@
+package io.pbft.cli;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.pbft.cli.admin.GeneratedKeys;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Keys that are generated on their own machines, and packs without a private key. No replica runs here. */
+class KeyGenerationTest {
+    @TempDir
+    private Path temp;
+
+    @Test
+    void packInstallsTheKeyOnlyOnTheMachineThatGeneratedIt() throws IOException {
+        Path pem = temp.resolve("public.pem");
+        String key = generate("m0", "--out", pem);
+        assertThat(init(pem, generate("m1"), generate("m2"), generate("m3")).exit())
+                .isZero();
+        Path pack = folder("operator").publicPack(0);
+        assertThat(Files.readString(pack)).doesNotContain("PRIVATE");
+        assertThat(folder("operator").replica(0)).doesNotExist();
+
+        assertThatThrownBy(() -> ReplicaPack.take(pack, folder("m1"))).hasMessageContaining("was not generated in");
+        assertThat(folder("m1").replica(0)).doesNotExist();
+
+        assertThat(ReplicaPack.take(pack, folder("m0"))).isZero();
+        Path replica = folder("m0").replica(0);
+        assertThat(GeneratedKeys.publicKeyOf(replica.resolve("key.pem"))).hasToString(key);
+        assertThat(replica.resolve("cluster.first.json")).exists();
+        assertThat(temp.resolve("m0/new-keys")).isEmptyDirectory();
+
+        // A replica that has run must never look new again, or it could vote twice.
+        Files.delete(replica.resolve("never-started"));
+        assertThat(ReplicaPack.take(pack, folder("m0"))).isZero();
+        assertThat(replica.resolve("never-started")).doesNotExist();
+    }
+
+    @Test
+    void initRejectsUnusableKeysBeforeItCreatesAnything() {
+        String a = generate("a");
+        String b = generate("b");
+        String c = generate("c");
+        assertThat(init(a, b, c).err()).contains("each of the 4 replicas, found 3");
+        assertThat(init(a, b, c, c).err()).contains("duplicates");
+        assertThat(init(a, b, c, c.substring(1)).err()).contains("64 hexadecimal digits");
+        assertThat(init(a, b, c, "0".repeat(64)).err()).contains("not a valid Ed25519 public key");
+        assertThat(init(a, b, c, temp.resolve("a/new-keys/" + a + ".pem")).err())
+                .contains("BEGIN PUBLIC KEY");
+        assertThat(temp.resolve("operator")).doesNotExist();
+    }
+
+    @Test
+    void nextReplicaKeyIsGeneratedOnce() {
+        assertThat(init().exit()).isZero();
+        assertThat(generate("operator", "replica-1")).isEqualTo(generate("operator", "replica-1"));
+        assertThat(CommandRun.of("key", "generate", "--dir", temp, "replica-1").err())
+                .contains("on the replica's machine");
+    }
+
+    @Test
+    void installLeavesAnUnregisteredKeyInPlace() {
+        assertThat(init().exit()).isZero();
+        String key = generate("operator");
+        CommandRun install = CommandRun.of("key", "install", "--dir", temp.resolve("operator"));
+        assertThat(install.exit()).isEqualTo(Exit.DOES_NOT_HOLD);
+        assertThat(temp.resolve("operator/new-keys/" + key + ".pem")).exists();
+    }
+
+    private ClusterFolder folder(String machine) {
+        return new ClusterFolder(temp.resolve(machine));
+    }
+
+    private String generate(String machine, Object... more) {
+        List<Object> words = new ArrayList<>(List.of("key", "generate", "--dir", temp.resolve(machine)));
+        words.addAll(List.of(more));
+        CommandRun run = CommandRun.of(words.toArray());
+        assertThat(run.exit()).as(run.err()).isZero();
+        return run.out().strip();
+    }
+
+    private CommandRun init(Object... keys) {
+        List<Object> words = new ArrayList<>(List.of("init", "--dir", temp.resolve("operator")));
+        for (Object key : keys) {
+            words.addAll(List.of("--public-key", key));
+        }
+        return CommandRun.of(words.toArray());
+    }
+}

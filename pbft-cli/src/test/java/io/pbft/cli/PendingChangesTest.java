@@ -1,0 +1,196 @@
+package io.pbft.cli;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.pbft.replica.kv.KvStateMachine;
+import io.pbft.replica.server.ReplicaServer;
+import java.io.IOException;
+import java.io.PrintWriter;
+import java.io.Writer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * Administrative commands against one shared cluster. New replicas are never started, so the members stay 0 to 4. The
+ * replicas run from a separate directory; the operator keeps the copies that {@code pbft init} made.
+ */
+class PendingChangesTest {
+    private static final List<ReplicaServer> SERVERS = new ArrayList<>();
+
+    @TempDir
+    private static Path temp;
+
+    private static Path operator;
+    private static List<Integer> ports;
+
+    @BeforeAll
+    static void startCluster() throws IOException {
+        operator = temp.resolve("operator");
+        ports = FreePorts.on("127.0.0.1", 7);
+        ClusterFolder folder = new ClusterFolder(operator);
+        folder.create(new ClusterFolder.Plan("127.0.0.1", ports.subList(0, 5), 1));
+        for (int id = 0; id < 5; id++) {
+            Path pack = temp.resolve(id + ".pack");
+            run(operator, "pack", "--id", id, "--file", pack);
+            Path machine = temp.resolve("machine-" + id);
+            ReplicaPack.take(pack, new ClusterFolder(machine));
+            SERVERS.add(ReplicaServer.fromDirectory(machine, id, new KvStateMachine()));
+        }
+        run(operator, "put", "ready", "yes");
+        // No command below may depend on a client's key.
+        Files.delete(folder.client(0).resolve("key.pem"));
+    }
+
+    @AfterAll
+    static void stopCluster() {
+        SERVERS.forEach(ReplicaServer::close);
+    }
+
+    @AfterEach
+    void cancelPendingChange() {
+        run(operator, "member", "cancel");
+        assertThat(config().has("pending")).isFalse();
+    }
+
+    @Test
+    void administratorRotationCancelsAPlanSignedWithTheOldKey() throws IOException {
+        Path copy = copyOfAdministrator("copy");
+        add(copy, 6);
+        assertThat(run(operator, "key", "rotate", "admin-0", "--dry-run").err()).contains("would be cancelled");
+        assertThat(config().has("pending")).isTrue();
+
+        CommandRun rotation = run(operator, "key", "rotate", "admin-0");
+
+        assertThat(rotation.err()).contains("Cancelled the pending membership change", "127.0.0.1:" + ports.get(6));
+        assertThat(config().path("joining")).isEmpty();
+    }
+
+    @Test
+    void keepPendingRejectsAPlanThatChangedAfterTheReview() throws IOException {
+        add(operator, 6);
+        String reviewed = config().at("/pending/id").asText();
+        add(copyOfAdministrator("second-copy"), 5);
+
+        CommandRun rotation = attempt(operator, "key", "rotate", "admin-0", "--keep-pending", reviewed);
+
+        assertThat(rotation.exit()).isEqualTo(Exit.DOES_NOT_HOLD);
+        assertThat(rotation.err()).contains("no pending membership change has the ID");
+    }
+
+    @Test
+    void planOfARetiredKeyIsNeverSignedAgainByAnotherCommand() {
+        add(operator, 6);
+        // Rotates without the review, as if the plan had arrived just before the rotation.
+        ClusterFolder folder = new ClusterFolder(operator);
+        try (AdminSession session = AdminOptions.connect(folder, List.of())) {
+            AdminSession.Configuration now = session.configuration();
+            new KeyRotation(folder.admin(0).resolve("key.pem"), () -> session)
+                    .rotate(session, now, now.registered().get(now.clients().size()));
+        }
+        assertThat(config().at("/pending/signedWithRetiredKey").asBoolean()).isTrue();
+        assertRejected("retired administrator key", "params", "set", "sessionWindow=8192");
+        assertRejected("retired administrator key", "member", "replace", 1);
+
+        new PendingPlanReview(folder, Optional.empty(), new PrintWriter(Writer.nullWriter())).afterRotation(List.of());
+        assertThat(config().has("pending")).isFalse();
+    }
+
+    @Test
+    void withdrawingANewReplicaKeepsThePendingReplacement() {
+        String replacement = run(operator, "member", "replace", 2, "--port", ports.get(6))
+                .out()
+                .strip();
+        String addition = add(operator, 5);
+
+        run(operator, "member", "remove", addition);
+
+        JsonNode config = config();
+        assertThat(config.path("joining").findValuesAsText("id")).containsExactly(replacement);
+        assertThat(config.at("/pending/leaving")).hasToString("[2]");
+        assertThat(attempt(operator, "member", "wait", "--seconds", 0).exit()).isEqualTo(Exit.UNREACHABLE);
+        assertThat(run(operator, "member", "remove", replacement).out()).contains("Replica 2 stays a member");
+    }
+
+    @Test
+    void replicaRotationRequiresTheKeyOnTheReplicasMachine() {
+        assertRejected("has never run from", "key", "rotate", "replica-1");
+        assertThat(operator.resolve("replica-1/key.next.pem")).doesNotExist();
+        String wrongMachine = run(operator, "key", "generate", "replica-2").out();
+        assertRejected("does not report this key", "key", "rotate", "replica-2", "--public-key", wrongMachine);
+
+        String key =
+                run(temp.resolve("machine-2"), "key", "generate", "replica-2").out();
+        assertThat(run(operator, "key", "rotate", "replica-2", "--public-key", key, "--dry-run")
+                        .err())
+                .contains("clients of release 0.1.0");
+    }
+
+    @Test
+    void dryRunFailsLikeTheRealCommand() {
+        String used = config().at("/replicas/0/publicKey").asText();
+        assertRejected("address of its own", "member", "add", "--host", "127.0.0.1", "--port", ports.get(0));
+        assertRejected("expected a port", "member", "add", "--host", "127.0.0.1", "--port", 70_000);
+        assertRejected("already in use", "member", "replace", 1, "--public-key", used);
+        assertRejected("already in use", "client", "add", "--public-key", used);
+        assertRejected("already in use", "key", "rotate", "client-0", "--public-key", used);
+    }
+
+    @Test
+    void memberChangeWarnsAboutOldClients() {
+        assertThat(run(operator, "member", "replace", 1, "--dry-run").err()).contains("clients of release 0.1.0");
+        assertThat(run(operator, "params", "set", "sessionWindow=8192", "--dry-run")
+                        .err())
+                .isEmpty();
+    }
+
+    /** Checks the command with and without {@code --dry-run}. */
+    private static void assertRejected(String reason, Object... words) {
+        List<Object> dryRun = new ArrayList<>(List.of(words));
+        dryRun.add("--dry-run");
+        CommandRun real = attempt(operator, words);
+        assertThat(real.exit()).as(List.of(words).toString()).isNotZero();
+        assertThat(real.err()).contains(reason);
+        assertThat(attempt(operator, dryRun.toArray())).isEqualTo(real);
+    }
+
+    private static Path copyOfAdministrator(String name) throws IOException {
+        Path copy = temp.resolve(name);
+        Files.createDirectories(copy.resolve("admin-0"));
+        for (String file : List.of("cluster.json", "admin-0/key.pem")) {
+            Files.copy(operator.resolve(file), copy.resolve(file), StandardCopyOption.COPY_ATTRIBUTES);
+        }
+        return copy;
+    }
+
+    private static String add(Path dir, int portIndex) {
+        return run(dir, "member", "add", "--host", "127.0.0.1", "--port", ports.get(portIndex))
+                .out()
+                .strip();
+    }
+
+    private static JsonNode config() {
+        return Json.parse(run(operator, "config", "--json").out());
+    }
+
+    private static CommandRun run(Path dir, Object... words) {
+        CommandRun run = attempt(dir, words);
+        assertThat(run.exit()).as(List.of(words) + ": " + run.err()).isZero();
+        return run;
+    }
+
+    private static CommandRun attempt(Path dir, Object... words) {
+        List<Object> all = new ArrayList<>(List.of(words));
+        all.addAll(List.of("--dir", dir));
+        return CommandRun.of(all.toArray());
+    }
+}
