@@ -31,7 +31,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>A private key file is born with mode 0600: it is written whole under a temporary name, made durable, and then
  * linked to its own name, so that it is at no moment readable by others, never half written, and never overwrites a key
- * that is there. It is refused when its mode gives its group or others any right to it.
+ * that is there. It is refused when its mode gives its group or others any right to it. On Windows, which can read but
+ * not write private key files, the file's access control list is checked instead.
  */
 public final class KeyFiles {
     private static final ASN1ObjectIdentifier ED25519 = new ASN1ObjectIdentifier("1.3.101.112");
@@ -227,13 +228,17 @@ public final class KeyFiles {
     private static void refuseWhenOpenToOthers(Path file) {
         Set<PosixFilePermission> mode;
         try {
+            if (KeyFileAcl.appliesTo(file)) {
+                KeyFileAcl.requirePrivate(file);
+                return;
+            }
             mode = Files.getPosixFilePermissions(file);
         } catch (NoSuchFileException e) {
             throw new KeyFileException("the private key file " + file + " does not exist", e);
         } catch (IOException | UnsupportedOperationException e) {
             throw new KeyFileException(
                     "cannot tell who may read the private key file " + file + ": " + describe(e)
-                            + "; it must lie on a file system with POSIX permissions",
+                            + "; it must lie on a file system with POSIX permissions or access control lists",
                     e);
         }
         EnumSet<PosixFilePermission> others = EnumSet.allOf(PosixFilePermission.class);
