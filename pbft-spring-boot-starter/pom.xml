@@ -21,6 +21,12 @@
     <dependency><groupId>io.pbft</groupId><artifactId>pbft-replica</artifactId><optional>true</optional></dependency>
     <dependency><groupId>io.pbft</groupId><artifactId>pbft-micrometer</artifactId><optional>true</optional></dependency>
     <dependency><groupId>org.springframework.boot</groupId><artifactId>spring-boot-autoconfigure</artifactId><version>${spring.boot.version}</version></dependency>
+    <!-- The health API of Spring Boot 4 and of Spring Boot 3. The starter uses the one that the application has. -->
+    <dependency><groupId>org.springframework.boot</groupId><artifactId>spring-boot-health</artifactId><version>${spring.boot.version}</version><optional>true</optional></dependency>
+    <dependency>
+      <groupId>org.springframework.boot</groupId><artifactId>spring-boot-actuator</artifactId><version>3.5.7</version><optional>true</optional>
+      <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>
+    </dependency>
     <dependency><groupId>io.pbft</groupId><artifactId>pbft-testing</artifactId><scope>test</scope></dependency>
     <dependency><groupId>ch.qos.logback</groupId><artifactId>logback-classic</artifactId><scope>test</scope></dependency>
   </dependencies>

@@ -9,11 +9,16 @@ import io.pbft.replica.StateMachine;
 import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.server.ServerOptions;
 import org.springframework.beans.factory.ObjectProvider;
+import org.springframework.boot.LazyInitializationExcludeFilter;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingClass;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnProperty;
 import org.springframework.boot.context.properties.EnableConfigurationProperties;
+import org.springframework.boot.health.contributor.Health;
+import org.springframework.boot.health.contributor.HealthIndicator;
+import org.springframework.context.ApplicationEventPublisher;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.context.annotation.Lazy;
@@ -57,16 +62,64 @@ public class PbftAutoConfiguration {
     @ConditionalOnClass(ReplicaServer.class)
     @ConditionalOnProperty("pbft.replica")
     static class Replicated {
+        /** No bean depends on the replica, so lazy initialization would never start it. */
+        @Bean
+        static LazyInitializationExcludeFilter pbftEagerReplica() {
+            return LazyInitializationExcludeFilter.forBeanTypes(ReplicaServer.class);
+        }
+
+        @Bean
+        ReplicaHaltReporter pbftHaltReporter(ApplicationEventPublisher events) {
+            return new ReplicaHaltReporter(events);
+        }
+
         @Bean
         @ConditionalOnMissingBean
         ReplicaServer pbftReplica(
-                PbftProperties properties, StateMachine stateMachine, ObjectProvider<ServerOptions> options) {
+                PbftProperties properties,
+                StateMachine stateMachine,
+                ObjectProvider<ServerOptions> options,
+                ReplicaHaltReporter halts) {
             Integer id = properties.replica();
             if (id == null) {
                 throw new IllegalStateException("pbft.replica: expected the number of a replica, found nothing");
             }
-            return ReplicaServer.fromDirectory(
-                    properties.directory(), id, stateMachine, options.getIfAvailable(() -> ServerOptions.DEFAULT));
+            ServerOptions chosen = halts.attachTo(options.getIfAvailable(() -> ServerOptions.DEFAULT));
+            return ReplicaServer.fromDirectory(properties.directory(), id, stateMachine, chosen);
+        }
+
+        /** The health indicator for Spring Boot 4. */
+        @Configuration(proxyBeanMethods = false)
+        @ConditionalOnClass(HealthIndicator.class)
+        static class Boot4Health {
+            @Bean
+            @ConditionalOnMissingBean(name = "pbftReplicaHealthIndicator")
+            HealthIndicator pbftReplicaHealthIndicator(ReplicaServer replica, ReplicaHaltReporter halts) {
+                return () -> {
+                    ReplicaHaltReporter.Report report = halts.report(replica);
+                    return Health.status(report.status())
+                            .withDetails(report.details())
+                            .build();
+                };
+            }
+        }
+
+        /** The same indicator for Spring Boot 3, which has the health types in another package. */
+        @Configuration(proxyBeanMethods = false)
+        @ConditionalOnClass(org.springframework.boot.actuate.health.HealthIndicator.class)
+        @ConditionalOnMissingClass("org.springframework.boot.health.contributor.HealthIndicator")
+        static class Boot3Health {
+            @Bean
+            @ConditionalOnMissingBean(name = "pbftReplicaHealthIndicator")
+            org.springframework.boot.actuate.health.HealthIndicator pbftReplicaHealthIndicator(
+                    ReplicaServer replica, ReplicaHaltReporter halts) {
+                return () -> {
+                    ReplicaHaltReporter.Report report = halts.report(replica);
+                    return org.springframework.boot.actuate.health.Health.status(report.status())
+                            .withDetails(report.details())
+                            .build();
+                };
+            }
         }
     }
 }
