@@ -460,6 +460,9 @@
     <!-- "mvn verify -Pslow" adds the tests tagged "slow", a fuzzing search, and more seeds for the randomized tests. -->
     <profile>
       <id>slow</id>
+      <modules>
+        <module>compatibility/consumers</module>
+      </modules>
       <properties>
         <excludedGroups/>
         <tests.slow>true</tests.slow>

@@ -105,6 +105,13 @@ class ModulesTest {
         assertThat(REPOSITORY.files().get("README.md")).contains("<version>" + version + "</version>");
     }
 
+    @Test
+    void consumerProjectsUseTheVersionOfTheBuild() {
+        Pattern revision = Pattern.compile("<revision>(.*)</revision>");
+        assertThat(first(revision, REPOSITORY.files().get("compatibility/consumers/pom.xml")))
+                .isEqualTo(first(revision, REPOSITORY.files().get("pom.xml")));
+    }
+
     /** The compiler checks each comment. This test also generates the pages, as {@code mvn install} does. */
     @Test
     @Tag("slow")

@@ -31,7 +31,7 @@ final class Tidy {
             Map.entry("pbft-cli", with("cli", "simulator", "zookeeper")),
             Map.entry("pbft-micrometer", with("micrometer", "testing")),
             Map.entry("pbft-spring-boot-starter", with("spring", "micrometer", "testing")),
-            Map.entry("compatibility", with("compatibility", "simulator")),
+            Map.entry("compatibility", with("compatibility", "simulator", "testing", "zookeeper")),
             Map.entry("benchmarks", with("benchmarks", "cli", "zookeeper", "testing")),
             Map.entry("examples", with("examples", "testing", "simulator", "zookeeper")),
             Map.entry("dist", List.of("dist"))));

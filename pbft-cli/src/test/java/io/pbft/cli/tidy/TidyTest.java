@@ -58,7 +58,7 @@ class TidyTest {
                 .lines()
                 .filter(line -> line.contains("<module>"))
                 .map(line -> line.replaceAll("</?module>", "").strip())
-                .filter(module -> !module.equals("bom"))
+                .filter(module -> !module.equals("bom") && !module.equals("compatibility/consumers"))
                 .toList();
         assertThat(Tidy.DIRECTION.keySet()).containsExactlyInAnyOrderElementsOf(modules);
     }
