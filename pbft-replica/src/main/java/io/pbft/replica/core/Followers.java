@@ -11,6 +11,8 @@ import io.pbft.protocol.Follow;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Place;
+import io.pbft.protocol.Rights;
+import io.pbft.protocol.service.Service;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -266,7 +268,9 @@ final class Followers {
         if (question.after().equals(Place.NOW)) {
             return isDue ? new Events(question, Standing.KEPT, executed) : null;
         }
-        if (!state.registry.rights(client).cover(question.prefix())) {
+        // Permissions apply to a service's own keys, but the events of a named service carry its prefix.
+        Rights rights = state.registry.rights(client);
+        if (!rights.cover(question.prefix()) && !rights.cover(Service.withoutPrefix(question.prefix()))) {
             return new Events(question, Standing.REFUSED, executed);
         }
         if (!state.events.isKept()) {
