@@ -23,6 +23,7 @@ import io.pbft.protocol.ClusterConfig.ClientInfo;
 import io.pbft.protocol.Era;
 import io.pbft.protocol.Plan;
 import io.pbft.protocol.Registration;
+import io.pbft.protocol.Rights;
 import io.pbft.protocol.ServiceChange;
 import io.pbft.replica.server.Sighting;
 import java.io.IOException;
@@ -207,6 +208,15 @@ final class AdminSession implements KeyRotation.Replicas {
         return configuration(AdminOperation.Registered::new);
     }
 
+    /** Returns only the administrators, as {@code cluster.json} lists them. The file may be outdated. */
+    Configuration administratorsInFile() {
+        List<Registration> registered = new ArrayList<>();
+        for (PublicKey key : cluster.administrators().keys()) {
+            registered.add(new Registration(Administrators.FIRST_ID + registered.size(), key, "", Rights.ALL, true, 1));
+        }
+        return new Configuration(1, cluster.administrators().needed(), registered);
+    }
+
     /** The one with this number; nobody is registered in it where there never was one. */
     Configuration configuration(long number) {
         return configuration(from -> new AdminOperation.RegisteredAt(number, from));
@@ -263,7 +273,7 @@ final class AdminSession implements KeyRotation.Replicas {
 
     /** The version of the service that is in force. */
     int serviceInForce(String service) {
-        return serve(service, 0, 0);
+        return serve(ServiceChange.query(service, validUntilMillis()));
     }
 
     /**
@@ -272,7 +282,10 @@ final class AdminSession implements KeyRotation.Replicas {
      * @return the one in force
      */
     int serve(String service, int from, int to) {
-        ServiceChange change = new ServiceChange(service, from, to, validUntilMillis());
+        return serve(new ServiceChange(service, from, to, validUntilMillis()));
+    }
+
+    private int serve(ServiceChange change) {
         AdminResult.Made made = ask(
                 new AdminOperation.Serve(change.approve(cluster.clusterId(), administrators)), AdminResult.Made.class);
         if (made.verdict() != AdminResult.Verdict.DONE) {
@@ -328,7 +341,30 @@ final class AdminSession implements KeyRotation.Replicas {
 
     /** The era in force. */
     AdminResult.Standing standing() {
-        return ask(new AdminOperation.Standing(), AdminResult.Standing.class);
+        try {
+            return ask(new AdminOperation.Standing(), AdminResult.Standing.class);
+        } catch (RejectedException e) {
+            if (!Failures.isResultTooLarge(e)) {
+                throw e;
+            }
+            return readStanding(client, ReadMode.FAST);
+        }
+    }
+
+    /** Reads the active era without ordering the request. Replicas do not store the answer, so it may be of any size. */
+    private static AdminResult.Standing readStanding(PbftClient reader, ReadMode mode) {
+        Bytes query = new AdminOperation.Standing().encode();
+        Bytes answer;
+        try {
+            answer = reader.query(query, mode).result();
+        } catch (RejectedException e) {
+            if (!Failures.isResultTooLarge(e)) {
+                throw e;
+            }
+            // A client orders a read while it is still connecting or learning of a new era. It has now done both.
+            answer = reader.query(query, mode).result();
+        }
+        return (AdminResult.Standing) AdminResult.decode(answer);
     }
 
     /**
@@ -337,9 +373,7 @@ final class AdminSession implements KeyRotation.Replicas {
      */
     Optional<AdminResult.Standing> standingLately() {
         try (PbftClient reader = PbftClient.connect(identity.withDeadline(READ_TIMEOUT))) {
-            Bytes answer = reader.query(new AdminOperation.Standing().encode(), ReadMode.STALE)
-                    .result();
-            return Optional.of((AdminResult.Standing) AdminResult.decode(answer));
+            return Optional.of(readStanding(reader, ReadMode.STALE));
         } catch (PbftException e) {
             return Optional.empty();
         }

@@ -2,6 +2,7 @@ package io.pbft.cli;
 
 import io.pbft.cli.AdminSession.Configuration;
 import io.pbft.cli.admin.PendingPlan;
+import io.pbft.client.RejectedException;
 import io.pbft.protocol.AdminResult;
 import io.pbft.protocol.AdminResult.Verdict;
 import io.pbft.protocol.ClusterConfig;
@@ -82,13 +83,15 @@ final class EraChange {
      */
     long make(List<ReplicaInfo> replicas, ProtocolParameters parameters) {
         Plan plan = checkedPlan(replicas, parameters);
-        Configuration now = session.configuration();
-        long number = made(session.adopt(plan), now);
+        Configuration known = configurationBefore(parameters);
+        long number = made(session.adopt(plan), known);
         AdminResult.Standing next = awaitEra(plan.era());
+        Configuration now = raisesResultLimit(parameters) ? session.configuration() : known;
         session.updateFile(new Configuration(number, now.needed(), now.registered()), next);
         if (standing.awaited().isPresent()) {
             // Their plan was for the era that has just begun without them.
             try {
+                requirePendingApproved(now);
                 Plan later = plan(plan.era() + 1, replicas, withNewcomers(replicas), parameters);
                 number = made(session.await(later), now);
                 reportPending(later, session.inForce(next));
@@ -173,19 +176,42 @@ final class EraChange {
         }
     }
 
-    /** Builds the plan for the next era. Dry runs and real changes both pass through these checks. */
-    private Plan checkedPlan(List<ReplicaInfo> replicas, ProtocolParameters parameters) {
-        Configuration now = session.configuration();
-        session.requireSignatures(now);
-        if (isUnderWay()) {
-            throw session.refused(Verdict.BORDER_AHEAD, now);
+    private boolean raisesResultLimit(ProtocolParameters next) {
+        return next.resultBytesMax() > before.parameters().resultBytesMax();
+    }
+
+    /**
+     * Reads the configuration. If {@code resultBytesMax} is too small for the answer, a change that raises the limit must
+     * still be possible, so it is checked against {@code cluster.json} instead. The replicas verify its signatures anyway.
+     */
+    private Configuration configurationBefore(ProtocolParameters next) {
+        try {
+            return session.configuration();
+        } catch (RejectedException e) {
+            if (Failures.isResultTooLarge(e) && raisesResultLimit(next)) {
+                return session.administratorsInFile();
+            }
+            throw e;
         }
+    }
+
+    private void requirePendingApproved(Configuration now) {
         Optional<PendingPlan> orphaned =
                 pending().filter(pending -> !pending.isApprovedBy(now.administratorKeys(), now.needed()));
         if (orphaned.isPresent()) {
             throw CliException.failed("a membership change signed with a retired administrator key is pending: "
                     + orphaned.get().describe() + ". Cancel it first: pbft member cancel --dir " + folder.path());
         }
+    }
+
+    /** Builds the plan for the next era. Dry runs and real changes both pass through these checks. */
+    private Plan checkedPlan(List<ReplicaInfo> replicas, ProtocolParameters parameters) {
+        Configuration now = configurationBefore(parameters);
+        session.requireSignatures(now);
+        if (isUnderWay()) {
+            throw session.refused(Verdict.BORDER_AHEAD, now);
+        }
+        requirePendingApproved(now);
         Plan plan = plan(standing.number() + 1, before.replicas(), replicas, parameters);
         if (!replicas.equals(before.replicas())) {
             err.println("Warning: clients of release 0.1.0 do not follow changes of replicas or their keys. They keep"
