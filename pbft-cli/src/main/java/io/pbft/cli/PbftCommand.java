@@ -32,6 +32,7 @@ import picocli.CommandLine.Spec;
             InspectCommand.class,
             ParamsCommand.class,
             ClientCommand.class,
+            TimerCommand.class,
             MemberCommand.class,
             KeyCommand.class,
             ConfigCommand.class,

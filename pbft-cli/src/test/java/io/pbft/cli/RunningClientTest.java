@@ -7,14 +7,19 @@ import io.pbft.client.EventsEndedException;
 import io.pbft.client.Follower;
 import io.pbft.client.PbftClient;
 import io.pbft.client.PbftException;
+import io.pbft.client.admin.AdminClient;
 import io.pbft.client.kv.KvClient;
+import io.pbft.client.service.ServiceClient;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Place;
 import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.kv.KvEvent;
+import io.pbft.protocol.kv.KvOperation;
+import io.pbft.protocol.service.Timer;
 import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.server.NewCluster;
 import io.pbft.replica.server.ReplicaServer;
+import io.pbft.replica.service.Timers;
 import java.io.PrintWriter;
 import java.io.StringWriter;
 import java.nio.file.Path;
@@ -44,7 +49,7 @@ class RunningClientTest {
     static void start() {
         dir = temp.resolve("cluster");
         NewCluster.local(4)
-                .withClients(3)
+                .withClients(4)
                 .withParameters(ProtocolParameters.builder()
                         .checkpointInterval(8)
                         .window(32)
@@ -56,7 +61,7 @@ class RunningClientTest {
 
     private static void start(Path cluster) {
         for (int id = 0; id < 4; id++) {
-            SERVERS.add(ReplicaServer.fromDirectory(cluster, id, new KvStateMachine()));
+            SERVERS.add(ReplicaServer.fromDirectory(cluster, id, Timers.over(new KvStateMachine())));
         }
     }
 
@@ -189,5 +194,31 @@ class RunningClientTest {
         assertThat(Main.run(closed, new PrintWriter(err), watch))
                 .as(err.toString())
                 .isNotEqualTo(Exit.UNREACHABLE);
+    }
+
+    @Test
+    void administratorListsAndCancelsTimersAndRevocationCancelsTheRest() {
+        Bytes key = Bytes.utf8("balance");
+        Bytes put = new KvOperation.Put(key, Bytes.utf8("written by a timer")).encode();
+        try (PbftClient owner = connect(3)) {
+            ServiceClient<Timer, Timer.Standing> timers = new ServiceClient<>(owner, Timer.SERVICE);
+            timers.call(new Timer.Set("rent", Duration.ofDays(1), put));
+            // This one is due immediately, and fires before the next operation of any client.
+            timers.call(new Timer.Set("due", Duration.ZERO, put));
+        }
+        assertThat(run("timer", "list", "--dir", dir)).contains("3\trent\tWAITING\t", "3\tdue\tWAITING\t");
+        assertThat(run("timer", "cancel", "--dir", dir, "--dry-run", 3)).contains("Would cancel 2 timers");
+        assertThat(run("timer", "cancel", "--dir", dir, 3, "rent")).contains("Cancelled 1 timer ");
+        assertThat(CommandRun.of("timer", "cancel", "--dir", dir, 3, "rent").exit())
+                .isEqualTo(Exit.DOES_NOT_HOLD);
+        assertThat(CommandRun.of("timer", "cancel", "--dir", dir, 3, "").exit()).isEqualTo(Exit.USAGE);
+        try (AdminClient admin = AdminClient.fromDirectory(dir)) {
+            admin.revokeClient(3);
+        }
+        assertThat(run("timer", "list", "--dir", dir, "--owner", 3)).isEmpty();
+        try (PbftClient client = connect(0)) {
+            new KvClient(client).put(Bytes.utf8("other"), key);
+            assertThat(new KvClient(client).get(key)).isEmpty();
+        }
     }
 }

@@ -18,8 +18,12 @@ import java.util.TreeMap;
  *
  * @param serving whether the replica is a member, has not halted and is connected to a quorum
  * @param services the installed versions of each versioned service, by name
+ * @param managesTimers whether the replica's build can list and cancel timers
  */
-public record ReplicaSummary(boolean serving, Map<String, List<Integer>> services) {
+public record ReplicaSummary(boolean serving, Map<String, List<Integer>> services, boolean managesTimers) {
+    /** The feature that a replica reports if it can list and cancel timers. */
+    public static final String TIMER_ADMINISTRATION = "timer-administration";
+
     private static final byte QUERY = 64;
     private static final byte REPLY = 65;
     private static final int HEADER_BYTES = 1 + Long.BYTES;
@@ -29,6 +33,11 @@ public record ReplicaSummary(boolean serving, Map<String, List<Integer>> service
 
     public ReplicaSummary {
         services = Collections.unmodifiableMap(new TreeMap<>(services));
+    }
+
+    /** Creates the summary of a replica that reports no optional features. */
+    public ReplicaSummary(boolean serving, Map<String, List<Integer>> services) {
+        this(serving, services, false);
     }
 
     /** Encodes a status query. */
@@ -55,9 +64,13 @@ public record ReplicaSummary(boolean serving, Map<String, List<Integer>> service
         if (!status.path("state").isTextual()) {
             return Optional.empty();
         }
-        boolean serving =
-                !status.hasNonNull("halted") && !NOT_SERVING.contains(status.path("state").asText());
-        return Optional.of(new ReplicaSummary(serving, services(reply.path("versions"))));
+        boolean serving = !status.hasNonNull("halted")
+                && !NOT_SERVING.contains(status.path("state").asText());
+        boolean managesTimers = false;
+        for (JsonNode feature : reply.path("versions").path("features")) {
+            managesTimers |= feature.asText().equals(TIMER_ADMINISTRATION);
+        }
+        return Optional.of(new ReplicaSummary(serving, services(reply.path("versions")), managesTimers));
     }
 
     private static Map<String, List<Integer>> services(JsonNode versions) {

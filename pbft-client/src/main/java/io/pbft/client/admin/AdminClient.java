@@ -97,7 +97,10 @@ public final class AdminClient implements AutoCloseable {
         new ClientChanges(connection).rotateKey(clientId, key);
     }
 
-    /** Permanently revokes a client's access. Revoking a client again has no effect. */
+    /**
+     * Permanently revokes a client's access and cancels its timers. If a replica runs a release before 0.3.0, the timers remain
+     * and a warning is logged. Repeat the call after the upgrade.
+     */
     public void revokeClient(int clientId) {
         new ClientChanges(connection).revoke(clientId, false);
     }

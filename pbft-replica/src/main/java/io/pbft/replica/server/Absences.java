@@ -70,8 +70,8 @@ final class Absences {
                         + " cannot listen there. If it is the replica, it has the"
                         + " folder or the cluster.json of another cluster: copy the right ones there, and restart it.";
             case Sighting.STRANGER ->
-                "Compare cluster.json here with the one on its machine, and copy the right one; where the replica's"
-                        + " was wrong, restart it.";
+                "Check with pbft config that this client is not revoked and has its current key. Otherwise compare"
+                        + " cluster.json with the one on the replica's machine, and restart it if that was wrong.";
             default ->
                 "Look at its machine and at the last lines of its log; start it with: pbft replica --dir D --id "
                         + seen.id();

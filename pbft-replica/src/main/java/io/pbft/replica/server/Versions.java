@@ -2,6 +2,7 @@ package io.pbft.replica.server;
 
 import com.fasterxml.jackson.annotation.JsonIgnoreProperties;
 import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.ReplicaSummary;
 import io.pbft.replica.core.CoreEvent;
 import java.util.Collections;
 import java.util.List;
@@ -33,9 +34,6 @@ public record Versions(
         List<String> features) {
     /** The newest version of this build. */
     public static final int PROTOCOL = 2;
-
-    /** The feature of listing and cancelling timers. */
-    public static final String TIMER_ADMINISTRATION = "timer-administration";
 
     /** Of a build that says nothing of it. */
     static final Versions FIRST = new Versions(1, 1, 1, "", List.of(), Map.of(), List.of());
@@ -73,6 +71,6 @@ public record Versions(
                 service.name(),
                 service.versions(),
                 service.services(),
-                List.of(TIMER_ADMINISTRATION));
+                List.of(ReplicaSummary.TIMER_ADMINISTRATION));
     }
 }

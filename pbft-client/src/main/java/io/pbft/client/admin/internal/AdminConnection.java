@@ -27,6 +27,7 @@ import io.pbft.protocol.Plan;
 import io.pbft.protocol.Registration;
 import io.pbft.protocol.ReplicaSummary;
 import io.pbft.protocol.ServiceChange;
+import io.pbft.protocol.TimerCancellation;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -245,6 +246,11 @@ public class AdminConnection implements AutoCloseable {
     /** Submits a service change, and returns the version that is active afterwards. */
     int serve(ServiceChange change) {
         return Math.toIntExact(submit(new AdminOperation.Serve(change.approve(cluster.clusterId(), signers))));
+    }
+
+    /** Cancels as many matching timers as one operation may, and returns their number. */
+    long cancelTimers(TimerCancellation order) {
+        return submit(new AdminOperation.CancelTimers(order.approve(cluster.clusterId(), signers)));
     }
 
     private long submit(AdminOperation operation) {

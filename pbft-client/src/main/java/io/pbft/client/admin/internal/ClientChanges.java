@@ -73,11 +73,16 @@ public final class ClientChanges {
         if (client.active()) {
             connection.requireSignatures(registry);
         }
-        return client.active() && !dryRun
+        Result result = client.active() && !dryRun
                 ? submit(
                         registry,
                         new Registration(id, client.key(), client.name(), client.rights(), false, client.number()))
                 : new Result(id, client.number(), false);
+        if (!dryRun) {
+            // Also for a client that is already revoked, so that repeating an interrupted call completes it.
+            new TimerChanges(connection).cancelAfterRevocation(id);
+        }
+        return result;
     }
 
     public void setRights(int id, Rights rights) {

@@ -1,0 +1,22 @@
+package io.pbft.client.admin.internal;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.pbft.protocol.ReplicaSummary;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+
+class TimerChangesTest {
+    private static final ReplicaSummary NEW = new ReplicaSummary(true, Map.of(), true);
+    private static final ReplicaSummary OLD = new ReplicaSummary(true, Map.of());
+
+    @Test
+    void timerOperationsNeedAQuorumOfNewReplicasAndNoOldOne() {
+        assertThat(TimerChanges.obstacle(Map.of(0, NEW, 1, NEW, 2, NEW), 3)).isEmpty();
+        assertThat(TimerChanges.obstacle(Map.of(0, NEW, 1, NEW), 3).orElseThrow())
+                .contains("only 2 replicas");
+        assertThat(TimerChanges.obstacle(Map.of(0, NEW, 1, NEW, 2, NEW, 3, OLD), 3)
+                        .orElseThrow())
+                .contains("replicas [3]");
+    }
+}
