@@ -263,6 +263,15 @@ class ReconfiguredClusterIT {
     }
 
     @Test
+    void watchEndsWhenItsPipeIsClosed() throws IOException {
+        try (OutputStream pipe = StandardOutputTest.closedPipe()) {
+            PrintWriter err = new PrintWriter(new StringWriter());
+            int exit = Main.run(new StandardOutput(pipe), err, "watch", "--dir", dir.toString(), "--after", "0");
+            assertThat(exit).isZero();
+        }
+    }
+
+    @Test
     void importReportsAPermanentRejection() throws IOException {
         String client = run("client", "add", "--dir", dir, "--prefix", "mine/", "--name", "a\033[2J")
                 .out()
