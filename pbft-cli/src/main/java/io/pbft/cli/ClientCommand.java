@@ -3,6 +3,7 @@ package io.pbft.cli;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.cli.AdminSession.Configuration;
 import io.pbft.cli.admin.PublicKeyConverter;
+import io.pbft.client.admin.internal.TimerChanges;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.AdminResult;
@@ -174,7 +175,7 @@ final class ClientCommand implements Runnable {
             description = {
                 "Ends a client's access.",
                 "Nothing that it signed is executed from then on, and its connections are closed.",
-                "Its number is not used again."
+                "Its timers are cancelled, and its number is not used again."
             })
     static final class Revoke implements Callable<Integer> {
         @Spec
@@ -206,6 +207,13 @@ final class ClientCommand implements Runnable {
                         throw session.refused(made.verdict(), now);
                     }
                     number = made.number();
+                }
+                if (!options.dryRun()) {
+                    // Also for a client that is already revoked, so that repeating the command completes it.
+                    TimerCommand.withConnection(options, connection -> {
+                        new TimerChanges(connection).cancelAfterRevocation(id);
+                        return Exit.OK;
+                    });
                 }
                 if (options.json()) {
                     ObjectNode document = Json.object();

@@ -7,7 +7,6 @@ import io.pbft.client.EventsEndedException;
 import io.pbft.client.Follower;
 import io.pbft.client.PbftClient;
 import io.pbft.client.PbftException;
-import io.pbft.client.admin.AdminClient;
 import io.pbft.client.kv.KvClient;
 import io.pbft.client.service.ServiceClient;
 import io.pbft.crypto.Bytes;
@@ -212,9 +211,7 @@ class RunningClientTest {
         assertThat(CommandRun.of("timer", "cancel", "--dir", dir, 3, "rent").exit())
                 .isEqualTo(Exit.DOES_NOT_HOLD);
         assertThat(CommandRun.of("timer", "cancel", "--dir", dir, 3, "").exit()).isEqualTo(Exit.USAGE);
-        try (AdminClient admin = AdminClient.fromDirectory(dir)) {
-            admin.revokeClient(3);
-        }
+        run("client", "revoke", "--dir", dir, 3);
         assertThat(run("timer", "list", "--dir", dir, "--owner", 3)).isEmpty();
         try (PbftClient client = connect(0)) {
             new KvClient(client).put(Bytes.utf8("other"), key);
