@@ -1,5 +1,6 @@
 package io.pbft.cli;
 
+import io.pbft.replica.server.net.FreePorts;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Limits;

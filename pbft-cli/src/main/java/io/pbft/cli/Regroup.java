@@ -1,5 +1,6 @@
 package io.pbft.cli;
 
+import io.pbft.replica.server.net.FreePorts;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.protocol.ClusterConfig;

@@ -1,5 +1,6 @@
 package io.pbft.cli;
 
+import io.pbft.replica.server.net.FreePorts;
 import io.pbft.crypto.Ed25519;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.replica.kv.KvStateMachine;

@@ -1,5 +1,6 @@
 package io.pbft.cli;
 
+import io.pbft.replica.server.net.FreePorts;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
