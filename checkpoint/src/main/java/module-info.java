@@ -1,4 +1,5 @@
 /** The journal and the replicated state of a replica. */
+@SuppressWarnings("module") // The targets of qualified exports are built later.
 module io.pbft.checkpoint {
     requires transitive io.pbft.protocol;
     requires jdk.unsupported;
@@ -14,4 +15,21 @@ module io.pbft.checkpoint {
     requires static transitive org.jspecify;
 
     exports io.pbft.checkpoint;
+
+    exports io.pbft.checkpoint.durable to
+            io.pbft.benchmarks,
+            io.pbft.cli,
+            io.pbft.replica;
+    exports io.pbft.checkpoint.journal to
+            io.pbft.benchmarks,
+            io.pbft.cli,
+            io.pbft.replica,
+            io.pbft.simulator;
+    exports io.pbft.checkpoint.store to
+            io.pbft.replica,
+            io.pbft.simulator,
+            io.pbft.testing;
+    exports io.pbft.checkpoint.tree to
+            io.pbft.cli,
+            io.pbft.replica;
 }

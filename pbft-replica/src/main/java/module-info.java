@@ -1,4 +1,5 @@
 /** Replicas, and what a service that they run is written against. */
+@SuppressWarnings("module") // The targets of qualified exports are built later.
 module io.pbft.replica {
     requires transitive io.pbft.checkpoint;
     requires transitive io.pbft.protocol;
@@ -16,12 +17,41 @@ module io.pbft.replica {
     exports io.pbft.replica;
     exports io.pbft.replica.kv;
     exports io.pbft.replica.server;
-    exports io.pbft.replica.server.net;
     exports io.pbft.replica.service;
     // What a Corruption stands between.
     exports io.pbft.replica.core;
 
-    // The answers of the admin address are records, written as JSON.
+    exports io.pbft.replica.core.engine to
+            io.pbft.benchmarks,
+            io.pbft.simulator;
+    exports io.pbft.replica.server.admin to
+            io.pbft.benchmarks,
+            io.pbft.cli;
+    exports io.pbft.replica.server.config to
+            io.pbft.cli;
+    exports io.pbft.replica.server.disk to
+            io.pbft.cli,
+            io.pbft.simulator;
+    exports io.pbft.replica.server.doctor to
+            io.pbft.cli;
+    exports io.pbft.replica.server.net to
+            io.pbft.benchmarks,
+            io.pbft.cli;
+    exports io.pbft.replica.server.status to
+            io.pbft.cli;
+    exports io.pbft.replica.transfer to
+            io.pbft.cli,
+            io.pbft.simulator;
+
+    // Jackson serializes the records in these packages.
     opens io.pbft.replica.server to
+            com.fasterxml.jackson.databind;
+    opens io.pbft.replica.server.admin to
+            com.fasterxml.jackson.databind;
+    opens io.pbft.replica.server.config to
+            com.fasterxml.jackson.databind;
+    opens io.pbft.replica.server.doctor to
+            com.fasterxml.jackson.databind;
+    opens io.pbft.replica.server.status to
             com.fasterxml.jackson.databind;
 }

@@ -8,4 +8,12 @@ module io.pbft.protocol {
     exports io.pbft.protocol;
     exports io.pbft.protocol.kv;
     exports io.pbft.protocol.service;
+
+    // Internal, but the signatures of API types mention them.
+    exports io.pbft.protocol.codec;
+    exports io.pbft.protocol.membership;
+    exports io.pbft.protocol.message;
+    exports io.pbft.protocol.message.client;
+    exports io.pbft.protocol.proof;
+    exports io.pbft.protocol.wire;
 }

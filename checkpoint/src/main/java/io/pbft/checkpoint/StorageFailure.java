@@ -46,7 +46,7 @@ public final class StorageFailure extends RuntimeException {
     }
 
     /** What the system answered, in words. */
-    static String reason(IOException e) {
+    public static String reason(IOException e) {
         if (e instanceof AccessDeniedException) {
             return "permission denied";
         }

@@ -13,14 +13,14 @@ import java.util.ArrayList;
 import java.util.List;
 
 /** A Java process of the tests that writes to a disk and reports on its standard output, a number a line, what is durable. */
-final class ChildProcess {
+public final class ChildProcess {
     private ChildProcess() {}
 
     /** What the child said before its end. */
-    record Said(long last, List<String> otherLines) {}
+    public record Said(long last, List<String> otherLines) {}
 
     /** In the child: where it reports. */
-    static PrintStream reports() {
+    public static PrintStream reports() {
         return new PrintStream(new FileOutputStream(FileDescriptor.out), true, StandardCharsets.US_ASCII);
     }
 
@@ -29,7 +29,7 @@ final class ChildProcess {
      *
      * @param shell what a shell does before it becomes the child, such as a ulimit
      */
-    static Said run(String shell, Class<?> main, long killAt, Object... arguments)
+    public static Said run(String shell, Class<?> main, long killAt, Object... arguments)
             throws IOException, InterruptedException {
         List<String> command = new ArrayList<>(List.of(
                 "/bin/sh",

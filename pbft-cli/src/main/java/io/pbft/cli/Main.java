@@ -1,9 +1,15 @@
 package io.pbft.cli;
 
-import io.pbft.cli.words.ExactWriter;
-import io.pbft.cli.words.Screen;
-import io.pbft.cli.words.Typed;
-import io.pbft.cli.words.Words;
+import io.pbft.cli.cluster.PackCommand;
+import io.pbft.cli.diagnose.DoctorCommand;
+import io.pbft.cli.support.Environment;
+import io.pbft.cli.support.Exit;
+import io.pbft.cli.support.Failures;
+import io.pbft.cli.support.StandardOutput;
+import io.pbft.cli.text.ExactWriter;
+import io.pbft.cli.text.Screen;
+import io.pbft.cli.text.Typed;
+import io.pbft.cli.text.Words;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Path;
@@ -39,7 +45,7 @@ public final class Main {
         return run(new StandardOutput(StandardOutput.stream()), new PrintWriter(err, true), args);
     }
 
-    static int run(PrintWriter out, PrintWriter err, String... args) {
+    public static int run(PrintWriter out, PrintWriter err, String... args) {
         int exit = commandLine().setOut(out).setErr(err).execute(Typed.withoutClusters(args));
         Optional<IOException> failure = StandardOutput.failure(out).filter(e -> !StandardOutput.isClosedPipe(e));
         if (failure.isEmpty() || exit > Exit.DOES_NOT_HOLD) {
@@ -58,7 +64,7 @@ public final class Main {
         }
     }
 
-    static CommandLine commandLine() {
+    public static CommandLine commandLine() {
         Failures failures = new Failures();
         CommandLine command = new CommandLine(new PbftCommand());
         command.addSubcommand(new DoctorCommand());

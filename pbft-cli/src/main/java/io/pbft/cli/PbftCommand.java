@@ -1,6 +1,39 @@
 package io.pbft.cli;
 
+import io.pbft.cli.admin.TimerCommand;
 import ch.qos.logback.classic.Level;
+import io.pbft.cli.admin.ClientCommand;
+import io.pbft.cli.admin.ConfigCommand;
+import io.pbft.cli.admin.KeyCommand;
+import io.pbft.cli.admin.MemberCommand;
+import io.pbft.cli.admin.ParamsCommand;
+import io.pbft.cli.admin.UpgradeCommand;
+import io.pbft.cli.backup.BackupCommand;
+import io.pbft.cli.backup.ExportCommand;
+import io.pbft.cli.backup.ImportCommand;
+import io.pbft.cli.backup.ImportZookeeperCommand;
+import io.pbft.cli.backup.RestoreCommand;
+import io.pbft.cli.backup.VerifyCommand;
+import io.pbft.cli.bench.BenchCommand;
+import io.pbft.cli.cluster.InitCommand;
+import io.pbft.cli.demo.DemoCommand;
+import io.pbft.cli.demo.FailoverCommand;
+import io.pbft.cli.diagnose.InspectCommand;
+import io.pbft.cli.diagnose.StatusCommand;
+import io.pbft.cli.kv.CasCommand;
+import io.pbft.cli.kv.DeleteCommand;
+import io.pbft.cli.kv.GetCommand;
+import io.pbft.cli.kv.IncrCommand;
+import io.pbft.cli.kv.PutCommand;
+import io.pbft.cli.kv.ScanCommand;
+import io.pbft.cli.kv.WatchCommand;
+import io.pbft.cli.run.ReplicaCommand;
+import io.pbft.cli.run.UpCommand;
+import io.pbft.cli.run.ZookeeperCommand;
+import io.pbft.cli.sim.SimCommand;
+import io.pbft.cli.sim.TraceCommand;
+import io.pbft.cli.support.Log;
+import io.pbft.cli.support.Version;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
@@ -57,7 +90,7 @@ import picocli.CommandLine.Spec;
             TraceCommand.class,
             WarmUpCommand.class
         })
-final class PbftCommand implements Runnable {
+public final class PbftCommand implements Runnable {
     @Spec
     private CommandSpec spec;
 
@@ -72,7 +105,7 @@ final class PbftCommand implements Runnable {
         throw new ParameterException(spec.commandLine(), "a command is needed");
     }
 
-    static boolean isVerbose(CommandLine command) {
+    public static boolean isVerbose(CommandLine command) {
         return root(command.getCommandSpec()).verbose;
     }
 

@@ -1,5 +1,10 @@
 package io.pbft.cli;
 
+import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.cli.demo.DemoCluster;
+import io.pbft.cli.run.ReplicaCommand;
+import io.pbft.cli.support.Exit;
+import io.pbft.cli.support.Json;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.PbftClient;
 import io.pbft.client.PbftException;

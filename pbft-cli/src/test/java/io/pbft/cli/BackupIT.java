@@ -1,13 +1,14 @@
 package io.pbft.cli;
 
-import io.pbft.replica.server.net.FreePorts;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import io.pbft.cli.cluster.ClusterFolder;
 import io.pbft.client.PbftClient;
 import io.pbft.client.kv.KvClient;
 import io.pbft.crypto.Bytes;
+import io.pbft.replica.server.net.FreePorts;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;

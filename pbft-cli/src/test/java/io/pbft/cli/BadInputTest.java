@@ -1,8 +1,9 @@
 package io.pbft.cli;
 
-import io.pbft.replica.server.net.FreePorts;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.replica.server.net.FreePorts;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.nio.file.Files;

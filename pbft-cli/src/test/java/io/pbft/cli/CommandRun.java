@@ -4,8 +4,8 @@ import java.io.PrintWriter;
 import java.io.StringWriter;
 
 /** One command in this process: its exit code, and what it printed. */
-record CommandRun(int exit, String out, String err) {
-    static CommandRun of(Object... words) {
+public record CommandRun(int exit, String out, String err) {
+    public static CommandRun of(Object... words) {
         String[] args = new String[words.length];
         for (int i = 0; i < words.length; i++) {
             args[i] = words[i].toString();

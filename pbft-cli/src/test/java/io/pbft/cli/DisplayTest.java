@@ -2,7 +2,9 @@ package io.pbft.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.pbft.protocol.Addresses;
+import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.cli.support.HostPort;
+import io.pbft.protocol.wire.Addresses;
 import io.pbft.replica.core.Concern;
 import io.pbft.replica.server.ReplicaFolder;
 import java.net.InetSocketAddress;

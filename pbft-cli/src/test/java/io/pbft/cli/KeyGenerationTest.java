@@ -3,7 +3,10 @@ package io.pbft.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.pbft.cli.admin.GeneratedKeys;
+import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.cli.cluster.GeneratedKeys;
+import io.pbft.cli.cluster.ReplicaPack;
+import io.pbft.cli.support.Exit;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

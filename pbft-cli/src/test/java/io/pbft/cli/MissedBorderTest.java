@@ -1,12 +1,13 @@
 package io.pbft.cli;
 
-import io.pbft.replica.server.net.FreePorts;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.pbft.cli.cluster.ClusterFolder;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.server.ServerOptions;
+import io.pbft.replica.server.net.FreePorts;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;

@@ -3,6 +3,10 @@ package io.pbft.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.cli.cluster.ReplicaPack;
+import io.pbft.cli.support.Environment;
+import io.pbft.cli.support.HostPort;
 import io.pbft.crypto.Ed25519;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ClusterConfig.ClientInfo;

@@ -1,11 +1,12 @@
 package io.pbft.cli;
 
-import io.pbft.replica.server.net.FreePorts;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
-import io.pbft.replica.server.AdminEndpoint;
+import io.pbft.cli.cluster.ClusterFolder;
 import io.pbft.replica.server.ReplicaStatus;
+import io.pbft.replica.server.admin.AdminEndpoint;
+import io.pbft.replica.server.net.FreePorts;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.HttpURLConnection;

@@ -15,12 +15,12 @@ import java.util.concurrent.TimeoutException;
 import java.util.function.Predicate;
 
 /** The executable jar as a process of its own, as users run it. Whatever is asked of it has a deadline. */
-final class PbftProcess implements AutoCloseable {
+public final class PbftProcess implements AutoCloseable {
     /** For a machine that has much else to do. Nothing is measured by it. */
     static final long PATIENCE_SECONDS = 300;
 
     /** What a command that came to its end said. */
-    record Result(int exit, String out, String err) {}
+    public record Result(int exit, String out, String err) {}
 
     private final Process process;
     private final CompletableFuture<String> out;
@@ -60,7 +60,7 @@ final class PbftProcess implements AutoCloseable {
         return new PbftProcess(new ProcessBuilder(command).start());
     }
 
-    static Result run(Object... words) throws Exception {
+    public static Result run(Object... words) throws Exception {
         try (PbftProcess process = start(words)) {
             return process.result();
         }

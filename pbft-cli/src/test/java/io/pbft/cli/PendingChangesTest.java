@@ -1,11 +1,19 @@
 package io.pbft.cli;
 
-import io.pbft.replica.server.net.FreePorts;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.pbft.cli.admin.AdminOptions;
+import io.pbft.cli.admin.AdminSession;
+import io.pbft.cli.admin.KeyRotation;
+import io.pbft.cli.admin.PendingPlanReview;
+import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.cli.cluster.ReplicaPack;
+import io.pbft.cli.support.Exit;
+import io.pbft.cli.support.Json;
 import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.server.ReplicaServer;
+import io.pbft.replica.server.net.FreePorts;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.Writer;

@@ -1,20 +1,27 @@
 package io.pbft.cli;
 
-import io.pbft.replica.server.net.FreePorts;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.pbft.cli.backup.BackupCheck;
+import io.pbft.cli.backup.BackupTrust;
+import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.cli.cluster.KnownEras;
+import io.pbft.cli.support.Json;
+import io.pbft.cli.support.StandardOutput;
+import io.pbft.cli.support.StandardOutputTest;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.Ed25519;
-import io.pbft.protocol.Chain;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ClusterConfig.ReplicaInfo;
+import io.pbft.protocol.proof.EraProofChain;
 import io.pbft.replica.kv.KvStateMachine;
-import io.pbft.replica.server.BackupFile;
 import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.server.ServerOptions;
+import io.pbft.replica.server.disk.BackupFile;
+import io.pbft.replica.server.net.FreePorts;
 import java.io.DataInputStream;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -158,7 +165,7 @@ class ReconfiguredClusterIT {
 
     @Test
     void newerBackupWithoutHistoryNeedsAQuorumOfTrustedSigners() throws IOException {
-        BackupFile.Head head = withHistory(head(3), Chain.Answer.NONE);
+        BackupFile.Head head = withHistory(head(3), EraProofChain.Answer.NONE);
         assertThatCode(() -> BackupTrust.require(head, trusting(head, 3, 0))).doesNotThrowAnyException();
         assertThatThrownBy(() -> BackupTrust.require(head, trusting(head, 2, 0)))
                 .hasMessageContaining("too few of the signers");
@@ -167,12 +174,12 @@ class ReconfiguredClusterIT {
     @Test
     void historyIsRejectedWithoutProofOfTheAdministratorsNewKey() throws IOException {
         BackupFile.Head head =
-                withHistory(head(3), new Chain.Answer(head(3).history().links(), List.of()));
+                withHistory(head(3), new EraProofChain.Answer(head(3).history().links(), List.of()));
         assertThatThrownBy(() -> BackupTrust.require(head, KnownEras.read(config(0))))
                 .hasMessageContaining("too few of the signers");
     }
 
-    private static BackupFile.Head withHistory(BackupFile.Head head, Chain.Answer history) {
+    private static BackupFile.Head withHistory(BackupFile.Head head, EraProofChain.Answer history) {
         return new BackupFile.Head(head.cluster(), head.checkpoint(), head.entries(), history);
     }
 

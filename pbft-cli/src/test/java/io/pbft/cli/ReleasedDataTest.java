@@ -1,12 +1,15 @@
 package io.pbft.cli;
 
-import io.pbft.replica.server.net.FreePorts;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.pbft.cli.run.ReplicaCommand;
+import io.pbft.cli.support.Exit;
+import io.pbft.cli.support.Json;
 import io.pbft.client.ClientConfig;
 import io.pbft.crypto.Bytes;
 import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.server.ServerOptions;
+import io.pbft.replica.server.net.FreePorts;
 import io.pbft.zookeeper.ZookeeperFrontEnd;
 import io.pbft.zookeeper.jute.JuteReader;
 import io.pbft.zookeeper.jute.JuteWriter;

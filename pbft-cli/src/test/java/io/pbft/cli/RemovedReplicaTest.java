@@ -1,16 +1,18 @@
 package io.pbft.cli;
 
-import io.pbft.replica.server.net.FreePorts;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.cli.cluster.Loopback;
 import io.pbft.cli.run.LocalReplicas;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.replica.kv.KvStateMachine;
-import io.pbft.replica.server.ClusterPicture;
-import io.pbft.replica.server.Finding;
 import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.server.ServerOptions;
+import io.pbft.replica.server.doctor.ClusterPicture;
+import io.pbft.replica.server.doctor.Finding;
+import io.pbft.replica.server.net.FreePorts;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;

@@ -1,16 +1,18 @@
 package io.pbft.cli;
 
-import io.pbft.replica.server.net.FreePorts;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.cli.support.Exit;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.PbftClient;
 import io.pbft.crypto.Ed25519;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ProtocolParameters;
+import io.pbft.replica.server.net.FreePorts;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;

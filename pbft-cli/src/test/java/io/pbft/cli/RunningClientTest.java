@@ -1,8 +1,8 @@
 package io.pbft.cli;
 
-import io.pbft.replica.server.net.FreePorts;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.pbft.cli.support.Exit;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.EventsEndedException;
 import io.pbft.client.Follower;
@@ -20,6 +20,7 @@ import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.server.NewCluster;
 import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.service.Timers;
+import io.pbft.replica.server.net.FreePorts;
 import java.io.PrintWriter;
 import java.io.StringWriter;
 import java.nio.file.Path;

@@ -1,11 +1,12 @@
 package io.pbft.cli;
 
-import io.pbft.replica.server.net.FreePorts;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.pbft.cli.support.Json;
 import io.pbft.crypto.Ed25519;
 import io.pbft.protocol.ClusterConfig;
+import io.pbft.replica.server.net.FreePorts;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -2,6 +2,7 @@ package io.pbft.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.pbft.cli.cluster.ClusterFolder;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.EventsEndedException;
 import io.pbft.client.Follower;

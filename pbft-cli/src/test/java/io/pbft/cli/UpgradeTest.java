@@ -1,13 +1,15 @@
 package io.pbft.cli;
 
-import io.pbft.replica.server.net.FreePorts;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.cli.support.Json;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.server.ServerOptions;
+import io.pbft.replica.server.net.FreePorts;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;

@@ -7,21 +7,21 @@ import io.pbft.client.core.Effect;
 import io.pbft.client.core.Effects;
 import io.pbft.client.core.Input;
 import io.pbft.crypto.Bytes;
-import io.pbft.protocol.Chain;
 import io.pbft.protocol.ClusterConfig;
-import io.pbft.protocol.Codec;
 import io.pbft.protocol.Limits;
-import io.pbft.protocol.MalformedMessage;
-import io.pbft.protocol.Message;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Place;
-import io.pbft.protocol.ReadReply;
-import io.pbft.protocol.Request;
 import io.pbft.protocol.Sealer;
-import io.pbft.protocol.Signed;
-import io.pbft.protocol.Spread;
 import io.pbft.protocol.Verdict;
 import io.pbft.protocol.Verifier;
+import io.pbft.protocol.codec.Codec;
+import io.pbft.protocol.message.Message;
+import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.client.ReadReply;
+import io.pbft.protocol.message.client.Request;
+import io.pbft.protocol.message.client.Spread;
+import io.pbft.protocol.proof.EraProofChain;
+import io.pbft.protocol.wire.MalformedMessage;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -401,7 +401,7 @@ final class ClientLoop implements Network.Listener, Following.Loop {
 
     /** A reply that says nothing new is not verified: the signatures of f + 1 replicas are enough. */
     private void onFrameTaken(int replica, Bytes frame) {
-        if (Chain.isAnswer(frame)) {
+        if (EraProofChain.isAnswer(frame)) {
             KnownCluster.Learned learned = known.learn(replica, frame);
             learned.question().ifPresent(question -> network.send(replica, question));
             learned.next().ifPresent(this::regroup);
@@ -420,7 +420,7 @@ final class ClientLoop implements Network.Listener, Following.Loop {
             return;
         }
         known.questionAfter(replica, message).ifPresent(question -> network.send(replica, question));
-        if (message instanceof io.pbft.protocol.Reply reply && !core.wants(reply)) {
+        if (message instanceof io.pbft.protocol.message.client.Reply reply && !core.wants(reply)) {
             return;
         }
         if (!known.isConfirmed() && !(message instanceof ReadReply)) {

@@ -2,8 +2,8 @@ package io.pbft.client;
 
 import io.pbft.client.core.Effect;
 import io.pbft.client.core.Input;
-import io.pbft.protocol.Events.Standing;
 import io.pbft.protocol.Place;
+import io.pbft.protocol.message.client.Events.Standing;
 import java.time.Instant;
 import java.util.HashMap;
 import java.util.List;

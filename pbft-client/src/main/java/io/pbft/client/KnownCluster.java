@@ -3,14 +3,14 @@ package io.pbft.client;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.SignatureScheme;
 import io.pbft.protocol.Administrators;
-import io.pbft.protocol.Chain;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ConfigException;
 import io.pbft.protocol.Era;
-import io.pbft.protocol.MalformedMessage;
-import io.pbft.protocol.Message;
 import io.pbft.protocol.NodeId;
-import io.pbft.protocol.Reply;
+import io.pbft.protocol.message.Message;
+import io.pbft.protocol.message.client.Reply;
+import io.pbft.protocol.proof.EraProofChain;
+import io.pbft.protocol.wire.MalformedMessage;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
@@ -46,7 +46,7 @@ final class KnownCluster {
     /** The last era that an answer of each replica showed: each is asked for it once, since one alone may say nothing. */
     private final Map<Integer, Long> seen = new TreeMap<>();
 
-    /** Where a replica is asked to go on whose last answer did not reach the next link: {@link Chain.Reached#next}. */
+    /** Where a replica is asked to go on whose last answer did not reach the next link: {@link EraProofChain.Reached#next}. */
     private final Map<Integer, ClusterConfig> partly = new TreeMap<>();
 
     /** The era that each replica announced in a handshake with its key of {@link #now}. */
@@ -99,7 +99,7 @@ final class KnownCluster {
     Optional<Bytes> question(int replica) {
         partly.remove(replica);
         askedAnew.remove(replica);
-        return follows ? Optional.of(Chain.question(now)) : Optional.empty();
+        return follows ? Optional.of(EraProofChain.question(now)) : Optional.empty();
     }
 
     /** What {@code replica} is asked that has sent this. */
@@ -131,14 +131,14 @@ final class KnownCluster {
     Learned learn(int replica, Bytes answer) {
         ClusterConfig from = partly.getOrDefault(replica, now);
         try {
-            Chain.Answer shown = Chain.readAnswer(answer);
+            EraProofChain.Answer shown = EraProofChain.readAnswer(answer);
             if (shown.links().stream()
                     .allMatch(link -> link.plan().plan().era() <= now.era().number())) {
                 // Another replica was faster, or only administrators have changed: who they are counts with the next
                 // link.
                 return Learned.NOTHING;
             }
-            Chain.Reached reached = Chain.follow(from, shown, scheme);
+            EraProofChain.Reached reached = EraProofChain.follow(from, shown, scheme);
             if (reached.proven().era().number() > now.era().number()) {
                 return new Learned(Optional.of(changeTo(reached.proven())), Optional.empty());
             }
@@ -166,7 +166,7 @@ final class KnownCluster {
 
     private Learned goOn(int replica, ClusterConfig from) {
         partly.put(replica, from);
-        return new Learned(Optional.empty(), Optional.of(Chain.question(from)));
+        return new Learned(Optional.empty(), Optional.of(EraProofChain.question(from)));
     }
 
     private ClusterConfig changeTo(ClusterConfig next) {

@@ -3,18 +3,18 @@ package io.pbft.client;
 import io.pbft.client.testing.TestCluster;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
-import io.pbft.protocol.Chain;
 import io.pbft.protocol.ClusterConfig;
-import io.pbft.protocol.Codec;
-import io.pbft.protocol.Message;
 import io.pbft.protocol.Outcome;
-import io.pbft.protocol.ReadReply;
-import io.pbft.protocol.ReadRequest;
-import io.pbft.protocol.Reply;
-import io.pbft.protocol.ReplyFetch;
 import io.pbft.protocol.ReplyLeaf;
-import io.pbft.protocol.Request;
-import io.pbft.protocol.Signed;
+import io.pbft.protocol.codec.Codec;
+import io.pbft.protocol.message.Message;
+import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.client.ReadReply;
+import io.pbft.protocol.message.client.ReadRequest;
+import io.pbft.protocol.message.client.Reply;
+import io.pbft.protocol.message.client.ReplyFetch;
+import io.pbft.protocol.message.client.Request;
+import io.pbft.protocol.proof.EraProofChain;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -108,7 +108,7 @@ final class FakeNetwork implements Network {
         if (closed) {
             return false;
         }
-        if (Chain.readQuestion(frame).isPresent()) {
+        if (EraProofChain.readQuestion(frame).isPresent()) {
             return true;
         }
         Message message = Codec.decode(frame);

@@ -8,21 +8,21 @@ import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.Signer;
 import io.pbft.protocol.Administrators;
-import io.pbft.protocol.Chain;
-import io.pbft.protocol.Change;
-import io.pbft.protocol.Checkpoint;
-import io.pbft.protocol.CheckpointCertificate;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Era;
 import io.pbft.protocol.Link;
-import io.pbft.protocol.Message;
-import io.pbft.protocol.Plan;
-import io.pbft.protocol.Registration;
-import io.pbft.protocol.Reply;
 import io.pbft.protocol.ReplyRoot;
 import io.pbft.protocol.Rights;
-import io.pbft.protocol.Signed;
-import io.pbft.protocol.Succession;
+import io.pbft.protocol.membership.Change;
+import io.pbft.protocol.membership.Plan;
+import io.pbft.protocol.membership.Registration;
+import io.pbft.protocol.membership.Succession;
+import io.pbft.protocol.message.Checkpoint;
+import io.pbft.protocol.message.CheckpointCertificate;
+import io.pbft.protocol.message.Message;
+import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.client.Reply;
+import io.pbft.protocol.proof.EraProofChain;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -81,7 +81,7 @@ class KnownClusterTest {
     }
 
     private static Bytes answer(Link link, Succession... successions) {
-        return Chain.answer(new Chain.Known(0, 1), List.of(link), List.of(successions))
+        return EraProofChain.answer(new EraProofChain.Known(0, 1), List.of(link), List.of(successions))
                 .orElseThrow();
     }
 
@@ -108,7 +108,7 @@ class KnownClusterTest {
         Link link = link(administrator(4));
         KnownCluster.Learned part = known.learn(1, answer(link, succession(2), succession(3)));
         assertThat(part.next()).isEmpty();
-        assertThat(part.question().flatMap(Chain::readQuestion)).contains(new Chain.Known(0, 2));
+        assertThat(part.question().flatMap(EraProofChain::readQuestion)).contains(new EraProofChain.Known(0, 2));
         assertThat(known.now()).as("a part alone proves nothing").isEqualTo(first);
         assertThat(known.learn(1, answer(link, succession(3), succession(4))).next())
                 .hasValueSatisfying(next -> assertThat(next.era().number()).isOne());
@@ -144,14 +144,18 @@ class KnownClusterTest {
         KnownCluster client = new KnownCluster(two, TestCluster.SCHEME, 0);
         assertThat(client.learn(1, answer(link, toSecond, toThird)).next()).isPresent();
 
-        Chain.Known asked = Chain.readQuestion(client.question(2).orElseThrow()).orElseThrow();
-        Bytes rest = Chain.answer(asked, links, all).orElseThrow();
-        Chain.Known anew =
-                client.learn(2, rest).question().flatMap(Chain::readQuestion).orElseThrow();
-        assertThat(anew).isEqualTo(new Chain.Known(1, 1));
+        EraProofChain.Known asked =
+                EraProofChain.readQuestion(client.question(2).orElseThrow()).orElseThrow();
+        Bytes rest = EraProofChain.answer(asked, links, all).orElseThrow();
+        EraProofChain.Known anew = client.learn(2, rest)
+                .question()
+                .flatMap(EraProofChain::readQuestion)
+                .orElseThrow();
+        assertThat(anew).isEqualTo(new EraProofChain.Known(1, 1));
         assertThat(client.learn(3, rest).question()).as("each is asked").isPresent();
         assertThat(client.learn(3, rest)).as("once").isEqualTo(KnownCluster.Learned.NOTHING);
-        assertThat(client.learn(2, Chain.answer(anew, links, all).orElseThrow()).next())
+        assertThat(client.learn(2, EraProofChain.answer(anew, links, all).orElseThrow())
+                        .next())
                 .hasValueSatisfying(next -> assertThat(next.era().number()).isEqualTo(2));
         assertThat(client.now().administrators().keys()).contains(hidden.publicKey());
     }

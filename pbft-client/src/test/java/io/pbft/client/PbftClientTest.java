@@ -8,8 +8,8 @@ import io.pbft.client.core.Ignored;
 import io.pbft.client.testing.TestCluster;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.ClusterConfig;
-import io.pbft.protocol.Codec;
 import io.pbft.protocol.Limits;
+import io.pbft.protocol.codec.Codec;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -404,7 +404,7 @@ class PbftClientTest {
         try (PbftClient client = PbftClient.connect(config, network)) {
             for (int i = 0; i < 1_000; i++) {
                 network.inject(1, Bytes.wrap(new byte[] {99, 1, 2, 3}));
-                network.inject(2, Bytes.wrap(Codec.encode(new io.pbft.protocol.Status(0, false, 0, 0, true))));
+                network.inject(2, Bytes.wrap(Codec.encode(new io.pbft.protocol.message.Status(0, false, 0, 0, true))));
             }
             assertThat(client.call(OP).result()).isEqualTo(RESULT);
             assertThat(client.report().get().ignored()).containsEntry(Ignored.WRONG_TYPE, 1_000L);

@@ -1,12 +1,12 @@
 package io.pbft.replica;
 
 import io.pbft.crypto.PublicKey;
-import io.pbft.protocol.CheckpointCertificate;
 import io.pbft.protocol.Link;
 import io.pbft.protocol.NodeId;
-import io.pbft.protocol.Proposal;
-import io.pbft.protocol.Signed;
-import io.pbft.protocol.Succession;
+import io.pbft.protocol.membership.Succession;
+import io.pbft.protocol.message.CheckpointCertificate;
+import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.Signed;
 import io.pbft.replica.core.Effect;
 import java.util.List;
 import java.util.Map;

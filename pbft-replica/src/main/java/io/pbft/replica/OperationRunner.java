@@ -1,18 +1,18 @@
 package io.pbft.replica;
 
-import io.pbft.checkpoint.StateStore;
 import io.pbft.checkpoint.StorageFailure;
+import io.pbft.checkpoint.store.StateStore;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
-import io.pbft.protocol.AdminOperation;
-import io.pbft.protocol.AdminResult;
 import io.pbft.protocol.Administrators;
 import io.pbft.protocol.ConfigException;
 import io.pbft.protocol.Outcome;
-import io.pbft.protocol.ServiceChange;
+import io.pbft.protocol.membership.AdminOperation;
+import io.pbft.protocol.membership.AdminResult;
+import io.pbft.protocol.membership.ServiceChange;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Input;
-import io.pbft.replica.core.ResultRoom;
+import io.pbft.replica.core.ResultBudget;
 import io.pbft.replica.timer.TimerAdministration;
 import java.util.ArrayList;
 import java.util.List;
@@ -50,7 +50,7 @@ final class OperationRunner {
     List<Input.Result> run(Effect.Execute batch) {
         seq = batch.seq();
         List<Input.Result> results = new ArrayList<>(batch.calls().size());
-        ResultRoom.Meter room = batch.room().meter();
+        ResultBudget.Meter room = batch.room().meter();
         OperationView.EventRoom events = new OperationView.EventRoom();
         for (Effect.Call call : batch.calls()) {
             if (call.client() >= Administrators.FIRST_ID) {
@@ -65,7 +65,7 @@ final class OperationRunner {
     }
 
     private Input.Result administer(
-            Effect.Call call, ResultRoom limits, ResultRoom.Meter room, OperationView.EventRoom events) {
+            Effect.Call call, ResultBudget limits, ResultBudget.Meter room, OperationView.EventRoom events) {
         AdminOperation asked = AdminOperation.decode(call.operation());
         if (asked instanceof AdminOperation.Serve) {
             return activate(call, room, events);
@@ -85,7 +85,7 @@ final class OperationRunner {
     }
 
     /** Activates a version of a service for an administrator, or reads the active version. */
-    private Input.Result activate(Effect.Call call, ResultRoom.Meter room, OperationView.EventRoom events) {
+    private Input.Result activate(Effect.Call call, ResultBudget.Meter room, OperationView.EventRoom events) {
         OperationView view = new OperationView(store, true, events);
         Input.Result result = outcome(OperationFailure.Kind.ACTIVATION, call.client(), () -> {
             AdminOperation.Serve asked = (AdminOperation.Serve) AdminOperation.decode(call.operation());
@@ -108,14 +108,14 @@ final class OperationRunner {
 
     /** Cuts a message at a character boundary, to a length that always fits into the result budget. */
     private static Bytes shortened(Bytes message) {
-        int end = ResultRoom.FREE_BYTES - ELLIPSIS.size();
+        int end = ResultBudget.FREE_BYTES - ELLIPSIS.size();
         while ((message.get(end) & 0xC0) == 0x80) {
             end--;
         }
         return message.slice(0, end).concat(ELLIPSIS);
     }
 
-    private Input.Result apply(Operation operation, ResultRoom.Meter room, OperationView.EventRoom events) {
+    private Input.Result apply(Operation operation, ResultBudget.Meter room, OperationView.EventRoom events) {
         OperationView view = new OperationView(store, true, events);
         Input.Result result =
                 outcome(OperationFailure.Kind.OPERATION, operation.client(), () -> stateMachine.apply(operation, view));

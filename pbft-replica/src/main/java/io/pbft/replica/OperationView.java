@@ -1,7 +1,7 @@
 package io.pbft.replica;
 
 import io.pbft.checkpoint.State;
-import io.pbft.checkpoint.StateStore;
+import io.pbft.checkpoint.store.StateStore;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Limits;
 import io.pbft.replica.core.Input;

@@ -1,9 +1,9 @@
 package io.pbft.replica;
 
-import io.pbft.protocol.Message;
 import io.pbft.protocol.NodeId;
-import io.pbft.protocol.Outline;
-import io.pbft.protocol.Proposal;
+import io.pbft.protocol.message.Message;
+import io.pbft.protocol.message.Outline;
+import io.pbft.protocol.message.Proposal;
 import java.util.Map;
 
 /**

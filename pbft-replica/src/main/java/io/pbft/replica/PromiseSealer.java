@@ -1,17 +1,17 @@
 package io.pbft.replica;
 
-import io.pbft.checkpoint.JournalEntry;
-import io.pbft.checkpoint.JournalEntry.Kind;
+import io.pbft.checkpoint.journal.JournalEntry;
+import io.pbft.checkpoint.journal.JournalEntry.Kind;
 import io.pbft.crypto.Bytes;
-import io.pbft.protocol.CheckpointCertificate;
-import io.pbft.protocol.Codec;
-import io.pbft.protocol.NewView;
-import io.pbft.protocol.PrePrepare;
-import io.pbft.protocol.Proposal;
 import io.pbft.protocol.Sealer;
-import io.pbft.protocol.Signed;
 import io.pbft.protocol.Statement;
 import io.pbft.protocol.Verified;
+import io.pbft.protocol.codec.Codec;
+import io.pbft.protocol.message.CheckpointCertificate;
+import io.pbft.protocol.message.NewView;
+import io.pbft.protocol.message.PrePrepare;
+import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.Signed;
 import io.pbft.replica.core.Promise;
 import java.util.ArrayList;
 import java.util.List;

@@ -1,8 +1,8 @@
 package io.pbft.replica;
 
-import io.pbft.checkpoint.JournalEntry;
-import io.pbft.checkpoint.JournalEntry.Kind;
-import io.pbft.protocol.Vote;
+import io.pbft.checkpoint.journal.JournalEntry;
+import io.pbft.checkpoint.journal.JournalEntry.Kind;
+import io.pbft.protocol.message.Vote;
 import io.pbft.replica.core.Reservation;
 import java.util.Optional;
 

@@ -1,12 +1,12 @@
 package io.pbft.replica;
 
 import io.pbft.crypto.Digest;
-import io.pbft.protocol.Commit;
-import io.pbft.protocol.Message;
-import io.pbft.protocol.Prepare;
-import io.pbft.protocol.Proposal;
-import io.pbft.protocol.Signed;
-import io.pbft.protocol.Vote;
+import io.pbft.protocol.message.Commit;
+import io.pbft.protocol.message.Message;
+import io.pbft.protocol.message.Prepare;
+import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.Vote;
 import java.util.concurrent.atomic.AtomicReferenceArray;
 import org.jspecify.annotations.Nullable;
 

@@ -7,12 +7,12 @@ import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
-import io.pbft.protocol.CheckpointCertificate;
 import io.pbft.protocol.Outcome;
-import io.pbft.protocol.ReadReply;
+import io.pbft.protocol.message.CheckpointCertificate;
+import io.pbft.protocol.message.client.ReadReply;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Input;
-import io.pbft.replica.core.ResultRoom;
+import io.pbft.replica.core.ResultBudget;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -77,7 +77,7 @@ class DriverReadsTest {
             first.add(new Effect.Query(1, nonce, 4, 400, true, key));
         }
         Effect execute = new Effect.Execute(
-                5, 500, Digest.ZERO, List.of(new Effect.Call(1, Bytes.utf8("put"))), ResultRoom.UNBOUNDED);
+                5, 500, Digest.ZERO, List.of(new Effect.Call(1, Bytes.utf8("put"))), ResultBudget.UNBOUNDED);
         List<List<Effect>> steps = new ArrayList<>(List.of(first, List.of(execute)));
         DriverBench bench =
                 new DriverBench(input -> input instanceof Input.Tick && !steps.isEmpty() ? steps.remove(0) : List.of());
@@ -105,7 +105,7 @@ class DriverReadsTest {
         List<Effect.Call> calls = IntStream.range(2, 12)
                 .mapToObj(client -> new Effect.Call(client, Bytes.utf8("put")))
                 .toList();
-        Effect execute = new Effect.Execute(5, 500, Digest.ZERO, calls, ResultRoom.UNBOUNDED);
+        Effect execute = new Effect.Execute(5, 500, Digest.ZERO, calls, ResultBudget.UNBOUNDED);
         List<List<Effect>> steps = new ArrayList<>(List.of(List.of(execute), reads));
         DriverBench bench =
                 new DriverBench(input -> input instanceof Input.Tick && !steps.isEmpty() ? steps.remove(0) : List.of());

@@ -1,7 +1,7 @@
 package io.pbft.replica;
 
-import io.pbft.checkpoint.Journal;
-import io.pbft.checkpoint.JournalEntry;
+import io.pbft.checkpoint.journal.Journal;
+import io.pbft.checkpoint.journal.JournalEntry;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Comparator;

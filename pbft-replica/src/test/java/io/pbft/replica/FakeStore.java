@@ -1,13 +1,13 @@
 package io.pbft.replica;
 
-import io.pbft.checkpoint.MemoryStateStore;
 import io.pbft.checkpoint.State;
-import io.pbft.checkpoint.StateInstall;
-import io.pbft.checkpoint.StateStore;
 import io.pbft.checkpoint.StateView;
+import io.pbft.checkpoint.store.MemoryStateStore;
+import io.pbft.checkpoint.store.StateStore;
+import io.pbft.checkpoint.tree.StateInstall;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
-import io.pbft.protocol.StateNodes;
+import io.pbft.protocol.message.StateNodes;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -21,8 +21,8 @@ public final class FakeStore implements StateStore {
     public final MapState state = new MapState();
     final TreeMap<Bytes, Bytes> system = new TreeMap<>();
     final List<Long> released = new ArrayList<>();
-    Lost lost = new Lost(0, new TreeMap<>());
-    final List<StateNodes.Node> restored = new ArrayList<>();
+    public Lost lost = new Lost(0, new TreeMap<>());
+    public final List<StateNodes.Node> restored = new ArrayList<>();
     private Map<Bytes, Bytes> marked = Map.of();
     private long seq;
     private Digest root = Digest.ZERO;

@@ -4,16 +4,16 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
-import io.pbft.protocol.AdminOperation;
-import io.pbft.protocol.AdminResult;
 import io.pbft.protocol.Administrators;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Outcome;
 import io.pbft.protocol.Rights;
-import io.pbft.protocol.ServiceChange;
+import io.pbft.protocol.membership.AdminOperation;
+import io.pbft.protocol.membership.AdminResult;
+import io.pbft.protocol.membership.ServiceChange;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Input;
-import io.pbft.replica.core.ResultRoom;
+import io.pbft.replica.core.ResultBudget;
 import io.pbft.replica.service.Bundles;
 import java.util.ArrayList;
 import java.util.List;
@@ -22,7 +22,7 @@ import org.junit.jupiter.api.Test;
 
 class OperationRunnerTest {
     /** Each client has a share of 100 bytes, and all clients together may use another 300. */
-    private static final ResultRoom ROOM = new ResultRoom(100, 400, 300, 0, new TreeMap<>());
+    private static final ResultBudget ROOM = new ResultBudget(100, 400, 300, 0, new TreeMap<>());
 
     private static final StateMachine ECHO = DriverBench.machine((operation, state) -> operation.payload());
     private static final Effect.Call ACTIVATE = serve(new ServiceChange("bank", 1, 2, 0));

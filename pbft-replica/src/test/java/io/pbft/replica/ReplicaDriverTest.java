@@ -6,38 +6,38 @@ import static io.pbft.replica.DriverBench.machine;
 import static io.pbft.replica.DriverBench.signed;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.pbft.checkpoint.JournalEntry;
-import io.pbft.checkpoint.JournalEntry.Kind;
 import io.pbft.checkpoint.StorageFailure;
+import io.pbft.checkpoint.journal.JournalEntry;
+import io.pbft.checkpoint.journal.JournalEntry.Kind;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.MerkleTree;
-import io.pbft.protocol.Batch;
-import io.pbft.protocol.Checkpoint;
-import io.pbft.protocol.CheckpointCertificate;
-import io.pbft.protocol.Codec;
-import io.pbft.protocol.Commit;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.MessageType;
-import io.pbft.protocol.NewView;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Outcome;
-import io.pbft.protocol.PrePrepare;
-import io.pbft.protocol.Prepare;
-import io.pbft.protocol.PreparedCertificate;
-import io.pbft.protocol.Proposal;
-import io.pbft.protocol.Reply;
 import io.pbft.protocol.ReplyRoot;
-import io.pbft.protocol.Signed;
-import io.pbft.protocol.SigningPayload;
-import io.pbft.protocol.Status;
-import io.pbft.protocol.ViewChange;
+import io.pbft.protocol.codec.Codec;
+import io.pbft.protocol.codec.SigningPayload;
+import io.pbft.protocol.message.Batch;
+import io.pbft.protocol.message.Checkpoint;
+import io.pbft.protocol.message.CheckpointCertificate;
+import io.pbft.protocol.message.Commit;
+import io.pbft.protocol.message.NewView;
+import io.pbft.protocol.message.PrePrepare;
+import io.pbft.protocol.message.Prepare;
+import io.pbft.protocol.message.PreparedCertificate;
+import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.Status;
+import io.pbft.protocol.message.ViewChange;
+import io.pbft.protocol.message.client.Reply;
 import io.pbft.replica.core.CoreEvent;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Input;
 import io.pbft.replica.core.Promise;
 import io.pbft.replica.core.Reservation;
-import io.pbft.replica.core.ResultRoom;
+import io.pbft.replica.core.ResultBudget;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -62,7 +62,7 @@ class ReplicaDriverTest {
         for (String operation : operations) {
             calls.add(new Effect.Call(1, Bytes.utf8(operation)));
         }
-        return new Effect.Execute(seq, 5_000 + seq, Digest.of(Bytes.utf8("seed")), calls, ResultRoom.UNBOUNDED);
+        return new Effect.Execute(seq, 5_000 + seq, Digest.of(Bytes.utf8("seed")), calls, ResultBudget.UNBOUNDED);
     }
 
     @Test
@@ -305,7 +305,7 @@ class ReplicaDriverTest {
     @Test
     void anOperationWhoseResultFindsNoRoomLeavesNoTrace() {
         Effect.Execute roomy = execute(1, "a", "b", "c");
-        ResultRoom room = new ResultRoom(100, 100, 100, 0, new TreeMap<>(Map.of(1, 20L)));
+        ResultBudget room = new ResultBudget(100, 100, 100, 0, new TreeMap<>(Map.of(1, 20L)));
         DriverBench bench = DriverBench.emitting(
                 machine((operation, state) -> {
                     state.put(operation.payload(), Bytes.EMPTY);
@@ -322,7 +322,7 @@ class ReplicaDriverTest {
     @Test
     void whatIsUndoneHasEmittedNothing() {
         Effect.Execute roomy = execute(1, "fine", "fail", "full");
-        ResultRoom room = new ResultRoom(100, 100, 100, 0, new TreeMap<>(Map.of(1, 20L)));
+        ResultBudget room = new ResultBudget(100, 100, 100, 0, new TreeMap<>(Map.of(1, 20L)));
         DriverBench bench = DriverBench.emitting(
                 machine((operation, state) -> {
                     state.emit(operation.payload(), Bytes.utf8("1"));

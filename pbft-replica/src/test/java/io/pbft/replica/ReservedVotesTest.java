@@ -3,8 +3,8 @@ package io.pbft.replica;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.crypto.Digest;
-import io.pbft.protocol.Prepare;
-import io.pbft.protocol.Vote;
+import io.pbft.protocol.message.Prepare;
+import io.pbft.protocol.message.Vote;
 import io.pbft.replica.core.Reservation;
 import org.junit.jupiter.api.Test;
 

@@ -4,16 +4,16 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
-import io.pbft.protocol.CheckpointCertificate;
-import io.pbft.protocol.Commit;
-import io.pbft.protocol.Message;
-import io.pbft.protocol.PrePrepare;
-import io.pbft.protocol.Prepare;
-import io.pbft.protocol.PreparedCertificate;
 import io.pbft.protocol.Statement;
+import io.pbft.protocol.message.CheckpointCertificate;
+import io.pbft.protocol.message.Commit;
+import io.pbft.protocol.message.Message;
+import io.pbft.protocol.message.PrePrepare;
+import io.pbft.protocol.message.Prepare;
+import io.pbft.protocol.message.PreparedCertificate;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Promise;
-import io.pbft.replica.core.ResultRoom;
+import io.pbft.replica.core.ResultBudget;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;
@@ -52,7 +52,7 @@ class SpentVotesTest {
     }
 
     private void executed(long seq) {
-        wanted.add(new Effect.Execute(seq, 1, DIGEST, List.of(), ResultRoom.UNBOUNDED));
+        wanted.add(new Effect.Execute(seq, 1, DIGEST, List.of(), ResultBudget.UNBOUNDED));
         bench.driver.handle(DriverBench.TICK);
     }
 

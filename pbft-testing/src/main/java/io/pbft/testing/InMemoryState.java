@@ -1,7 +1,7 @@
 package io.pbft.testing;
 
-import io.pbft.checkpoint.MemoryStateStore;
 import io.pbft.checkpoint.State;
+import io.pbft.checkpoint.store.MemoryStateStore;
 import io.pbft.crypto.Bytes;
 import io.pbft.replica.Operation;
 import io.pbft.replica.OperationView;

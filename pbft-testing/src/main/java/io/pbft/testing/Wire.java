@@ -1,10 +1,10 @@
 package io.pbft.testing;
 
-import io.pbft.protocol.Message;
 import io.pbft.protocol.NodeId;
-import io.pbft.protocol.Outline;
-import io.pbft.protocol.Proposal;
 import io.pbft.protocol.Sealer;
+import io.pbft.protocol.message.Message;
+import io.pbft.protocol.message.Outline;
+import io.pbft.protocol.message.Proposal;
 import io.pbft.replica.Outbox;
 import io.pbft.replica.core.Config;
 import io.pbft.replica.core.Core;

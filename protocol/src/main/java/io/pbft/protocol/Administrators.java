@@ -1,6 +1,7 @@
 package io.pbft.protocol;
 
 import io.pbft.crypto.PublicKey;
+import io.pbft.protocol.membership.Change;
 import java.util.List;
 
 /**
@@ -46,7 +47,7 @@ public record Administrators(int needed, List<PublicKey> keys, int configuration
     }
 
     /** Whether there are some, and enough of them stand under a change or a plan. Whether they signed it is another question. */
-    boolean approve(List<Change.Approval> approvals) {
+    public boolean approve(List<Change.Approval> approvals) {
         return exist()
                 && approvals.stream()
                                 .map(Change.Approval::by)

@@ -3,6 +3,8 @@ package io.pbft.protocol;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.PublicKey;
 import io.pbft.crypto.SignatureScheme;
+import io.pbft.protocol.membership.Plan;
+import io.pbft.protocol.wire.Addresses;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;

@@ -3,12 +3,13 @@ package io.pbft.protocol;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.ClusterConfig.ClientInfo;
 import io.pbft.protocol.ClusterConfig.ReplicaInfo;
+import io.pbft.protocol.codec.Codec;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 
 /** What must hold between the parts of a {@link ClusterConfig}. */
-final class ClusterConfigRules {
+public final class ClusterConfigRules {
     private static final int HOST_CHARS_MAX = 255;
 
     /** What the CHECKPOINTs in a NEW-VIEW take more where they name an era: 49 bytes for each of 21 times 21. */
@@ -47,7 +48,7 @@ final class ClusterConfigRules {
     }
 
     /** The replicas of a cluster whose members have changed: their numbers may have gaps. */
-    static void replicas(String file, List<ReplicaInfo> replicas) {
+    public static void replicas(String file, List<ReplicaInfo> replicas) {
         size(file, "replicas", replicas.size(), Limits.REPLICAS_MIN, Limits.REPLICAS_MAX);
         replicas(file, replicas, true, new TreeMap<>());
     }
@@ -128,7 +129,7 @@ final class ClusterConfigRules {
      *
      * @param changes whether CHECKPOINTs may name an era and its border
      */
-    static void frame(String file, Quorum quorum, ProtocolParameters parameters, boolean changes) {
+    public static void frame(String file, Quorum quorum, ProtocolParameters parameters, boolean changes) {
         int room = Limits.FRAME_BYTES_MAX - (changes ? ERAS_NAMED_BYTES : 0);
         long bytes = Codec.newViewBytesMax(quorum, parameters.window());
         if (bytes > room) {

@@ -1,6 +1,21 @@
 package io.pbft.protocol;
 
 import io.pbft.crypto.Digest;
+import io.pbft.protocol.membership.Members;
+import io.pbft.protocol.membership.Plan;
+import io.pbft.protocol.message.Checkpoint;
+import io.pbft.protocol.message.CheckpointCertificate;
+import io.pbft.protocol.message.Decision;
+import io.pbft.protocol.message.Message;
+import io.pbft.protocol.message.NewView;
+import io.pbft.protocol.message.Outline;
+import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.StableProof;
+import io.pbft.protocol.message.Status;
+import io.pbft.protocol.message.ViewChange;
+import io.pbft.protocol.message.Vote;
+import io.pbft.protocol.wire.WireWriter;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 

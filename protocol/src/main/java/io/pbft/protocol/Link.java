@@ -1,5 +1,9 @@
 package io.pbft.protocol;
 
+import io.pbft.protocol.membership.Plan;
+import io.pbft.protocol.message.CheckpointCertificate;
+import io.pbft.protocol.message.Message;
+
 /**
  * Proof of what follows after an {@link Era}: its members have come to the border, and this plan is in force from there
  * on. Whoever trusts one era so learns the next, and needs nobody's word for it.

@@ -22,7 +22,7 @@ public enum Rejection {
     NOT_ASCENDING,
     /** A vote in a certificate is for something else than the certificate. */
     VOTE_MISMATCH,
-    /** The checkpoint at 0 is not {@link CheckpointCertificate#GENESIS}. */
+    /** The checkpoint at 0 is not {@link io.pbft.protocol.message.CheckpointCertificate#GENESIS}. */
     BAD_GENESIS,
     /** Fields of a request contradict each other or lie outside their range. */
     BAD_REQUEST,

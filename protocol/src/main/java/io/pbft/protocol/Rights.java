@@ -1,6 +1,8 @@
 package io.pbft.protocol;
 
 import io.pbft.crypto.Bytes;
+import io.pbft.protocol.wire.WireReader;
+import io.pbft.protocol.wire.WireWriter;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -36,14 +38,14 @@ public record Rights(boolean readOnly, List<Bytes> prefixes) {
         return prefixes.isEmpty() || prefixes.stream().anyMatch(start::startsWith);
     }
 
-    void put(WireWriter out) {
+    public void put(WireWriter out) {
         out.bool(readOnly);
         out.u32(prefixes.size());
         prefixes.forEach(out::bytes);
     }
 
     /** @throws IllegalArgumentException when they are none */
-    static Rights read(WireReader in) {
+    public static Rights read(WireReader in) {
         boolean readOnly = in.bool("readOnly");
         int count = in.count("prefixes", PREFIXES_MAX, Integer.BYTES + 1);
         List<Bytes> prefixes = new ArrayList<>(count);

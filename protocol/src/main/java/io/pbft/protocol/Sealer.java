@@ -2,6 +2,14 @@ package io.pbft.protocol;
 
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.Signer;
+import io.pbft.protocol.codec.SigningPayload;
+import io.pbft.protocol.membership.Learners;
+import io.pbft.protocol.message.Batch;
+import io.pbft.protocol.message.NewView;
+import io.pbft.protocol.message.PrePrepare;
+import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.ViewChange;
 import java.util.ArrayList;
 import java.util.List;
 

@@ -1,6 +1,8 @@
 package io.pbft.protocol;
 
 import io.pbft.crypto.PublicKey;
+import io.pbft.protocol.message.Message;
+import io.pbft.protocol.message.Signed;
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -7,8 +7,39 @@ import io.pbft.crypto.MerkleTree;
 import io.pbft.crypto.PublicKey;
 import io.pbft.crypto.SignatureScheme;
 import io.pbft.protocol.NodeId.Kind;
-import io.pbft.protocol.Rules.Refused;
+import io.pbft.protocol.StatementValidator.Refused;
 import io.pbft.protocol.Verdict.Rejected;
+import io.pbft.protocol.codec.Codec;
+import io.pbft.protocol.codec.SigningPayload;
+import io.pbft.protocol.membership.AdminOperation;
+import io.pbft.protocol.membership.Learners;
+import io.pbft.protocol.message.Batch;
+import io.pbft.protocol.message.BatchBody;
+import io.pbft.protocol.message.BatchFetch;
+import io.pbft.protocol.message.CheckpointCertificate;
+import io.pbft.protocol.message.CommitCertificate;
+import io.pbft.protocol.message.Decision;
+import io.pbft.protocol.message.Message;
+import io.pbft.protocol.message.NewView;
+import io.pbft.protocol.message.Notice;
+import io.pbft.protocol.message.Outline;
+import io.pbft.protocol.message.PreparedCertificate;
+import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.StableProof;
+import io.pbft.protocol.message.StateFetch;
+import io.pbft.protocol.message.StateNodes;
+import io.pbft.protocol.message.Status;
+import io.pbft.protocol.message.ViewChange;
+import io.pbft.protocol.message.client.Events;
+import io.pbft.protocol.message.client.Follow;
+import io.pbft.protocol.message.client.ReadReply;
+import io.pbft.protocol.message.client.ReadRequest;
+import io.pbft.protocol.message.client.Reply;
+import io.pbft.protocol.message.client.ReplyFetch;
+import io.pbft.protocol.message.client.Request;
+import io.pbft.protocol.message.client.Spread;
+import io.pbft.protocol.wire.MalformedMessage;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
@@ -23,7 +54,7 @@ import org.jspecify.annotations.Nullable;
  * <p>It holds no protocol state: whether a valid message is of use now is for the core.
  *
  * <p>The order of the checks bounds what a hostile peer can make a replica spend: first the sender's kind and
- * everything that {@link Rules} can see without hashing, over the whole message; then the outermost signature, so
+ * everything that {@link StatementValidator} can see without hashing, over the whole message; then the outermost signature, so
  * that whoever makes us check a thousand nested ones has signed for it; then digests, and last the nested signatures.
  * Signatures that were found valid before are not checked again while the cache remembers them.
  *
@@ -33,7 +64,7 @@ public final class Verifier {
     private final VerifierContext context;
 
     private final Clients clients;
-    private final Rules rules;
+    private final StatementValidator rules;
     private final SignatureScheme scheme;
     private final SignatureCache cache;
 
@@ -48,11 +79,11 @@ public final class Verifier {
      */
     private record Clients(
             ClientKeys taken, ClientKeys ordered, Optional<ClientKeys> unnamed, boolean inState, boolean known) {
-        Rules.Keys keys() {
+        StatementValidator.Keys keys() {
             if (!inState) {
-                return Rules.Keys.NEVER;
+                return StatementValidator.Keys.NEVER;
             }
-            return known || unnamed.isPresent() ? Rules.Keys.PERHAPS : Rules.Keys.ALWAYS;
+            return known || unnamed.isPresent() ? StatementValidator.Keys.PERHAPS : StatementValidator.Keys.ALWAYS;
         }
 
         boolean has(int client) {
@@ -74,7 +105,7 @@ public final class Verifier {
     private Verifier(VerifierContext context, Clients clients, SignatureScheme scheme, SignatureCache cache) {
         this.context = context;
         this.clients = clients;
-        this.rules = new Rules(context, clients::has, clients.keys());
+        this.rules = new StatementValidator(context, clients::has, clients.keys());
         this.scheme = scheme;
         this.cache = cache;
     }

@@ -6,6 +6,17 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.Ed25519;
+import io.pbft.protocol.codec.Codec;
+import io.pbft.protocol.message.Batch;
+import io.pbft.protocol.message.Checkpoint;
+import io.pbft.protocol.message.Commit;
+import io.pbft.protocol.message.Message;
+import io.pbft.protocol.message.NewView;
+import io.pbft.protocol.message.PrePrepare;
+import io.pbft.protocol.message.Prepare;
+import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.ViewChange;
+import io.pbft.protocol.message.client.Request;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 

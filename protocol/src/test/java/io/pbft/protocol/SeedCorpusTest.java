@@ -2,6 +2,7 @@ package io.pbft.protocol;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.pbft.protocol.codec.Codec;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -2,7 +2,7 @@ package io.pbft.simulator;
 
 import io.pbft.protocol.ProtocolParameters;
 import io.pbft.replica.core.Config;
-import io.pbft.replica.core.Terms;
+import io.pbft.replica.core.ExecutionParameters;
 import io.pbft.simulator.check.Probes;
 import io.pbft.simulator.node.AdministratorNode;
 import io.pbft.simulator.node.ClientNode;
@@ -174,7 +174,7 @@ final class FaultSchedule {
         tell(fault, "world");
         long after = 0;
         for (ReplicaNode replica : replicas) {
-            List<Terms> terms = replica.config().terms();
+            List<ExecutionParameters> terms = replica.config().terms();
             after = Math.max(after, terms.get(terms.size() - 1).after() + 1);
             // What stands on a spoilt disk cannot be read, and its replica does not start again.
             after = Math.max(after, replica.correct() ? replica.reached() : 0);
@@ -189,9 +189,9 @@ final class FaultSchedule {
         int registered = settings.getOrDefault(NodeFault.CLIENTS, config.clients());
         settings.remove(NodeFault.CLIENTS);
         ProtocolParameters parameters = ParameterFields.with(config.parameters(), settings);
-        List<Terms> terms = new ArrayList<>(config.terms());
+        List<ExecutionParameters> terms = new ArrayList<>(config.terms());
         boolean inState = config.founders().needed() > 0;
-        Terms next = Terms.of(after, inState ? 0 : registered, parameters);
+        ExecutionParameters next = ExecutionParameters.of(after, inState ? 0 : registered, parameters);
         if (!terms.get(terms.size() - 1).sameAs(next)) {
             terms.add(next);
         }

@@ -1,6 +1,6 @@
 package io.pbft.simulator;
 
-import io.pbft.protocol.AdminResult;
+import io.pbft.protocol.membership.AdminResult;
 import io.pbft.replica.core.Config;
 import io.pbft.simulator.node.AdministratorNode;
 import io.pbft.simulator.node.NodeKey;

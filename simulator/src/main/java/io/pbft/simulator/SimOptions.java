@@ -3,7 +3,7 @@ package io.pbft.simulator;
 import io.pbft.protocol.MessageType;
 import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.Quorum;
-import io.pbft.replica.core.Founders;
+import io.pbft.replica.core.GenesisRegistry;
 import io.pbft.simulator.world.Cut;
 import io.pbft.simulator.world.Partition;
 import io.pbft.simulator.world.Topology;
@@ -27,7 +27,7 @@ import java.util.TreeSet;
  * @param byzantine the behaviours of each Byzantine replica, and {@code byzantineClients} of each Byzantine client
  * @param atLeastAdministrators see {@link #administrators}
  * @param administratorsAfter the sequence number up to which the cluster is one of version 1, where it has administrators;
- *     {@link Founders#NOT_YET}: until the first of them asks
+ *     {@link GenesisRegistry#NOT_YET}: until the first of them asks
  * @param faults what is done to single replicas, in the order in which it was given
  * @param codec whether every message goes through the real encoding; {@code flip} is the probability with which a byte
  *     of it is spoilt on the way

@@ -3,7 +3,7 @@ package io.pbft.simulator;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.MessageType;
 import io.pbft.protocol.ProtocolParameters;
-import io.pbft.replica.core.Founders;
+import io.pbft.replica.core.GenesisRegistry;
 import io.pbft.simulator.world.Cut;
 import io.pbft.simulator.world.Partition;
 import io.pbft.simulator.world.Topology;
@@ -141,7 +141,7 @@ final class SimOptionsParser {
             case "--administrators" -> options.administrators = OptionText.number(name, value, 0, ADMINISTRATORS_MAX);
             case "--administrators-after" ->
                 options.administratorsAfter =
-                        value.equals(ASKED) ? Founders.NOT_YET : OptionText.number(name, value, 0, OPS_MAX);
+                        value.equals(ASKED) ? GenesisRegistry.NOT_YET : OptionText.number(name, value, 0, OPS_MAX);
             case "--ops" -> options.ops = OptionText.number(name, value, 0, OPS_MAX);
             case "--workload" -> options.workload = word(name, value, Workload.values());
             case "--think" -> options.thinkMicros = OptionText.micros(name, value);
@@ -323,7 +323,7 @@ final class SimOptionsParser {
         words.addUnless("--administrators", options.atLeastAdministrators(), defaults.atLeastAdministrators());
         words.addUnless(
                 "--administrators-after",
-                options.administratorsAfter() == Founders.NOT_YET ? ASKED : options.administratorsAfter(),
+                options.administratorsAfter() == GenesisRegistry.NOT_YET ? ASKED : options.administratorsAfter(),
                 defaults.administratorsAfter());
         words.addUnless("--ops", options.ops(), defaults.ops());
         words.addUnless("--workload", word(options.workload()), word(defaults.workload()));

@@ -1,7 +1,7 @@
 package io.pbft.simulator;
 
 import io.pbft.protocol.MessageType;
-import io.pbft.replica.core.Founders;
+import io.pbft.replica.core.GenesisRegistry;
 import io.pbft.simulator.world.Cut;
 import io.pbft.simulator.world.Fault;
 import io.pbft.simulator.world.FaultPlan;
@@ -234,7 +234,7 @@ public final class Swarm {
         }
         if (chance(25)) {
             long after = between(1, options.parameters.window());
-            options.administratorsAfter = after % 2 == 0 ? after : Founders.NOT_YET;
+            options.administratorsAfter = after % 2 == 0 ? after : GenesisRegistry.NOT_YET;
         }
         SimOptions drawn = options.build();
         SortedSet<Integer> all = new TreeSet<>(drawn.faulty());

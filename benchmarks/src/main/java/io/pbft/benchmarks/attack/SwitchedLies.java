@@ -1,10 +1,10 @@
 package io.pbft.benchmarks.attack;
 
-import io.pbft.protocol.Message;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Sealer;
-import io.pbft.protocol.Signed;
-import io.pbft.protocol.Vote;
+import io.pbft.protocol.message.Message;
+import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.Vote;
 import io.pbft.replica.Outbox;
 import io.pbft.replica.core.Config;
 import io.pbft.replica.core.Core;

@@ -1,11 +1,11 @@
 package io.pbft.benchmarks.micro;
 
 import io.pbft.crypto.Digest;
-import io.pbft.protocol.Batch;
-import io.pbft.protocol.Codec;
-import io.pbft.protocol.Message;
-import io.pbft.protocol.Proposal;
-import io.pbft.protocol.Signed;
+import io.pbft.protocol.codec.Codec;
+import io.pbft.protocol.message.Batch;
+import io.pbft.protocol.message.Message;
+import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.Signed;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
@@ -36,7 +36,7 @@ public class CodecBench {
     @Setup
     public void setUp() {
         Cluster cluster = new Cluster(true);
-        List<Signed<io.pbft.protocol.Request>> signed = new ArrayList<>();
+        List<Signed<io.pbft.protocol.message.client.Request>> signed = new ArrayList<>();
         for (int i = 0; i < requests; i++) {
             signed.add(cluster.request(1 + (long) i * OPERATIONS, OPERATIONS / requests)
                     .message());

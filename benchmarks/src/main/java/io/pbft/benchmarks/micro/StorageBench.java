@@ -1,8 +1,8 @@
 package io.pbft.benchmarks.micro;
 
-import io.pbft.checkpoint.JournalEntry;
-import io.pbft.checkpoint.LmdbStateStore;
-import io.pbft.checkpoint.SegmentJournal;
+import io.pbft.checkpoint.durable.LmdbStateStore;
+import io.pbft.checkpoint.journal.JournalEntry;
+import io.pbft.checkpoint.journal.SegmentJournal;
 import io.pbft.crypto.Bytes;
 import java.io.IOException;
 import java.nio.ByteBuffer;

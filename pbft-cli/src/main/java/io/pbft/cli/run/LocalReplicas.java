@@ -2,8 +2,8 @@ package io.pbft.cli.run;
 
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Limits;
-import io.pbft.replica.server.AdminEndpoint;
 import io.pbft.replica.server.ReplicaFolder;
+import io.pbft.replica.server.admin.AdminEndpoint;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.Proxy;

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.pbft.cli.CommandNames;
 import io.pbft.protocol.MessageType;
 import io.pbft.protocol.ProtocolParameters;
-import io.pbft.replica.server.Finding;
+import io.pbft.replica.server.doctor.Finding;
 import io.pbft.simulator.BehaviourSpec;
 import java.lang.reflect.Constructor;
 import java.lang.reflect.InvocationTargetException;

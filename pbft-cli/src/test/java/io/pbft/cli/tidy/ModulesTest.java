@@ -112,31 +112,6 @@ class ModulesTest {
                 .isEqualTo(first(revision, REPOSITORY.files().get("pom.xml")));
     }
 
-    /** The compiler checks each comment. This test also generates the pages, as {@code mvn install} does. */
-    @Test
-    @Tag("slow")
-    void theJavadocOfTheLibrariesBuildsWithoutAWarning(@TempDir Path pages) {
-        List<String> arguments = new ArrayList<>(List.of(
-                "-quiet",
-                "-Xdoclint:all,-missing",
-                "-Werror",
-                "-cp",
-                System.getProperty("java.class.path"),
-                "-d",
-                pages.toString()));
-        for (String folder : LIBRARIES) {
-            main(folder)
-                    .forEach(source -> arguments.add(
-                            REPOSITORY.root().resolve(source.path()).toString()));
-        }
-        ByteArrayOutputStream said = new ByteArrayOutputStream();
-        PrintStream out = new PrintStream(said, true, StandardCharsets.UTF_8);
-        int code = ToolProvider.findFirst("javadoc").orElseThrow().run(out, out, arguments.toArray(String[]::new));
-        assertThat(said.toString(StandardCharsets.UTF_8)).isEmpty();
-        assertThat(code).isZero();
-        assertThat(pages.resolve("io/pbft/client/PbftClient.html")).isNotEmptyFile();
-    }
-
     private static List<Source> main(String folder) {
         return REPOSITORY.sources().stream()
                 .filter(source -> source.path().startsWith(folder + "/src/main/java/"))

@@ -4,7 +4,7 @@ import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.ReplyLeaf;
 import io.pbft.protocol.ReplyRoot;
-import io.pbft.protocol.Signed;
+import io.pbft.protocol.message.Signed;
 import java.util.List;
 
 /**

@@ -2,11 +2,11 @@ package io.pbft.client.core;
 
 import io.pbft.protocol.Administrators;
 import io.pbft.protocol.Limits;
-import io.pbft.protocol.Members;
 import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.Quorum;
 import io.pbft.protocol.Range;
-import io.pbft.protocol.Request;
+import io.pbft.protocol.membership.Members;
+import io.pbft.protocol.message.client.Request;
 
 /**
  * Which client this is, of which cluster, and its limits. Times are in ticks.

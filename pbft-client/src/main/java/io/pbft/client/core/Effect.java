@@ -1,11 +1,11 @@
 package io.pbft.client.core;
 
 import io.pbft.protocol.Emitted;
-import io.pbft.protocol.Events;
-import io.pbft.protocol.Message;
 import io.pbft.protocol.Outcome;
 import io.pbft.protocol.Place;
-import io.pbft.protocol.Request;
+import io.pbft.protocol.message.Message;
+import io.pbft.protocol.message.client.Events;
+import io.pbft.protocol.message.client.Request;
 import java.util.List;
 
 /** What a client's core wants done. The driver carries effects out in the order in which the core emitted them. */
@@ -20,7 +20,7 @@ public sealed interface Effect {
         }
     }
 
-    /** The same as a {@link io.pbft.protocol.Spread}, the first time that a request is sent. */
+    /** The same as a {@link io.pbft.protocol.message.client.Spread}, the first time that a request is sent. */
     record SpreadRequest(List<Integer> to, Request request) implements Effect {
         public SpreadRequest {
             to = List.copyOf(to);

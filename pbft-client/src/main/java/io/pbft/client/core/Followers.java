@@ -1,6 +1,6 @@
 package io.pbft.client.core;
 
-import io.pbft.protocol.Events;
+import io.pbft.protocol.message.client.Events;
 import java.util.List;
 import java.util.Optional;
 import java.util.TreeMap;

@@ -1,10 +1,10 @@
 package io.pbft.client.core;
 
 import io.pbft.crypto.Bytes;
-import io.pbft.protocol.Events;
-import io.pbft.protocol.Follow;
 import io.pbft.protocol.Place;
 import io.pbft.protocol.Quorum;
+import io.pbft.protocol.message.client.Events;
+import io.pbft.protocol.message.client.Follow;
 import java.util.Arrays;
 import java.util.Optional;
 import java.util.function.Supplier;

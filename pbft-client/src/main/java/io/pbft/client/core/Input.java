@@ -1,10 +1,10 @@
 package io.pbft.client.core;
 
 import io.pbft.crypto.Bytes;
-import io.pbft.protocol.Members;
 import io.pbft.protocol.Place;
 import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.Verified;
+import io.pbft.protocol.membership.Members;
 
 /** Everything that the core of a client learns. */
 public sealed interface Input {

@@ -1,7 +1,7 @@
 package io.pbft.client.core;
 
 import io.pbft.crypto.Bytes;
-import io.pbft.protocol.Request;
+import io.pbft.protocol.message.client.Request;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;

@@ -1,9 +1,9 @@
 package io.pbft.client.core;
 
 import io.pbft.crypto.Bytes;
-import io.pbft.protocol.Members;
 import io.pbft.protocol.Quorum;
-import io.pbft.protocol.ReadReply;
+import io.pbft.protocol.membership.Members;
+import io.pbft.protocol.message.client.ReadReply;
 import java.util.Arrays;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;

@@ -1,8 +1,8 @@
 package io.pbft.client.core;
 
 import io.pbft.crypto.Bytes;
-import io.pbft.protocol.ReadReply;
-import io.pbft.protocol.ReadRequest;
+import io.pbft.protocol.message.client.ReadReply;
+import io.pbft.protocol.message.client.ReadRequest;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;

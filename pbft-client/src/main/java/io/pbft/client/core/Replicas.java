@@ -1,7 +1,7 @@
 package io.pbft.client.core;
 
-import io.pbft.protocol.Members;
 import io.pbft.protocol.Quorum;
+import io.pbft.protocol.membership.Members;
 import java.util.ArrayList;
 import java.util.List;
 

@@ -1,6 +1,6 @@
 package io.pbft.client.core;
 
-import io.pbft.protocol.Request;
+import io.pbft.protocol.message.client.Request;
 
 /** A request in flight: operations that share one signature, and when it is sent again. NOT thread-safe. */
 final class RequestInFlight {

@@ -1,6 +1,6 @@
 package io.pbft.client.core;
 
-import io.pbft.protocol.ReplyFetch;
+import io.pbft.protocol.message.client.ReplyFetch;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.TreeMap;

@@ -1,11 +1,11 @@
 package io.pbft.client.core;
 
 import io.pbft.protocol.Outcome;
-import io.pbft.protocol.Refusal;
-import io.pbft.protocol.Reply;
 import io.pbft.protocol.ReplyLeaf;
 import io.pbft.protocol.ReplyRoot;
-import io.pbft.protocol.Signed;
+import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.client.Refusal;
+import io.pbft.protocol.message.client.Reply;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 

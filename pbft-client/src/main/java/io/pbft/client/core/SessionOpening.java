@@ -2,11 +2,11 @@ package io.pbft.client.core;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
-import io.pbft.protocol.Reply;
 import io.pbft.protocol.ReplyLeaf;
 import io.pbft.protocol.ReplyRoot;
-import io.pbft.protocol.Request;
-import io.pbft.protocol.Signed;
+import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.client.Reply;
+import io.pbft.protocol.message.client.Request;
 import java.util.List;
 import java.util.Optional;
 

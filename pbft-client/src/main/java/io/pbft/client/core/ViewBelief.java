@@ -1,6 +1,6 @@
 package io.pbft.client.core;
 
-import io.pbft.protocol.Members;
+import io.pbft.protocol.membership.Members;
 import java.util.Arrays;
 
 /**

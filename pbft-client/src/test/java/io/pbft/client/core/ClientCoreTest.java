@@ -11,19 +11,19 @@ import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.Administrators;
 import io.pbft.protocol.Limits;
-import io.pbft.protocol.Members;
-import io.pbft.protocol.Message;
 import io.pbft.protocol.Outcome;
 import io.pbft.protocol.ProtocolParameters;
-import io.pbft.protocol.ReadReply;
-import io.pbft.protocol.ReadRequest;
-import io.pbft.protocol.Refusal;
-import io.pbft.protocol.Reply;
-import io.pbft.protocol.ReplyFetch;
 import io.pbft.protocol.ReplyLeaf;
-import io.pbft.protocol.Request;
-import io.pbft.protocol.Status;
 import io.pbft.protocol.Verdict;
+import io.pbft.protocol.membership.Members;
+import io.pbft.protocol.message.Message;
+import io.pbft.protocol.message.Status;
+import io.pbft.protocol.message.client.ReadReply;
+import io.pbft.protocol.message.client.ReadRequest;
+import io.pbft.protocol.message.client.Refusal;
+import io.pbft.protocol.message.client.Reply;
+import io.pbft.protocol.message.client.ReplyFetch;
+import io.pbft.protocol.message.client.Request;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -349,7 +349,7 @@ class ClientCoreTest {
 
         Reply ofAnotherCluster = new TestCluster(4, "another cluster").reply(1, 0, request, 7, MACHINE, true);
         Reply inAnothersName = new Reply(
-                new io.pbft.protocol.Signed<>(
+                new io.pbft.protocol.message.Signed<>(
                         new io.pbft.protocol.ReplyRoot(
                                 0,
                                 good.root().statement().root(),

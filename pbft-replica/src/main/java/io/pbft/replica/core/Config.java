@@ -11,7 +11,7 @@ import java.util.List;
 /**
  * Which replica this is, of how many, with which parameters, and how many clients are registered.
  *
- * @param self a member of the era, or one that is to join: {@link Learner}
+ * @param self a member of the era, or one that is to join: {@link io.pbft.replica.core.engine.Learner}
  * @param terms what it executes under, in ascending order: the first from the beginning on
  * @param founders who is registered in the state at first
  * @param era the era that it is in: who votes, and from where on
@@ -22,8 +22,8 @@ public record Config(
         Quorum quorum,
         int clients,
         ProtocolParameters parameters,
-        List<Terms> terms,
-        Founders founders,
+        List<ExecutionParameters> terms,
+        GenesisRegistry founders,
         Era era,
         List<Link> links) {
     public Config {
@@ -35,7 +35,7 @@ public record Config(
         links = List.copyOf(links);
         terms = List.copyOf(terms);
         long previous = -1;
-        for (Terms next : terms) {
+        for (ExecutionParameters next : terms) {
             if (next.after() <= previous || (previous < 0 && next.after() != 0)) {
                 throw new IllegalArgumentException("terms after " + next.after() + " behind those after " + previous);
             }
@@ -48,7 +48,12 @@ public record Config(
 
     /** One in the era with which its cluster began. */
     public Config(
-            int self, Quorum quorum, int clients, ProtocolParameters parameters, List<Terms> terms, Founders founders) {
+            int self,
+            Quorum quorum,
+            int clients,
+            ProtocolParameters parameters,
+            List<ExecutionParameters> terms,
+            GenesisRegistry founders) {
         this(self, quorum, clients, parameters, terms, founders, Era.first(Digest.ZERO, quorum.replicas()), List.of());
     }
 
@@ -58,19 +63,26 @@ public record Config(
     }
 
     /** The first checkpoint that is not below {@code seq}. */
-    long checkpointFrom(long seq) {
+    public long checkpointFrom(long seq) {
         long interval = parameters.checkpointInterval();
         long behind = seq - era.base().seq();
         return era.base().seq() + (behind / interval + (behind % interval == 0 ? 0 : 1)) * interval;
     }
 
     /** One whose clients do not stand in the state. */
-    public Config(int self, Quorum quorum, int clients, ProtocolParameters parameters, List<Terms> terms) {
-        this(self, quorum, clients, parameters, terms, Founders.NONE);
+    public Config(
+            int self, Quorum quorum, int clients, ProtocolParameters parameters, List<ExecutionParameters> terms) {
+        this(self, quorum, clients, parameters, terms, GenesisRegistry.NONE);
     }
 
     /** One that executes under these parameters from the beginning on. */
     public Config(int self, Quorum quorum, int clients, ProtocolParameters parameters) {
-        this(self, quorum, clients, parameters, List.of(Terms.of(0, clients, parameters)), Founders.NONE);
+        this(
+                self,
+                quorum,
+                clients,
+                parameters,
+                List.of(ExecutionParameters.of(0, clients, parameters)),
+                GenesisRegistry.NONE);
     }
 }

@@ -1,8 +1,8 @@
 package io.pbft.replica.core;
 
-import io.pbft.protocol.Request;
 import io.pbft.protocol.Rights;
-import io.pbft.protocol.Signed;
+import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.client.Request;
 import java.util.List;
 import java.util.Optional;
 

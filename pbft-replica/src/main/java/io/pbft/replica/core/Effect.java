@@ -3,16 +3,16 @@ package io.pbft.replica.core;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.PublicKey;
-import io.pbft.protocol.CheckpointCertificate;
 import io.pbft.protocol.Link;
-import io.pbft.protocol.Message;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Outcome;
-import io.pbft.protocol.Proposal;
-import io.pbft.protocol.Request;
 import io.pbft.protocol.Rights;
-import io.pbft.protocol.Signed;
-import io.pbft.protocol.Succession;
+import io.pbft.protocol.membership.Succession;
+import io.pbft.protocol.message.CheckpointCertificate;
+import io.pbft.protocol.message.Message;
+import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.client.Request;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -34,7 +34,7 @@ public sealed interface Effect {
      * sequence number, without gaps, once each. An operation whose result finds no {@code room} leaves no trace in
      * the state, and its outcome is {@link Outcome#RESULTS_FULL}.
      */
-    record Execute(long seq, long timeMillis, Digest seed, List<Call> calls, ResultRoom room) implements Effect {
+    record Execute(long seq, long timeMillis, Digest seed, List<Call> calls, ResultBudget room) implements Effect {
         public Execute {
             calls = List.copyOf(calls);
         }
@@ -50,7 +50,7 @@ public sealed interface Effect {
     /** Has a proposal that was put together here verified and received, as if {@code from} had sent it so. */
     record Verify(NodeId from, Proposal proposal) implements Effect {}
 
-    /** Signs a request of one's own and sends it to all replicas: {@link Learner} has nothing else to say. */
+    /** Signs a request of one's own and sends it to all replicas: {@link io.pbft.replica.core.engine.Learner} has nothing else to say. */
     record Ask(Request request) implements Effect {}
 
     /** Signs one tree over these answers and sends each client its part. */
@@ -72,7 +72,7 @@ public sealed interface Effect {
             Bytes result,
             boolean full) {}
 
-    /** Runs a query on the state as it is now, and sends the {@link io.pbft.protocol.ReadReply}. */
+    /** Runs a query on the state as it is now, and sends the {@link io.pbft.protocol.message.client.ReadReply}. */
     record Query(int client, long nonce, long seq, long timeMillis, boolean full, Bytes operation, Rights rights)
             implements Effect {
         public Query(int client, long nonce, long seq, long timeMillis, boolean full, Bytes operation) {
@@ -96,7 +96,7 @@ public sealed interface Effect {
     /**
      * Takes the checkpoint of the state as it is now, after {@code seq}, and answers with {@link Input.SnapshotTaken}.
      *
-     * @param systemChanges see {@link io.pbft.checkpoint.StateStore#checkpoint}
+     * @param systemChanges see {@link io.pbft.checkpoint.store.StateStore#checkpoint}
      */
     record TakeSnapshot(long seq, Map<Bytes, Optional<Bytes>> systemChanges) implements Effect {
         public TakeSnapshot {

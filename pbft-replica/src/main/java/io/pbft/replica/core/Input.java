@@ -33,13 +33,13 @@ public sealed interface Input {
 
     /**
      * Somebody outside waits for a stable checkpoint at {@code seq} or beyond, such as a backup. Changes nothing but when the
-     * next one comes: see {@link Padding}.
+     * next one comes: see {@link io.pbft.replica.core.checkpoint.IdleCheckpointTrigger}.
      */
     record CheckpointAwaited(long seq) implements Input {}
 
     /**
      * The process is told to end. Binds nobody: it may end before anything came of this, or go on for long. See
-     * {@link ViewChanger#stopping}.
+     * {@link io.pbft.replica.core.viewchange.ViewChanger#stopping}.
      */
     record Stopping() implements Input {}
 

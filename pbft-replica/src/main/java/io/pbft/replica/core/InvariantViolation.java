@@ -9,19 +9,19 @@ import org.jspecify.annotations.Nullable;
 public final class InvariantViolation extends RuntimeException {
     private static final long serialVersionUID = 1L;
 
-    InvariantViolation(String message) {
+    public InvariantViolation(String message) {
         super(message);
     }
 
     /** {@code value}, which the invariant says is there. */
-    static <T> T present(@Nullable T value, String invariant) {
+    public static <T> T present(@Nullable T value, String invariant) {
         if (value == null) {
             throw new InvariantViolation(invariant);
         }
         return value;
     }
 
-    static void check(boolean holds, String invariant) {
+    public static void check(boolean holds, String invariant) {
         if (!holds) {
             throw new InvariantViolation(invariant);
         }

@@ -1,10 +1,10 @@
 package io.pbft.replica.core;
 
 import io.pbft.crypto.Digest;
-import io.pbft.protocol.CheckpointCertificate;
-import io.pbft.protocol.PreparedCertificate;
-import io.pbft.protocol.Signed;
-import io.pbft.protocol.ViewChange;
+import io.pbft.protocol.message.CheckpointCertificate;
+import io.pbft.protocol.message.PreparedCertificate;
+import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.ViewChange;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.TreeMap;
@@ -21,12 +21,12 @@ import java.util.TreeMap;
  * @param stable the checkpoint at min-s
  * @param digests digest i is for sequence number min-s + 1 + i
  */
-record NewViewPlan(CheckpointCertificate stable, List<Digest> digests) {
-    NewViewPlan {
+public record NewViewPlan(CheckpointCertificate stable, List<Digest> digests) {
+    public NewViewPlan {
         digests = List.copyOf(digests);
     }
 
-    static NewViewPlan of(List<Signed<ViewChange>> viewChanges, Digest nullDigest) {
+    public static NewViewPlan of(List<Signed<ViewChange>> viewChanges, Digest nullDigest) {
         CheckpointCertificate stable = CheckpointCertificate.GENESIS;
         for (Signed<ViewChange> viewChange : viewChanges) {
             CheckpointCertificate proven = viewChange.statement().stable();
@@ -57,17 +57,17 @@ record NewViewPlan(CheckpointCertificate stable, List<Digest> digests) {
     }
 
     /** min-s. */
-    long minSeq() {
+    public long minSeq() {
         return stable.seq();
     }
 
     /** max-s; min-s where nothing is proposed again. */
-    long maxSeq() {
+    public long maxSeq() {
         return stable.seq() + digests.size();
     }
 
     /** The digest that the new view proposes for {@code seq}, above min-s and up to max-s. */
-    Digest digest(long seq) {
+    public Digest digest(long seq) {
         return digests.get((int) (seq - stable.seq() - 1));
     }
 }

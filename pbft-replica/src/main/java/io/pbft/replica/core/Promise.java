@@ -1,16 +1,16 @@
 package io.pbft.replica.core;
 
 import io.pbft.crypto.Digest;
-import io.pbft.protocol.Batch;
-import io.pbft.protocol.Checkpoint;
-import io.pbft.protocol.Commit;
-import io.pbft.protocol.NewView;
-import io.pbft.protocol.PrePrepare;
-import io.pbft.protocol.Prepare;
-import io.pbft.protocol.PreparedCertificate;
-import io.pbft.protocol.Proposal;
-import io.pbft.protocol.Signed;
-import io.pbft.protocol.ViewChange;
+import io.pbft.protocol.message.Batch;
+import io.pbft.protocol.message.Checkpoint;
+import io.pbft.protocol.message.Commit;
+import io.pbft.protocol.message.NewView;
+import io.pbft.protocol.message.PrePrepare;
+import io.pbft.protocol.message.Prepare;
+import io.pbft.protocol.message.PreparedCertificate;
+import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.ViewChange;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;

@@ -13,7 +13,7 @@ import java.util.Optional;
  * @param logSlots sequence numbers of the window about which something is held
  * @param queued requests that wait to be proposed or to be executed
  * @param answers answers that are kept for clients to ask for again
- * @param resultBytes the bytes of the results in them; those that count nothing left out ({@link ResultRoom})
+ * @param resultBytes the bytes of the results in them; those that count nothing left out ({@link ResultBudget})
  * @param ignored messages that changed nothing, by reason
  * @param timer the timer that runs; none where there is nothing to wait for
  * @param concerns what costs the cluster a vote, or will

@@ -14,7 +14,7 @@ import java.nio.file.StandardOpenOption;
  * Small files that say something, some by being there alone. What the methods do is durable on return, also on a thread that is
  * interrupted: whoever embeds a replica may do that, and it says nothing about the disk.
  */
-final class DurableFile {
+public final class DurableFile {
     private interface Work {
         void run() throws IOException;
     }
@@ -50,7 +50,7 @@ final class DurableFile {
      *
      * @throws StorageFailure when it cannot be made durable
      */
-    static void make(Path file) {
+    public static void make(Path file) {
         toItsEnd(file, "written", () -> {
             Path folder = file.toAbsolutePath().resolveSibling("");
             if (!Files.isDirectory(folder)) {
@@ -69,7 +69,7 @@ final class DurableFile {
      *
      * @throws StorageFailure when it cannot be made durable
      */
-    static void write(Path file, byte[] content) {
+    public static void write(Path file, byte[] content) {
         toItsEnd(file, "written", () -> {
             replace(file, content);
             forceFolder(file);
@@ -99,7 +99,7 @@ final class DurableFile {
     }
 
     /** @throws StorageFailure when it cannot be deleted */
-    static void delete(Path file) {
+    public static void delete(Path file) {
         boolean[] deleted = new boolean[1];
         toItsEnd(file, "removed", () -> {
             deleted[0] |= Files.deleteIfExists(file);

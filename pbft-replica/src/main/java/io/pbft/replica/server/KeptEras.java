@@ -4,9 +4,9 @@ import io.pbft.checkpoint.StorageFailure;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Ed25519;
 import io.pbft.protocol.ClusterConfig;
-import io.pbft.protocol.Codec;
 import io.pbft.protocol.Link;
-import io.pbft.protocol.MalformedMessage;
+import io.pbft.protocol.codec.Codec;
+import io.pbft.protocol.wire.MalformedMessage;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -25,15 +25,15 @@ import java.util.stream.Stream;
  *   cluster.era.json   the configuration of the newest era
  * </pre>
  */
-final class KeptEras {
+public final class KeptEras {
     private final ReplicaFolder folder;
 
-    KeptEras(ReplicaFolder folder) {
+    public KeptEras(ReplicaFolder folder) {
         this.folder = folder;
     }
 
     /** Of {@code file} and what is kept the one of the later era. Clients and administrators are those of {@code file}. */
-    ClusterConfig newest(ClusterConfig file) {
+    public ClusterConfig newest(ClusterConfig file) {
         if (!Files.exists(folder.eraCluster())) {
             return file;
         }
@@ -50,7 +50,7 @@ final class KeptEras {
     }
 
     /** What the era of {@code cluster} began with, as far as it is known here; otherwise {@code cluster} has it. */
-    ClusterConfig begun(ClusterConfig cluster) {
+    public ClusterConfig begun(ClusterConfig cluster) {
         if (!Files.exists(folder.eraCluster())) {
             return cluster;
         }
@@ -59,7 +59,7 @@ final class KeptEras {
     }
 
     /** From the return on this replica belongs to the era that {@code link} leads to. */
-    void keep(Link link, ClusterConfig next) {
+    public void keep(Link link, ClusterConfig next) {
         // Others have the link too: what a crash may take from here is missed by nobody.
         DurableFile.write(
                 folder.link(next.era().number()),
@@ -73,7 +73,7 @@ final class KeptEras {
      *
      * @throws StorageFailure when one cannot be read
      */
-    List<Link> links(long newest) {
+    public List<Link> links(long newest) {
         List<Link> links = new ArrayList<>();
         for (long number = 1; number <= newest; number++) {
             link(number).ifPresent(links::add);
@@ -82,7 +82,7 @@ final class KeptEras {
     }
 
     /** Those behind {@code era} up to the first that is missing, each read when it is asked for. */
-    Iterable<Link> linksBehind(long era, long newest) {
+    public Iterable<Link> linksBehind(long era, long newest) {
         return () -> Stream.iterate(era + 1, number -> number <= newest, number -> number + 1)
                 .map(this::link)
                 .takeWhile(Optional::isPresent)

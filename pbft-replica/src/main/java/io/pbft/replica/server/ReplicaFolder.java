@@ -1,8 +1,8 @@
 package io.pbft.replica.server;
 
-import io.pbft.protocol.Addresses;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ConfigException;
+import io.pbft.protocol.wire.Addresses;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.charset.StandardCharsets;
@@ -57,7 +57,7 @@ public record ReplicaFolder(Path path) {
         return path.resolve("rejoining");
     }
 
-    /** What it executes under: {@link TermsFile}. */
+    /** What it executes under: {@link io.pbft.replica.server.config.TermsFile}. */
     public Path terms() {
         return path.resolve("terms");
     }
@@ -73,7 +73,7 @@ public record ReplicaFolder(Path path) {
     }
 
     /** The configuration of the newest era, once there was more than one: {@link KeptEras}. */
-    Path eraCluster() {
+    public Path eraCluster() {
         return path.resolve("cluster.era.json");
     }
 
@@ -101,8 +101,8 @@ public record ReplicaFolder(Path path) {
         return path.resolve("key.next.pem");
     }
 
-    /** Which service ran there last: {@link KeptService}. */
-    Path service() {
+    /** Which service ran there last: {@link io.pbft.replica.server.config.KeptService}. */
+    public Path service() {
         return path.resolve("service");
     }
 
@@ -163,7 +163,7 @@ public record ReplicaFolder(Path path) {
     }
 
     /** It says, or has said, that it has the state: from then on it may become a member. */
-    void setReady() {
+    public void setReady() {
         DurableFile.make(ready());
     }
 
@@ -171,7 +171,7 @@ public record ReplicaFolder(Path path) {
      * Whether it became a member without ever having been ready, as far as is known here. Nobody does: so this folder is a
      * copy from before, and the replica may have voted with another one.
      */
-    boolean hasForgottenToJoin() {
+    public boolean hasForgottenToJoin() {
         return Files.exists(joins()) && !Files.exists(ready());
     }
 
@@ -181,19 +181,19 @@ public record ReplicaFolder(Path path) {
         DurableFile.delete(ready());
     }
 
-    boolean isNew() {
+    public boolean isNew() {
         return Files.exists(neverStarted());
     }
 
-    void setStarted() {
+    public void setStarted() {
         DurableFile.delete(neverStarted());
     }
 
-    boolean isStateDamaged() {
+    public boolean isStateDamaged() {
         return Files.exists(stateDamaged());
     }
 
-    void setStateDamaged(boolean damaged) {
+    public void setStateDamaged(boolean damaged) {
         if (damaged) {
             DurableFile.make(stateDamaged());
         } else {
@@ -218,7 +218,7 @@ public record ReplicaFolder(Path path) {
     }
 
     /** @throws ConfigException when it is not a folder */
-    void requireFolder() {
+    public void requireFolder() {
         if (!Files.isDirectory(path)) {
             throw new ConfigException(
                     path.toString(),
@@ -230,7 +230,7 @@ public record ReplicaFolder(Path path) {
     }
 
     /** Makes a folder where there is none. */
-    static Path made(Path folder) {
+    public static Path made(Path folder) {
         try {
             return Files.createDirectories(folder);
         } catch (IOException e) {

@@ -7,6 +7,13 @@ import io.pbft.crypto.KeyFiles;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ConfigException;
 import io.pbft.replica.StateMachine;
+import io.pbft.replica.server.admin.AdminEndpoint;
+import io.pbft.replica.server.config.KeptService;
+import io.pbft.replica.server.config.ProtocolUpgradeWatcher;
+import io.pbft.replica.server.disk.Storage;
+import io.pbft.replica.server.net.ReplicaIdentity;
+import io.pbft.replica.server.runtime.EraHandoff;
+import io.pbft.replica.server.runtime.EraServer;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
@@ -42,7 +49,7 @@ public final class ReplicaServer implements AutoCloseable {
     private boolean closed;
 
     private volatile EraServer running;
-    private final Preparation preparation;
+    private final ProtocolUpgradeWatcher preparation;
 
     /** There in all eras, at one port. */
     private final AdminEndpoint admin;
@@ -85,7 +92,7 @@ public final class ReplicaServer implements AutoCloseable {
             StateMachine stateMachine,
             ServerOptions options,
             Storage storage) {
-        ClusterConfig newest = new KeptEras(folder).newest(Preparation.with(folder, config));
+        ClusterConfig newest = new KeptEras(folder).newest(ProtocolUpgradeWatcher.with(folder, config));
         ReplicaIdentity.address(newest, id, folder);
         folder.requireFolder();
         KeptService.of(stateMachine).keep(folder);
@@ -107,7 +114,7 @@ public final class ReplicaServer implements AutoCloseable {
         synchronized (lifecycle) {
             this.running = open(cluster, options, null);
         }
-        this.preparation = new Preparation(folder, this::cluster, this::crosses);
+        this.preparation = new ProtocolUpgradeWatcher(folder, this::cluster, this::crosses);
         this.admin = admin(options);
     }
 
@@ -136,7 +143,7 @@ public final class ReplicaServer implements AutoCloseable {
         }
     }
 
-    private EraServer open(ClusterConfig cluster, ServerOptions chosen, @Nullable Crossing before) {
+    private EraServer open(ClusterConfig cluster, ServerOptions chosen, @Nullable EraHandoff before) {
         return new EraServer(cluster, id, folder, stateMachine, chosen, storage, before, this::crosses);
     }
 
@@ -184,7 +191,7 @@ public final class ReplicaServer implements AutoCloseable {
                 ReplicaIdentity.address(before.cluster(), id, folder).equals(ReplicaIdentity.address(next, id, folder));
         // One that was prepared for administrators starts anew in the same era, and takes nothing along.
         boolean endsEra = next.era().number() > before.cluster().era().number();
-        @Nullable Crossing crossing = null;
+        @Nullable EraHandoff crossing = null;
         if (stays && endsEra) {
             crossing = before.leave(next.era().base());
         } else {

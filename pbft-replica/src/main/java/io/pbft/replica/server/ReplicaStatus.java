@@ -5,15 +5,15 @@ import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
-import io.pbft.replica.TransferReport;
 import io.pbft.replica.core.Concern;
+import io.pbft.replica.transfer.TransferReport;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The status of a replica: {@code GET /status} of {@link AdminEndpoint}. Nothing in it is secret.
+ * The status of a replica: {@code GET /status} of {@link io.pbft.replica.server.admin.AdminEndpoint}. Nothing in it is secret.
  *
  * @param role "primary" or "backup", as of its view
  * @param state "NORMAL", "VIEW_CHANGE", "REJOINING", "JOINING", or "HALTED"

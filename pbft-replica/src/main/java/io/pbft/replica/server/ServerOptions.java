@@ -60,7 +60,7 @@ public record ServerOptions(
     }
 
     /** Whether one thread does what does not have to be done beside it. */
-    boolean oneThread() {
+    public boolean oneThread() {
         return verifierThreads == 0;
     }
 

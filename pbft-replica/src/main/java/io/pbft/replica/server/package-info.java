@@ -8,9 +8,9 @@
  * </pre>
  *
  * <p>On a machine with one or two processors all of these are one thread, the network's ({@link
- * io.pbft.replica.server.CoreThread}): there each hand-over costs more than it gains.
+ * io.pbft.replica.server.runtime.CoreThread}): there each hand-over costs more than it gains.
  *
- * <p>Whatever peers send is bounded by {@link io.pbft.replica.server.Admission}, per sender, from the frame's arrival until
+ * <p>Whatever peers send is bounded by {@link io.pbft.replica.server.net.Admission}, per sender, from the frame's arrival until
  * the core has taken it; what does not fit is dropped and counted. One's own completions are never dropped.
  */
 package io.pbft.replica.server;

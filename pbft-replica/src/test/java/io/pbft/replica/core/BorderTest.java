@@ -2,15 +2,16 @@ package io.pbft.replica.core;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.pbft.protocol.AdminResult.Verdict;
-import io.pbft.protocol.Checkpoint;
 import io.pbft.protocol.Era;
-import io.pbft.protocol.Message;
 import io.pbft.protocol.NodeId;
-import io.pbft.protocol.Proposal;
 import io.pbft.protocol.ProtocolParameters;
-import io.pbft.protocol.Signed;
-import io.pbft.protocol.Vote;
+import io.pbft.protocol.membership.AdminResult.Verdict;
+import io.pbft.protocol.message.Checkpoint;
+import io.pbft.protocol.message.Message;
+import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.Vote;
+import io.pbft.replica.core.monitor.PrimaryWatch;
 import java.util.List;
 import java.util.Random;
 import java.util.TreeSet;

@@ -4,22 +4,26 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
-import io.pbft.protocol.Batch;
-import io.pbft.protocol.BatchFetch;
-import io.pbft.protocol.CheckpointCertificate;
-import io.pbft.protocol.Codec;
-import io.pbft.protocol.Commit;
-import io.pbft.protocol.Decision;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.NodeId;
-import io.pbft.protocol.Prepare;
 import io.pbft.protocol.ProtocolParameters;
-import io.pbft.protocol.ReadRequest;
-import io.pbft.protocol.ReplyFetch;
-import io.pbft.protocol.Request;
-import io.pbft.protocol.Signed;
-import io.pbft.protocol.Status;
-import io.pbft.protocol.ViewChange;
+import io.pbft.protocol.codec.Codec;
+import io.pbft.protocol.message.Batch;
+import io.pbft.protocol.message.BatchFetch;
+import io.pbft.protocol.message.CheckpointCertificate;
+import io.pbft.protocol.message.Commit;
+import io.pbft.protocol.message.Decision;
+import io.pbft.protocol.message.Prepare;
+import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.Status;
+import io.pbft.protocol.message.ViewChange;
+import io.pbft.protocol.message.client.ReadRequest;
+import io.pbft.protocol.message.client.ReplyFetch;
+import io.pbft.protocol.message.client.Request;
+import io.pbft.replica.core.execution.Execution;
+import io.pbft.replica.core.ordering.RedundantRequestMeter;
+import io.pbft.replica.core.state.AnswerQuota;
+import io.pbft.replica.core.state.VoteTable;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
@@ -68,7 +72,7 @@ class BoundsTest {
     void whatAClientBringsInVainCountsForAWhile() {
         world.submit(0, 1, "x", world.all());
         world.deliver();
-        int times = VainRequests.FORGOTTEN_PER_SECOND;
+        int times = RedundantRequestMeter.FORGOTTEN_PER_SECOND;
         for (int i = 0; i < times; i++) {
             world.submit(0, 1, "x", 1);
             world.mail.add(new CoreWorld.Letter(NodeId.replica(3), 2, world.request(0, 1, "x")));

@@ -6,20 +6,21 @@ import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.PublicKey;
 import io.pbft.crypto.Signer;
-import io.pbft.protocol.AdminOperation;
-import io.pbft.protocol.AdminResult;
-import io.pbft.protocol.AdminResult.Verdict;
 import io.pbft.protocol.Administrators;
 import io.pbft.protocol.ClusterConfig.ReplicaInfo;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Outcome;
-import io.pbft.protocol.Plan;
 import io.pbft.protocol.ProtocolParameters;
-import io.pbft.protocol.Registration;
-import io.pbft.protocol.Request;
 import io.pbft.protocol.Rights;
 import io.pbft.protocol.Sealer;
-import io.pbft.protocol.Signed;
+import io.pbft.protocol.membership.AdminOperation;
+import io.pbft.protocol.membership.AdminResult;
+import io.pbft.protocol.membership.AdminResult.Verdict;
+import io.pbft.protocol.membership.Plan;
+import io.pbft.protocol.membership.Registration;
+import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.client.Request;
+import io.pbft.replica.core.replicated.Registry;
 import java.util.Collection;
 import java.util.List;
 import java.util.stream.IntStream;
@@ -34,7 +35,7 @@ class ChangingCluster {
     long number;
 
     /** All clients, one administrator, and the replicas of the beginning. */
-    static Founders founders() {
+    static GenesisRegistry founders() {
         CoreWorld keys = new CoreWorld(4);
         List<Registration> registered = IntStream.concat(IntStream.range(0, 8), IntStream.of(ADMIN))
                 .mapToObj(id -> new Registration(
@@ -42,7 +43,7 @@ class ChangingCluster {
                 .toList();
         List<PublicKey> replicas =
                 IntStream.range(0, 4).mapToObj(keys::replicaKey).toList();
-        return new Founders(1, registered, replicas);
+        return new GenesisRegistry(1, registered, replicas);
     }
 
     static Signer signer(CoreWorld world, String seed) {

@@ -3,8 +3,8 @@ package io.pbft.replica.core;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.protocol.NodeId;
-import io.pbft.protocol.Request;
-import io.pbft.protocol.Signed;
+import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.client.Request;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 

@@ -7,38 +7,40 @@ import io.pbft.crypto.PublicKey;
 import io.pbft.crypto.Signature;
 import io.pbft.crypto.SignatureScheme;
 import io.pbft.crypto.Signer;
-import io.pbft.protocol.Batch;
-import io.pbft.protocol.Checkpoint;
-import io.pbft.protocol.CheckpointCertificate;
 import io.pbft.protocol.ClusterConfig;
-import io.pbft.protocol.Commit;
-import io.pbft.protocol.CommitCertificate;
-import io.pbft.protocol.Decision;
-import io.pbft.protocol.Equivocation;
 import io.pbft.protocol.Era;
-import io.pbft.protocol.Message;
 import io.pbft.protocol.MessageType;
-import io.pbft.protocol.NewView;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Outcome;
-import io.pbft.protocol.Outline;
-import io.pbft.protocol.Plan;
-import io.pbft.protocol.PrePrepare;
-import io.pbft.protocol.Prepare;
-import io.pbft.protocol.PreparedCertificate;
-import io.pbft.protocol.Proposal;
 import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.Quorum;
-import io.pbft.protocol.Request;
 import io.pbft.protocol.Sealer;
-import io.pbft.protocol.Signed;
-import io.pbft.protocol.Spread;
 import io.pbft.protocol.Statement;
 import io.pbft.protocol.Verdict;
 import io.pbft.protocol.Verified;
 import io.pbft.protocol.Verifier;
 import io.pbft.protocol.VerifierContext;
-import io.pbft.protocol.ViewChange;
+import io.pbft.protocol.membership.Plan;
+import io.pbft.protocol.message.Batch;
+import io.pbft.protocol.message.Checkpoint;
+import io.pbft.protocol.message.CheckpointCertificate;
+import io.pbft.protocol.message.Commit;
+import io.pbft.protocol.message.CommitCertificate;
+import io.pbft.protocol.message.Decision;
+import io.pbft.protocol.message.Message;
+import io.pbft.protocol.message.NewView;
+import io.pbft.protocol.message.Outline;
+import io.pbft.protocol.message.PrePrepare;
+import io.pbft.protocol.message.Prepare;
+import io.pbft.protocol.message.PreparedCertificate;
+import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.ViewChange;
+import io.pbft.protocol.message.client.Request;
+import io.pbft.protocol.message.client.Spread;
+import io.pbft.protocol.proof.Equivocation;
+import io.pbft.replica.core.engine.Learner;
+import io.pbft.replica.core.engine.Replica;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
@@ -54,22 +56,22 @@ import java.util.function.Consumer;
  * A cluster of real cores with nothing around them: promises are kept at once, messages are delivered when the test says so,
  * and everything that was said, run and noted can be looked at. Build, step, compare.
  */
-final class CoreWorld {
-    static final ProtocolParameters PARAMETERS = keeping(1 << 20);
-    static final long START_MILLIS = 1_700_000_000_000L;
-    static final long EPOCH = (START_MILLIS - 1_000) << 20;
+public final class CoreWorld {
+    public static final ProtocolParameters PARAMETERS = keeping(1 << 20);
+    public static final long START_MILLIS = 1_700_000_000_000L;
+    public static final long EPOCH = (START_MILLIS - 1_000) << 20;
     /** An operation that begins so emits an event, whose key is the beginning of the rest. */
     static final Bytes TELL = Bytes.utf8("tell ");
 
-    static final Digest CLUSTER = Digest.of(Bytes.utf8("core world"));
+    public static final Digest CLUSTER = Digest.of(Bytes.utf8("core world"));
 
     /** The parameters with another bound of results. */
-    static ProtocolParameters keeping(int resultBytesMax) {
+    public static ProtocolParameters keeping(int resultBytesMax) {
         return parameters(100, resultBytesMax);
     }
 
     /** The parameters with batches of one operation: none waits for another to share a batch with. */
-    static ProtocolParameters oneByOne() {
+    public static ProtocolParameters oneByOne() {
         return parameters(1, PARAMETERS.resultBytesMax());
     }
 
@@ -94,59 +96,59 @@ final class CoreWorld {
     }
 
     /** What a node says to another. */
-    record Letter(NodeId from, int to, Message message) {}
+    public record Letter(NodeId from, int to, Message message) {}
 
     /** Which letters arrive. */
-    interface Link {
+    public interface Link {
         boolean delivers(Letter letter);
     }
 
     /** How many ticks a letter is under way, besides the time until the next {@link #deliver}. */
-    interface Delay {
+    public interface Delay {
         int ticks(Letter letter);
     }
 
     /** One replica with its disk. */
-    final class Node {
-        final int id;
+    public final class Node {
+        public final int id;
         Core core;
 
         /** The era that it is in, and how it came there. */
         Era era = Era.first(CLUSTER, n);
 
         final List<io.pbft.protocol.Link> links = new ArrayList<>();
-        boolean up = true;
+        public boolean up = true;
 
         /** Whether it was started without all that it had promised. */
         boolean rejoins;
 
         /** Promises are kept only while this holds; otherwise they wait in {@link #unkept}. */
-        boolean disk = true;
+        public boolean disk = true;
 
         /** Checkpoints become durable only while this holds; otherwise they wait in {@link #unkeptSnapshots}. */
-        boolean store = true;
+        public boolean store = true;
 
         /** After so many more promises have become durable the process dies. */
-        int promisesToLive = Integer.MAX_VALUE;
+        public int promisesToLive = Integer.MAX_VALUE;
         /** Whether the last of them still leaves. */
         boolean lastWords = true;
 
         /** Everything that this replica ever signed for others, in order, across its lives. */
         final List<Statement> signedEver = new ArrayList<>();
 
-        final Deque<Promise> unkept = new ArrayDeque<>();
+        public final Deque<Promise> unkept = new ArrayDeque<>();
         final TreeMap<Long, Snapshot> unkeptSnapshots = new TreeMap<>();
         final Deque<Input> inputs = new ArrayDeque<>();
         final List<Effect> effects = new ArrayList<>();
-        final List<String> executed = new ArrayList<>();
-        final TreeMap<Bytes, Bytes> system = new TreeMap<>();
-        final TreeMap<Long, Snapshot> snapshots = new TreeMap<>();
+        public final List<String> executed = new ArrayList<>();
+        public final TreeMap<Bytes, Bytes> system = new TreeMap<>();
+        public final TreeMap<Long, Snapshot> snapshots = new TreeMap<>();
 
         /** Of the application: it leaves its mark in the state. */
-        String version = "";
+        public String version = "";
 
         /** Whom it serves, where the state says that. */
-        Map<Integer, PublicKey> served = Map.of();
+        public Map<Integer, PublicKey> served = Map.of();
 
         Optional<CheckpointCertificate> installing = Optional.empty();
 
@@ -174,11 +176,11 @@ final class CoreWorld {
             this.core = core(this, false);
         }
 
-        ReplicaReport report() {
+        public ReplicaReport report() {
             return core.report();
         }
 
-        <E extends Effect> List<E> effects(Class<E> kind) {
+        public <E extends Effect> List<E> effects(Class<E> kind) {
             List<E> found = new ArrayList<>();
             for (Effect effect : effects) {
                 if (kind.isInstance(effect)) {
@@ -188,7 +190,7 @@ final class CoreWorld {
             return found;
         }
 
-        <P extends Promise> List<P> promises(Class<P> kind) {
+        public <P extends Promise> List<P> promises(Class<P> kind) {
             List<P> found = new ArrayList<>();
             for (Effect.Bind bind : effects(Effect.Bind.class)) {
                 if (kind.isInstance(bind.promise())) {
@@ -198,7 +200,7 @@ final class CoreWorld {
             return found;
         }
 
-        List<Effect.Note> notes(CoreEvent event) {
+        public List<Effect.Note> notes(CoreEvent event) {
             return effects(Effect.Note.class).stream()
                     .filter(note -> note.event() == event)
                     .toList();
@@ -206,47 +208,47 @@ final class CoreWorld {
     }
 
     /** A checkpoint's state as this world keeps it. */
-    record Snapshot(Digest root, List<String> executed, TreeMap<Bytes, Bytes> system) {}
+    public record Snapshot(Digest root, List<String> executed, TreeMap<Bytes, Bytes> system) {}
 
-    final int n;
-    final ProtocolParameters parameters;
+    public final int n;
+    public final ProtocolParameters parameters;
     /** What replicas that start from now on execute under. */
-    List<Terms> terms;
+    List<ExecutionParameters> terms;
 
     /** Who is registered in the state at first: nobody, and then all clients are served. */
-    final Founders founders;
+    public final GenesisRegistry founders;
 
-    final List<Node> nodes = new ArrayList<>();
-    final Deque<Letter> mail = new ArrayDeque<>();
+    public final List<Node> nodes = new ArrayList<>();
+    public final Deque<Letter> mail = new ArrayDeque<>();
     /** Everything that was ever sent between replicas. */
-    final List<Letter> sent = new ArrayList<>();
+    public final List<Letter> sent = new ArrayList<>();
 
     private final List<Sealer> sealers = new ArrayList<>();
     private final Map<Long, Verifier> verifiers = new HashMap<>();
     private final Map<Integer, Sealer> clientSealers = new HashMap<>();
     private final Verifier verifier;
-    final SignatureScheme scheme;
-    long wallMillis = START_MILLIS;
-    Link link = letter -> true;
-    Delay delay = letter -> 0;
+    public final SignatureScheme scheme;
+    public long wallMillis = START_MILLIS;
+    public Link link = letter -> true;
+    public Delay delay = letter -> 0;
     private final TreeMap<Long, List<Letter>> later = new TreeMap<>();
     private long ticks;
     /** While it holds, nobody hands out states. */
-    boolean holdSnapshots;
+    public boolean holdSnapshots;
 
-    CoreWorld(int n) {
+    public CoreWorld(int n) {
         this(n, PARAMETERS);
     }
 
-    CoreWorld(int n, ProtocolParameters parameters) {
-        this(n, parameters, Founders.NONE);
+    public CoreWorld(int n, ProtocolParameters parameters) {
+        this(n, parameters, GenesisRegistry.NONE);
     }
 
-    CoreWorld(int n, ProtocolParameters parameters, Founders founders) {
+    public CoreWorld(int n, ProtocolParameters parameters, GenesisRegistry founders) {
         this.n = n;
         this.founders = founders;
         this.parameters = parameters;
-        this.terms = List.of(Terms.of(0, 8, parameters));
+        this.terms = List.of(ExecutionParameters.of(0, 8, parameters));
         this.scheme = new HashedScheme();
         List<PublicKey> replicaKeys = new ArrayList<>();
         List<PublicKey> clientKeys = new ArrayList<>();
@@ -272,7 +274,7 @@ final class CoreWorld {
         tick(1);
     }
 
-    Config config(int id) {
+    public Config config(int id) {
         return new Config(id, new Quorum(n), 8, parameters, terms, founders);
     }
 
@@ -287,7 +289,7 @@ final class CoreWorld {
                 node.era.members().quorum(),
                 8,
                 now,
-                List.of(Terms.of(0, 8, now)),
+                List.of(ExecutionParameters.of(0, 8, now)),
                 founders,
                 node.era,
                 node.links);
@@ -347,7 +349,7 @@ final class CoreWorld {
         return entries;
     }
 
-    Node node(int id) {
+    public Node node(int id) {
         return nodes.get(id);
     }
 
@@ -355,7 +357,7 @@ final class CoreWorld {
         return sealers.get(replica);
     }
 
-    Signed<Request> request(int client, long number, String... operations) {
+    public Signed<Request> request(int client, long number, String... operations) {
         List<Bytes> payloads = new ArrayList<>();
         for (String operation : operations) {
             payloads.add(Bytes.utf8(operation));
@@ -363,13 +365,13 @@ final class CoreWorld {
         return request(new Request(client, EPOCH, 1, number, -1, payloads));
     }
 
-    Signed<Request> request(Request request) {
+    public Signed<Request> request(Request request) {
         Sealer sealer = clientSealers.get(request.client());
         return sealer.seal(request).message();
     }
 
     /** A client's request arrives at these replicas. */
-    Signed<Request> submit(int client, long number, String operation, int... replicas) {
+    public Signed<Request> submit(int client, long number, String operation, int... replicas) {
         Signed<Request> request = request(client, number, operation);
         for (int replica : replicas) {
             mail.add(new Letter(NodeId.client(client), replica, request));
@@ -377,7 +379,7 @@ final class CoreWorld {
         return request;
     }
 
-    int[] all() {
+    public int[] all() {
         int[] all = new int[n];
         for (int i = 0; i < n; i++) {
             all[i] = i;
@@ -386,7 +388,7 @@ final class CoreWorld {
     }
 
     /** The verifier's word on a message; the test fails where it is a no. */
-    Verified<?> verified(NodeId from, Message message) {
+    public Verified<?> verified(NodeId from, Message message) {
         Verdict verdict = verifier.verify(from, message);
         if (verdict instanceof Verdict.Accepted accepted) {
             return accepted.message();
@@ -400,7 +402,7 @@ final class CoreWorld {
     }
 
     /** Delivers until nothing is on its way. */
-    void deliver() {
+    public void deliver() {
         while (!mail.isEmpty()) {
             Letter letter = mail.poll();
             if (node(letter.to()).up && link.delivers(letter)) {
@@ -437,7 +439,7 @@ final class CoreWorld {
     }
 
     /** What a replica that serves these clients says of what it got. */
-    Verdict verdict(Letter letter, Map<Integer, PublicKey> served) {
+    public Verdict verdict(Letter letter, Map<Integer, PublicKey> served) {
         return verifiers
                 .get(node(letter.to()).era.number())
                 .withClientsInState(client -> served.containsKey(client) ? List.of(served.get(client)) : List.of())
@@ -445,7 +447,7 @@ final class CoreWorld {
     }
 
     /** Ticks every replica that is up, and delivers, {@code times} times. */
-    void tick(int times) {
+    public void tick(int times) {
         for (int i = 0; i < times; i++) {
             wallMillis += parameters.tickMillis();
             ticks++;
@@ -462,11 +464,11 @@ final class CoreWorld {
         }
     }
 
-    int ticks(int millis) {
+    public int ticks(int millis) {
         return millis / parameters.tickMillis();
     }
 
-    void step(int id, Input input) {
+    public void step(int id, Input input) {
         node(id).inputs.add(input);
         work(node(id));
     }
@@ -491,7 +493,7 @@ final class CoreWorld {
     }
 
     /** A replica's message arrives at another at once, past all links. */
-    void receive(int to, int from, Message message) {
+    public void receive(int to, int from, Message message) {
         step(to, new Input.Received(verified(NodeId.replica(from), message)));
     }
 
@@ -540,7 +542,7 @@ final class CoreWorld {
     }
 
     /** The store catches up: the checkpoints taken become durable. */
-    void keepSnapshots(Node node) {
+    public void keepSnapshots(Node node) {
         keptSnapshots(node);
         work(node);
     }
@@ -610,7 +612,7 @@ final class CoreWorld {
     }
 
     /** The first promise that waits becomes durable, and all that follows from it happens. */
-    void keepNext(Node node) {
+    public void keepNext(Node node) {
         keepOne(node);
         work(node);
     }
@@ -706,7 +708,7 @@ final class CoreWorld {
     }
 
     /** The process dies: what was not durable is gone, the disk stays. */
-    void crash(int id) {
+    public void crash(int id) {
         node(id).up = false;
         node(id).unkept.clear();
         node(id).unkeptSnapshots.clear();
@@ -734,7 +736,7 @@ final class CoreWorld {
     }
 
     /** Starts again from the disk: the state at the last checkpoint, and the journal. */
-    void restart(int id) {
+    public void restart(int id) {
         restart(id, false);
     }
 
@@ -775,11 +777,11 @@ final class CoreWorld {
                         Recovered.lastStable(node.stable, node.newView).seq()));
     }
 
-    long wallMillis() {
+    public long wallMillis() {
         return wallMillis;
     }
 
-    Batch batch(String... operations) {
+    public Batch batch(String... operations) {
         List<Signed<Request>> requests = new ArrayList<>();
         for (int i = 0; i < operations.length; i++) {
             requests.add(request(7, 1 + i, operations[i]));
@@ -789,7 +791,7 @@ final class CoreWorld {
 
     // What a replica may sign, for tests that play a faulty one or feed a single core.
 
-    Proposal proposal(long view, long seq, Batch batch) {
+    public Proposal proposal(long view, long seq, Batch batch) {
         int primary = new Quorum(n).primary(view);
         return sealer(primary)
                 .propose(new PrePrepare(view, seq, batch.digest(), primary), batch)
@@ -800,7 +802,7 @@ final class CoreWorld {
         return signed(replica, new Prepare(view, seq, batch.digest(), replica));
     }
 
-    Signed<Commit> commit(int replica, long view, long seq, Batch batch) {
+    public Signed<Commit> commit(int replica, long view, long seq, Batch batch) {
         return signed(replica, new Commit(view, seq, batch.digest(), replica));
     }
 
@@ -821,7 +823,7 @@ final class CoreWorld {
     }
 
     /** A commit certificate, with its batch, by the last replicas. */
-    Decision decision(long view, long seq, Batch batch) {
+    public Decision decision(long view, long seq, Batch batch) {
         List<Signed<Commit>> commits = new ArrayList<>();
         for (int replica = n - new Quorum(n).quorum(); replica < n; replica++) {
             commits.add(commit(replica, view, seq, batch));
@@ -830,7 +832,7 @@ final class CoreWorld {
     }
 
     /** A checkpoint certificate by the last replicas. */
-    CheckpointCertificate checkpointCertificate(long seq, Digest state) {
+    public CheckpointCertificate checkpointCertificate(long seq, Digest state) {
         List<Signed<Checkpoint>> proof = new ArrayList<>();
         for (int replica = n - new Quorum(n).quorum(); replica < n; replica++) {
             proof.add(checkpoint(replica, seq, state));
@@ -838,13 +840,13 @@ final class CoreWorld {
         return new CheckpointCertificate(seq, state, proof);
     }
 
-    Signed<ViewChange> viewChange(
+    public Signed<ViewChange> viewChange(
             int replica, long view, CheckpointCertificate stable, PreparedCertificate... prepared) {
         return signed(replica, new ViewChange(view, stable, List.of(prepared), replica));
     }
 
     /** A NEW-VIEW with these digests from {@code first} on, right or wrong. */
-    Signed<NewView> newView(long view, List<Signed<ViewChange>> viewChanges, long first, Digest... digests) {
+    public Signed<NewView> newView(long view, List<Signed<ViewChange>> viewChanges, long first, Digest... digests) {
         int primary = new Quorum(n).primary(view);
         List<PrePrepare> proposals = new ArrayList<>();
         for (int i = 0; i < digests.length; i++) {

@@ -3,12 +3,15 @@ package io.pbft.replica.core;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.crypto.Bytes;
-import io.pbft.protocol.Events;
-import io.pbft.protocol.Follow;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Place;
 import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.Quorum;
+import io.pbft.protocol.message.client.Events;
+import io.pbft.protocol.message.client.Follow;
+import io.pbft.replica.core.execution.EventSubscriptions;
+import io.pbft.replica.core.state.AnswerQuota;
+import io.pbft.replica.core.state.ReplicaState;
 import java.util.Collections;
 import java.util.List;
 import java.util.Set;
@@ -18,11 +21,11 @@ import org.junit.jupiter.api.Test;
 /** Checks that searching a full event log is metered, and that throttled subscribers still make progress. */
 class FollowQuotaTest {
     private static final int BATCHES = 150;
-    private static final long ONE_TURN = Followers.SCAN_BYTES_MAX + 110_000;
+    private static final long ONE_TURN = EventSubscriptions.SCAN_BYTES_MAX + 110_000;
 
     private final ReplicaState state =
             new ReplicaState(new Config(0, new Quorum(4), 2, ProtocolParameters.NEW_CLUSTER), Recovered.nothing());
-    private final Followers followers = new Followers(state);
+    private final EventSubscriptions followers = new EventSubscriptions(state);
 
     FollowQuotaTest() {
         state.events.under(16 << 20, 1);
@@ -74,7 +77,8 @@ class FollowQuotaTest {
         for (int client = 0; client < 30; client++) {
             follow(client, 0, Place.START).forEach(send -> served.add(send.to()));
         }
-        assertThat(state.events.decodedBytes()).isLessThan(Followers.SHARED_QUOTAS * AnswerQuota.BYTES_MAX + ONE_TURN);
+        assertThat(state.events.decodedBytes())
+                .isLessThan(EventSubscriptions.SHARED_QUOTAS * AnswerQuota.BYTES_MAX + ONE_TURN);
         for (int i = 0; i < 10; i++) {
             // The clients that were served first keep asking.
             follow(0, 0, Place.START).forEach(send -> served.add(send.to()));

@@ -2,12 +2,14 @@ package io.pbft.replica.core;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.pbft.protocol.AdminOperation;
-import io.pbft.protocol.AdminResult.Verdict;
-import io.pbft.protocol.Learners;
 import io.pbft.protocol.NodeId;
-import io.pbft.protocol.Plan;
-import io.pbft.protocol.Request;
+import io.pbft.protocol.membership.AdminOperation;
+import io.pbft.protocol.membership.AdminResult.Verdict;
+import io.pbft.protocol.membership.Learners;
+import io.pbft.protocol.membership.Plan;
+import io.pbft.protocol.message.client.Request;
+import io.pbft.replica.core.replicated.ClientTable;
+import io.pbft.replica.core.replicated.ReconfigurationState;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
@@ -138,7 +140,7 @@ class NewcomerTest extends ChangingCluster {
     @Test
     void whoIsReplacedWhileItIsAwaitedMakesNobodyReady() {
         assertThat(await(plan(1, world.parameters, 0, 0, 1, 2, 3, 4))).isEqualTo(Verdict.DONE);
-        Plans plans = new Plans(world.config(0));
+        ReconfigurationState plans = new ReconfigurationState(world.config(0));
         plans.await(1, approved(plan(1, world.parameters, 0, 0, 1, 2, 3, 4)));
         plans.await(2, approved(plan(1, world.parameters, 0, 0, 1, 2, 3, 5)));
         plans.ready(2, 4);

@@ -4,7 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.protocol.MessageType;
 import io.pbft.protocol.NodeId;
-import io.pbft.protocol.Status;
+import io.pbft.protocol.message.Status;
+import io.pbft.replica.core.monitor.PrimaryWatch;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 

@@ -2,11 +2,12 @@ package io.pbft.replica.core;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.pbft.protocol.Commit;
 import io.pbft.protocol.NodeId;
-import io.pbft.protocol.Prepare;
-import io.pbft.protocol.Request;
-import io.pbft.protocol.Signed;
+import io.pbft.protocol.message.Commit;
+import io.pbft.protocol.message.Prepare;
+import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.client.Request;
+import io.pbft.replica.core.ordering.Pipeline;
 import java.util.Arrays;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -89,7 +90,7 @@ class NormalCaseTest {
         world.deliver();
         assertThat(world.sent)
                 .noneMatch(letter -> letter.from().index() == 1
-                        && letter.message() instanceof io.pbft.protocol.Signed<?> signed
+                        && letter.message() instanceof io.pbft.protocol.message.Signed<?> signed
                         && (signed.statement() instanceof Prepare || signed.statement() instanceof Commit));
         world.node(1).disk = true;
         world.keepPromises(world.node(1));

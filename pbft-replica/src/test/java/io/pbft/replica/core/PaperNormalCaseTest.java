@@ -4,16 +4,17 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
-import io.pbft.protocol.Batch;
-import io.pbft.protocol.CheckpointCertificate;
 import io.pbft.protocol.NodeId;
-import io.pbft.protocol.PrePrepare;
-import io.pbft.protocol.Proposal;
-import io.pbft.protocol.ReadRequest;
-import io.pbft.protocol.Request;
-import io.pbft.protocol.Signed;
-import io.pbft.protocol.StableProof;
-import io.pbft.protocol.ViewChange;
+import io.pbft.protocol.message.Batch;
+import io.pbft.protocol.message.CheckpointCertificate;
+import io.pbft.protocol.message.PrePrepare;
+import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.StableProof;
+import io.pbft.protocol.message.ViewChange;
+import io.pbft.protocol.message.client.ReadRequest;
+import io.pbft.protocol.message.client.Request;
+import io.pbft.replica.core.ordering.Pipeline;
 import java.util.List;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
@@ -44,7 +45,9 @@ class PaperNormalCaseTest {
         }
         for (int sender = 0; sender < new io.pbft.protocol.Quorum(n).weak(); sender++) {
             other.receive(
-                    n - 1, sender, other.viewChange(sender, n + 2L, io.pbft.protocol.CheckpointCertificate.GENESIS));
+                    n - 1,
+                    sender,
+                    other.viewChange(sender, n + 2L, io.pbft.protocol.message.CheckpointCertificate.GENESIS));
         }
         other.deliver();
         other.tick(30);
@@ -278,7 +281,8 @@ class PaperNormalCaseTest {
 
     /** TOCS'02, section 5.2: what is lost is sent again, so that loss alone changes no view. */
     @ParameterizedTest
-    @ValueSource(classes = {Proposal.class, io.pbft.protocol.Prepare.class, io.pbft.protocol.Commit.class})
+    @ValueSource(
+            classes = {Proposal.class, io.pbft.protocol.message.Prepare.class, io.pbft.protocol.message.Commit.class})
     @DisplayName("A PRE-PREPARE, PREPARE or COMMIT that everybody lost is said again, without a view change")
     void lostVotesAreSaidAgain(Class<?> lost) {
         world.link = letter -> !lost.isInstance(letter.message())

@@ -2,12 +2,12 @@ package io.pbft.replica.core;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.pbft.protocol.CheckpointCertificate;
-import io.pbft.protocol.NewView;
-import io.pbft.protocol.PreparedCertificate;
-import io.pbft.protocol.Proposal;
-import io.pbft.protocol.Signed;
-import io.pbft.protocol.ViewChange;
+import io.pbft.protocol.message.CheckpointCertificate;
+import io.pbft.protocol.message.NewView;
+import io.pbft.protocol.message.PreparedCertificate;
+import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.ViewChange;
 import java.util.List;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;

@@ -2,12 +2,12 @@ package io.pbft.replica.core;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.pbft.protocol.Batch;
-import io.pbft.protocol.Equivocation;
 import io.pbft.protocol.NodeId;
-import io.pbft.protocol.PrePrepare;
-import io.pbft.protocol.Proposal;
-import io.pbft.protocol.Signed;
+import io.pbft.protocol.message.Batch;
+import io.pbft.protocol.message.PrePrepare;
+import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.proof.Equivocation;
 import java.util.List;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.DisplayName;

@@ -6,17 +6,18 @@ import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.PublicKey;
 import io.pbft.crypto.Signer;
-import io.pbft.protocol.AdminOperation;
 import io.pbft.protocol.Administrators;
-import io.pbft.protocol.Batch;
-import io.pbft.protocol.Change;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Quorum;
-import io.pbft.protocol.Registration;
-import io.pbft.protocol.Request;
 import io.pbft.protocol.Rights;
 import io.pbft.protocol.Sealer;
-import io.pbft.protocol.Signed;
+import io.pbft.protocol.membership.AdminOperation;
+import io.pbft.protocol.membership.Change;
+import io.pbft.protocol.membership.Registration;
+import io.pbft.protocol.message.Batch;
+import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.client.Request;
+import io.pbft.replica.core.replicated.Registry;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
@@ -76,7 +77,7 @@ class RegistryWalkTest {
                 founders.add(registration(id, key(keys, client.key()), Registry.FIRST_NUMBER));
             }
             founders.add(registration(ADMIN, key(keys, "admin"), Registry.FIRST_NUMBER));
-            world = new CoreWorld(4, CoreWorld.PARAMETERS, new Founders(1, founders, List.of()));
+            world = new CoreWorld(4, CoreWorld.PARAMETERS, new GenesisRegistry(1, founders, List.of()));
             world.crash(LIAR);
             world.link = letter -> random.nextDouble() >= loss;
         }

@@ -2,17 +2,18 @@ package io.pbft.replica.core;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.pbft.protocol.Batch;
-import io.pbft.protocol.Checkpoint;
-import io.pbft.protocol.CheckpointCertificate;
-import io.pbft.protocol.Codec;
-import io.pbft.protocol.Commit;
-import io.pbft.protocol.Prepare;
-import io.pbft.protocol.Signed;
-import io.pbft.protocol.StableProof;
 import io.pbft.protocol.Statement;
-import io.pbft.protocol.Status;
-import io.pbft.protocol.ViewChange;
+import io.pbft.protocol.codec.Codec;
+import io.pbft.protocol.message.Batch;
+import io.pbft.protocol.message.Checkpoint;
+import io.pbft.protocol.message.CheckpointCertificate;
+import io.pbft.protocol.message.Commit;
+import io.pbft.protocol.message.Prepare;
+import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.StableProof;
+import io.pbft.protocol.message.Status;
+import io.pbft.protocol.message.ViewChange;
+import io.pbft.replica.core.checkpoint.IdleCheckpointTrigger;
 import java.util.List;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
@@ -145,7 +146,8 @@ class RejoinTest {
                 3,
                 new Input.Received(world.verified(
                         io.pbft.protocol.NodeId.client(0),
-                        new io.pbft.protocol.ReadRequest(1, true, true, io.pbft.crypto.Bytes.utf8("read")))));
+                        new io.pbft.protocol.message.client.ReadRequest(
+                                1, true, true, io.pbft.crypto.Bytes.utf8("read")))));
         assertThat(world.node(3).signedEver).isEmpty();
         assertThat(world.node(3).effects(Effect.Query.class)).isEmpty();
     }
@@ -343,7 +345,7 @@ class RejoinTest {
         order(3);
         loseDiskOf(3);
         // One request every two status intervals: never quiet, but too few to reach sequence number 24.
-        for (int i = 0; i < Padding.WAIT_INTERVALS; i++) {
+        for (int i = 0; i < IdleCheckpointTrigger.WAIT_INTERVALS; i++) {
             order(1);
             world.tick(2 * world.ticks(world.parameters.statusIntervalMillis()));
         }

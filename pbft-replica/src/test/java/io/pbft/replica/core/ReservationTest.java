@@ -4,9 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.pbft.crypto.Bytes;
-import io.pbft.protocol.Batch;
-import io.pbft.protocol.MalformedMessage;
-import io.pbft.protocol.Proposal;
+import io.pbft.protocol.message.Batch;
+import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.wire.MalformedMessage;
+import io.pbft.replica.core.checkpoint.IdleCheckpointTrigger;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 
@@ -104,7 +105,7 @@ class ReservationTest {
     void aQuietSystemGivesAVoteBack() {
         restarted(3, 5);
         int interval = world.ticks(world.parameters.statusIntervalMillis());
-        world.tick((Padding.QUIET_INTERVALS + 3) * interval);
+        world.tick((IdleCheckpointTrigger.QUIET_INTERVALS + 3) * interval);
         assertThat(world.node(3).report().lastExecuted()).isGreaterThanOrEqualTo(5);
         long executed = world.node(0).report().lastExecuted();
         world.tick(10 * interval);

@@ -4,18 +4,18 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
-import io.pbft.protocol.Batch;
-import io.pbft.protocol.Checkpoint;
-import io.pbft.protocol.CheckpointCertificate;
-import io.pbft.protocol.NewView;
 import io.pbft.protocol.NodeId;
-import io.pbft.protocol.PreparedCertificate;
-import io.pbft.protocol.Proposal;
-import io.pbft.protocol.ReadRequest;
-import io.pbft.protocol.Signed;
 import io.pbft.protocol.Statement;
-import io.pbft.protocol.ViewChange;
-import io.pbft.protocol.Vote;
+import io.pbft.protocol.message.Batch;
+import io.pbft.protocol.message.Checkpoint;
+import io.pbft.protocol.message.CheckpointCertificate;
+import io.pbft.protocol.message.NewView;
+import io.pbft.protocol.message.PreparedCertificate;
+import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.ViewChange;
+import io.pbft.protocol.message.Vote;
+import io.pbft.protocol.message.client.ReadRequest;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -30,7 +30,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * A replica dies at any promise and comes back from its disk: it never contradicts what it signed before, and it is of use
  * again. (TOCS'02, section 2: a replica that recovers with its stable storage is a correct one that was slow.)
  */
-class RestartTest {
+public class RestartTest {
     private static final int OPERATIONS = 14;
 
     /** One busy life with a view change, cut short after {@code promises} promises of the replicas in {@code dying}. */
@@ -75,7 +75,7 @@ class RestartTest {
         world.tick(600);
     }
 
-    static void neverContradictsItself(CoreWorld.Node node) {
+    public static void neverContradictsItself(CoreWorld.Node node) {
         Map<String, Object> said = new TreeMap<>();
         long left = 0;
         for (Statement statement : node.signedEver) {

@@ -2,15 +2,16 @@ package io.pbft.replica.core;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.pbft.protocol.BatchBody;
-import io.pbft.protocol.Message;
 import io.pbft.protocol.MessageType;
 import io.pbft.protocol.NodeId;
-import io.pbft.protocol.Notice;
-import io.pbft.protocol.Outline;
-import io.pbft.protocol.Proposal;
-import io.pbft.protocol.Request;
-import io.pbft.protocol.Signed;
+import io.pbft.protocol.message.BatchBody;
+import io.pbft.protocol.message.Message;
+import io.pbft.protocol.message.Notice;
+import io.pbft.protocol.message.Outline;
+import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.client.Request;
+import io.pbft.replica.core.ordering.RequestForwarder;
 import org.junit.jupiter.api.Test;
 
 /** What is large is sent once, unless its receiver says that it lacks it. */
@@ -91,7 +92,7 @@ class SlowLinksTest {
             world.submit(1, number, LARGE + LARGE, 1, 2, 3);
         }
         world.deliver();
-        world.tick(1 + TIMEOUT / PassingOn.NOTICE_DIVISOR);
+        world.tick(1 + TIMEOUT / RequestForwarder.NOTICE_DIVISOR);
         assertThat(sent(MessageType.REQUEST)).isEqualTo(3 * 60);
     }
 
@@ -121,7 +122,7 @@ class SlowLinksTest {
             world.submit(client, 1, LARGE, 2);
         }
         world.deliver();
-        world.tick(1 + TIMEOUT / PassingOn.NOTICE_DIVISOR);
+        world.tick(1 + TIMEOUT / RequestForwarder.NOTICE_DIVISOR);
         allHaveExecuted(5);
         assertThat(sent(MessageType.REQUEST)).isEqualTo(5);
     }
@@ -142,7 +143,7 @@ class SlowLinksTest {
         world.deliver();
         world.sent.clear();
         world.receive(2, 0, wanted);
-        world.tick(1 + TIMEOUT / PassingOn.NOTICE_DIVISOR);
+        world.tick(1 + TIMEOUT / RequestForwarder.NOTICE_DIVISOR);
         world.receive(2, 3, wanted);
         assertThat(sent(MessageType.REQUEST)).isZero();
         world.receive(2, 0, wanted);

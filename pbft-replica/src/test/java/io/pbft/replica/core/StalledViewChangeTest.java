@@ -2,10 +2,10 @@ package io.pbft.replica.core;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.pbft.protocol.CheckpointCertificate;
 import io.pbft.protocol.NodeId;
-import io.pbft.protocol.Status;
-import io.pbft.protocol.ViewChange;
+import io.pbft.protocol.message.CheckpointCertificate;
+import io.pbft.protocol.message.Status;
+import io.pbft.protocol.message.ViewChange;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 

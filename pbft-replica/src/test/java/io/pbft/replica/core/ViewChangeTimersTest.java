@@ -2,11 +2,12 @@ package io.pbft.replica.core;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.pbft.protocol.CheckpointCertificate;
-import io.pbft.protocol.NewView;
-import io.pbft.protocol.Signed;
 import io.pbft.protocol.Statement;
-import io.pbft.protocol.ViewChange;
+import io.pbft.protocol.message.CheckpointCertificate;
+import io.pbft.protocol.message.NewView;
+import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.ViewChange;
+import io.pbft.replica.core.monitor.PrimaryWatch;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.DisplayName;
@@ -57,7 +58,7 @@ class ViewChangeTimersTest {
         world.submit(1, 1, "waits", 1);
         world.link = letter -> !(letter.to() == 0
                 && letter.message() instanceof Signed<?> s
-                && s.statement() instanceof io.pbft.protocol.Request r
+                && s.statement() instanceof io.pbft.protocol.message.client.Request r
                 && r.client() == 1);
         for (int i = 1; i <= 3; i++) {
             world.deliver();
@@ -266,7 +267,7 @@ class ViewChangeTimersTest {
         // One request waits all the time, others are executed.
         world.link = letter -> letter.to() != 0
                 || !(letter.message() instanceof Signed<?> signed
-                        && signed.statement() instanceof io.pbft.protocol.Request request
+                        && signed.statement() instanceof io.pbft.protocol.message.client.Request request
                         && request.client() == 1);
         world.submit(1, 1, "waits", 1, 2, 3);
         for (int i = 1; i <= 20; i++) {

@@ -11,7 +11,7 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 
 /** A connection of client 0, with what was answered over it. */
-final class AskingClient implements Inbound {
+public final class AskingClient implements Inbound {
     private final BlockingQueue<Bytes> answers = new LinkedBlockingQueue<>();
 
     @Override
@@ -30,7 +30,7 @@ final class AskingClient implements Inbound {
     @Override
     public void resumeReading() {}
 
-    Bytes answer() throws InterruptedException {
+    public Bytes answer() throws InterruptedException {
         Bytes frame = answers.poll(1, TimeUnit.MINUTES);
         assertThat(frame).as("an answer").isNotNull();
         return frame;

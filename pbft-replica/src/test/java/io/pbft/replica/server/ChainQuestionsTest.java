@@ -4,12 +4,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Administrators;
-import io.pbft.protocol.Chain;
-import io.pbft.protocol.Change;
 import io.pbft.protocol.ClusterConfig;
-import io.pbft.protocol.Registration;
 import io.pbft.protocol.Rights;
-import io.pbft.protocol.Succession;
+import io.pbft.protocol.membership.Change;
+import io.pbft.protocol.membership.Registration;
+import io.pbft.protocol.membership.Succession;
+import io.pbft.protocol.proof.EraProofChain;
+import io.pbft.replica.server.status.ClusterWatch;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.List;
@@ -34,7 +35,7 @@ class ChainQuestionsTest {
     }
 
     private static List<Succession> successions(AskingClient client) throws InterruptedException {
-        return Chain.readAnswer(client.answer()).successions();
+        return EraProofChain.readAnswer(client.answer()).successions();
     }
 
     private static ClusterWatch watch(ClusterConfig cluster, Path folder) {

@@ -14,6 +14,9 @@ import io.pbft.protocol.VerifierContext;
 import io.pbft.protocol.kv.KvOperation;
 import io.pbft.replica.core.Config;
 import io.pbft.replica.core.Recovered;
+import io.pbft.replica.server.disk.RejoinMark;
+import io.pbft.replica.server.disk.StartupRecovery;
+import io.pbft.replica.server.disk.Storage;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -100,7 +103,7 @@ class CorruptionTest {
         copy(ReplicaFolder.of(directory, ID).path(), whole);
         verifier = new Verifier(VerifierContext.of(cluster).withSelf(NodeId.replica(ID)), new Ed25519(), 50_000);
         copy(whole, trial);
-        DiskStart.Start start = start(false);
+        StartupRecovery.Start start = start(false);
         promised = start.recovered();
         state = start.disk().store().state().scan(Bytes.EMPTY, Bytes.EMPTY, 10_000);
         start.disk().close();
@@ -151,14 +154,14 @@ class CorruptionTest {
         }
     }
 
-    private DiskStart.Start start(boolean rejoin) {
+    private StartupRecovery.Start start(boolean rejoin) {
         return start(trial, rejoin);
     }
 
-    private DiskStart.Start start(Path path, boolean rejoin) {
+    private StartupRecovery.Start start(Path path, boolean rejoin) {
         ReplicaFolder folder = new ReplicaFolder(path);
         Config config = new Config(ID, cluster.quorum(), cluster.clients().size(), cluster.parameters());
-        return new DiskStart(ID, folder, Storage.ON_DISK, new RejoinMark(folder))
+        return new StartupRecovery(ID, folder, Storage.ON_DISK, new RejoinMark(folder))
                 .start(config, verifier, rejoin, Runnable::run, failure -> {});
     }
 
@@ -201,7 +204,7 @@ class CorruptionTest {
     /** Starts from what was damaged: the promises are all there and the state does not lie, or it says what to do. */
     private void check(String what) {
         tried++;
-        DiskStart.Start start;
+        StartupRecovery.Start start;
         try {
             start = start(false);
         } catch (StorageFailure failure) {
@@ -226,7 +229,7 @@ class CorruptionTest {
         }
     }
 
-    private void checkState(DiskStart.Start start, String what) {
+    private void checkState(StartupRecovery.Start start, String what) {
         if (start.recovered().stateSeq() == 0) {
             fetched++;
             return;
@@ -353,7 +356,7 @@ class CorruptionTest {
 
         copy(whole, trial);
         copy(older.resolve("state"), trial.resolve("state"));
-        DiskStart.Start behind = start(false);
+        StartupRecovery.Start behind = start(false);
         assertThat(behind.recovered().stateSeq()).isLessThan(promised.stateSeq());
         assertThat(behind.recovered().commits()).isEqualTo(promised.commits());
         behind.disk().close();
@@ -381,7 +384,7 @@ class CorruptionTest {
             assertThatThrownBy(() -> start(false))
                     .isInstanceOf(StorageFailure.class)
                     .hasMessageContaining("--rejoin");
-            DiskStart.Start start = start(true);
+            StartupRecovery.Start start = start(true);
             assertThat(start.recovered().rejoining()).isTrue();
             start.disk().close();
             start = start(false);
@@ -435,7 +438,7 @@ class CorruptionTest {
     void aRejoinThatIsCutAnywhereIsARejoin() throws IOException {
         byte[] damaged = zeroed(Files.copy(segment(whole), directory.resolve("damaged")));
         cutEverywhere((folder, random) -> zeroed(segment(folder)), true, cut -> {
-            DiskStart.Start start;
+            StartupRecovery.Start start;
             try {
                 start = start(false);
             } catch (StorageFailure failure) {
@@ -462,7 +465,7 @@ class CorruptionTest {
                 });
         for (Damage damage : damages) {
             cutEverywhere(damage, false, cut -> {
-                DiskStart.Start start = start(false);
+                StartupRecovery.Start start = start(false);
                 assertThat(start.recovered().stateSeq()).as(cut).isZero();
                 assertThat(start.recovered().commits()).as(cut).isEqualTo(promised.commits());
                 start.disk().close();
@@ -479,7 +482,7 @@ class CorruptionTest {
             new ReplicaFolder(folder).markNew();
         };
         cutEverywhere(anew, false, cut -> {
-            DiskStart.Start start = start(false);
+            StartupRecovery.Start start = start(false);
             assertThat(start.recovered().rejoining()).as(cut).isFalse();
             assertThat(start.recovered().commits()).as(cut).isEmpty();
             start.disk().close();
@@ -505,13 +508,13 @@ class CorruptionTest {
         for (Path file : all) {
             copy(rejoining, trial);
             delete(trial.resolve(file));
-            DiskStart.Start start = start(false);
+            StartupRecovery.Start start = start(false);
             assertThat(start.recovered().rejoining()).as("without %s", file).isTrue();
             start.disk().close();
         }
         copy(rejoining, trial);
         new RejoinMark(new ReplicaFolder(trial)).remove();
-        DiskStart.Start start = start(false);
+        StartupRecovery.Start start = start(false);
         assertThat(start.recovered().rejoining()).isFalse();
         start.disk().close();
     }
@@ -521,7 +524,7 @@ class CorruptionTest {
     void whatCannotBeReadIsDamaged() throws IOException {
         copy(whole, trial);
         unreadable(trial.resolve("state/data.mdb"));
-        DiskStart.Start start = start(false);
+        StartupRecovery.Start start = start(false);
         assertThat(start.recovered().stateSeq()).isZero();
         assertThat(start.recovered().commits()).isEqualTo(promised.commits());
         start.disk().close();
@@ -562,7 +565,7 @@ class CorruptionTest {
                 .hasMessageContaining("never ran")
                 .hasMessageContaining("--rejoin");
         new ReplicaFolder(trial).markNew();
-        DiskStart.Start first = start(false);
+        StartupRecovery.Start first = start(false);
         assertThat(first.recovered().rejoining()).isFalse();
         first.disk().close();
         start(false).disk().close();
@@ -589,7 +592,7 @@ class CorruptionTest {
             for (Damage cut : cuts.subList(0, done)) {
                 cut.apply(trial, new Random(done));
             }
-            DiskStart.Start first = start(false);
+            StartupRecovery.Start first = start(false);
             assertThat(first.recovered().rejoining()).isFalse();
             first.disk().close();
             assertThat(new ReplicaFolder(trial).isNew()).isFalse();
@@ -604,7 +607,7 @@ class CorruptionTest {
     void aStateThatWasFoundDamagedIsPutAsideAtTheNextStart() throws IOException {
         copy(whole, trial);
         new ReplicaFolder(trial).setStateDamaged(true);
-        DiskStart.Start start = start(false);
+        StartupRecovery.Start start = start(false);
         assertThat(start.recovered().stateSeq()).isZero();
         assertThat(start.recovered().commits()).isEqualTo(promised.commits());
         start.disk().close();

@@ -2,9 +2,9 @@ package io.pbft.replica.server;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.pbft.checkpoint.LmdbStateStore;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
+import io.pbft.checkpoint.durable.LmdbStateStore;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.kv.KvOperation;
 import io.pbft.protocol.kv.KvResult;

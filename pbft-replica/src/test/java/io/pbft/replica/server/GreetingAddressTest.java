@@ -8,7 +8,8 @@ import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ProtocolParameters;
-import io.pbft.replica.core.Terms;
+import io.pbft.replica.core.ExecutionParameters;
+import io.pbft.replica.server.config.Greeting;
 import java.util.List;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
@@ -30,7 +31,7 @@ class GreetingAddressTest {
                         .toList(),
                 List.of(new ClusterConfig.ClientInfo(0, key(4))),
                 ProtocolParameters.DEFAULT);
-        Greeting greeting = Greeting.of(cluster, Terms.of(0, 1, cluster.parameters()));
+        Greeting greeting = Greeting.of(cluster, ExecutionParameters.of(0, 1, cluster.parameters()));
         assertThat(greeting.encode().toUtf8()).contains("\nreplica.0=::1:7000\n");
     }
 }

@@ -7,18 +7,19 @@ import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.Signature;
 import io.pbft.protocol.Administrators;
-import io.pbft.protocol.Checkpoint;
-import io.pbft.protocol.CheckpointCertificate;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ClusterConfig.ClientInfo;
 import io.pbft.protocol.ClusterConfig.ReplicaInfo;
 import io.pbft.protocol.ConfigException;
 import io.pbft.protocol.Link;
 import io.pbft.protocol.NodeId;
-import io.pbft.protocol.Plan;
 import io.pbft.protocol.ProtocolParameters;
-import io.pbft.protocol.Signed;
-import io.pbft.replica.core.Terms;
+import io.pbft.protocol.membership.Plan;
+import io.pbft.protocol.message.Checkpoint;
+import io.pbft.protocol.message.CheckpointCertificate;
+import io.pbft.protocol.message.Signed;
+import io.pbft.replica.core.ExecutionParameters;
+import io.pbft.replica.server.config.KeptConfiguration;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
@@ -111,7 +112,7 @@ class KeptErasTest {
                 .isInstanceOf(ConfigException.class)
                 .hasMessageContainingAll("parameters.window", "found 512", "pbft params");
         assertThat(new KeptConfiguration(folder, next).terms())
-                .containsExactly(Terms.of(0, 0, ProtocolParameters.DEFAULT));
+                .containsExactly(ExecutionParameters.of(0, 0, ProtocolParameters.DEFAULT));
     }
 
     private static ProtocolParameters withWindow(int window) {

@@ -6,7 +6,11 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import io.pbft.protocol.ClusterConfig;
+import io.pbft.replica.server.admin.AdminEndpoint;
 import io.pbft.replica.server.admin.RecentEvents;
+import io.pbft.replica.server.doctor.ClusterPicture;
+import io.pbft.replica.server.status.ProbeResult;
+import io.pbft.replica.server.status.ReplicaNews;
 import java.io.File;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -38,7 +42,7 @@ class PageTest {
     }
 
     /** What the page has become some seconds after it was opened. */
-    private String look(List<Sighting> seen, ClusterConfig cluster) throws IOException, InterruptedException {
+    private String look(List<ProbeResult> seen, ClusterConfig cluster) throws IOException, InterruptedException {
         Optional<Path> browser = chromium();
         assumeTrue(browser.isPresent(), "there is no chromium on the PATH: the page was not tried");
         ReplicaNews own = seen.get(0).news();
@@ -91,12 +95,12 @@ class PageTest {
         }
     }
 
-    private static Sighting working(int id, String notReady) {
+    private static ProbeResult working(int id, String notReady) {
         String status = "{\"id\":" + id + ",\"state\":\"NORMAL\",\"role\":\"backup\",\"lastExecuted\":1234567,"
                 + "\"connectedReplicas\":[0,1,2,3]}";
         ReplicaNews news =
                 new ReplicaNews(ReplicaStatus.parse(status), notReady.isEmpty(), notReady, "1", 0, 1L << 40, List.of());
-        return Sighting.of(id, "host" + id + ":7000", news, 0, 1);
+        return ProbeResult.of(id, "host" + id + ":7000", news, 0, 1);
     }
 
     @Test
@@ -104,17 +108,17 @@ class PageTest {
     void whatIsWrongStandsThereInPlainWords() throws IOException, InterruptedException {
         ClusterConfig cluster =
                 NewCluster.at(List.of("a:1", "b:2", "c:3", "d:4")).in(folder.resolve("cluster"));
-        List<Sighting> seen = new ArrayList<>(
+        List<ProbeResult> seen = new ArrayList<>(
                 IntStream.range(0, 3).mapToObj(id -> working(id, "")).toList());
         seen.set(2, working(2, "<i>text</i> stays text"));
-        seen.add(Sighting.none(3, "host3:7000", "there is no connection with it"));
+        seen.add(ProbeResult.none(3, "host3:7000", "there is no connection with it"));
         assertThat(look(seen, cluster))
                 .contains("The cluster serves, and cannot lose another replica.")
                 .contains("Replica 3 does not answer.")
                 .contains("class=\"warn\"><b>Degraded: </b>", "<code>REPLICA_UNREACHABLE</code>")
                 .contains("1,234,567", "1,099.5 GB", "<b id=\"latency\">25</b>", "&lt;b&gt;event&lt;/b&gt; stays text")
                 .contains("&lt;i&gt;text&lt;/i&gt; stays text");
-        seen.set(2, Sighting.none(2, "host2:7000", "there is no connection with it"));
+        seen.set(2, ProbeResult.none(2, "host2:7000", "there is no connection with it"));
         assertThat(look(seen, cluster)).contains("class=\"bad\"><b>Outage: </b>");
     }
 }

@@ -6,16 +6,18 @@ import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.KeyFiles;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.ClusterConfig;
-import io.pbft.protocol.Codec;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.ProtocolParameters;
-import io.pbft.protocol.Reply;
-import io.pbft.protocol.Request;
 import io.pbft.protocol.Sealer;
 import io.pbft.protocol.Verdict;
 import io.pbft.protocol.Verifier;
+import io.pbft.protocol.codec.Codec;
+import io.pbft.protocol.message.client.Reply;
+import io.pbft.protocol.message.client.Request;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.kv.KvStateMachine;
+import io.pbft.replica.server.disk.MemoryStorage;
+import io.pbft.replica.server.disk.Storage;
 import io.pbft.replica.server.net.FreePorts;
 import io.pbft.transport.FrameHandler;
 import io.pbft.transport.Inbound;
@@ -36,7 +38,7 @@ import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 
 /** Four replicas in this process, over real connections, and the simplest client that believes f + 1 of them. */
-final class TestCluster implements AutoCloseable {
+public final class TestCluster implements AutoCloseable {
     static final int REPLICAS = 4;
 
     /** The default ones, but with a checkpoint every 8 sequence numbers. */
@@ -201,7 +203,7 @@ final class TestCluster implements AutoCloseable {
         return TransportConfig.client(config, client, publicKey(client), privateKey(client));
     }
 
-    static PublicKey publicKey(NodeId node) {
+    public static PublicKey publicKey(NodeId node) {
         return new Ed25519().signer(privateKey(node)).publicKey();
     }
 

@@ -3,8 +3,8 @@ package io.pbft.replica.service;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.pbft.checkpoint.MemoryStateStore;
 import io.pbft.checkpoint.State;
+import io.pbft.checkpoint.store.MemoryStateStore;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.Rights;

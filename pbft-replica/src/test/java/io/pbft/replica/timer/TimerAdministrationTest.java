@@ -2,13 +2,13 @@ package io.pbft.replica.timer;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.pbft.checkpoint.MemoryStateStore;
 import io.pbft.checkpoint.State;
+import io.pbft.checkpoint.store.MemoryStateStore;
 import io.pbft.crypto.Bytes;
-import io.pbft.protocol.AdminResult;
-import io.pbft.protocol.TimerCancellation;
-import io.pbft.protocol.TimerInfo;
 import io.pbft.protocol.kv.KvOperation;
+import io.pbft.protocol.membership.AdminResult;
+import io.pbft.protocol.membership.TimerCancellation;
+import io.pbft.protocol.membership.TimerInfo;
 import io.pbft.protocol.service.Service;
 import io.pbft.protocol.service.Timer;
 import io.pbft.replica.Operation;

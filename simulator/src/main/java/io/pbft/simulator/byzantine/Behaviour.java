@@ -1,7 +1,7 @@
 package io.pbft.simulator.byzantine;
 
-import io.pbft.protocol.Message;
 import io.pbft.protocol.NodeId;
+import io.pbft.protocol.message.Message;
 
 /**
  * One way of not being correct. A Byzantine replica runs the correct core; its behaviours stand between that core and the

@@ -1,15 +1,15 @@
 package io.pbft.simulator.byzantine;
 
 import io.pbft.crypto.Digest;
-import io.pbft.protocol.Message;
 import io.pbft.protocol.NodeId;
-import io.pbft.protocol.PrePrepare;
-import io.pbft.protocol.Prepare;
-import io.pbft.protocol.PreparedCertificate;
-import io.pbft.protocol.Proposal;
 import io.pbft.protocol.Quorum;
-import io.pbft.protocol.Signed;
-import io.pbft.protocol.ViewChange;
+import io.pbft.protocol.message.Message;
+import io.pbft.protocol.message.PrePrepare;
+import io.pbft.protocol.message.Prepare;
+import io.pbft.protocol.message.PreparedCertificate;
+import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.ViewChange;
 import io.pbft.simulator.world.Mix;
 import java.util.ArrayList;
 import java.util.List;

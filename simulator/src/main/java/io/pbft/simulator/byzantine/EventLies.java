@@ -2,13 +2,13 @@ package io.pbft.simulator.byzantine;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Emitted;
-import io.pbft.protocol.EventChain;
-import io.pbft.protocol.Events;
-import io.pbft.protocol.Events.Mark;
-import io.pbft.protocol.Events.Standing;
-import io.pbft.protocol.Message;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Place;
+import io.pbft.protocol.message.Message;
+import io.pbft.protocol.message.client.Events;
+import io.pbft.protocol.message.client.Events.Mark;
+import io.pbft.protocol.message.client.Events.Standing;
+import io.pbft.protocol.proof.EventChain;
 import io.pbft.simulator.world.MessageKey;
 import java.util.ArrayList;
 import java.util.List;

@@ -1,12 +1,12 @@
 package io.pbft.simulator.byzantine;
 
 import io.pbft.crypto.Digest;
-import io.pbft.protocol.Held;
-import io.pbft.protocol.Message;
 import io.pbft.protocol.NodeId;
-import io.pbft.protocol.Outline;
-import io.pbft.protocol.Proposal;
-import io.pbft.protocol.Spread;
+import io.pbft.protocol.message.Held;
+import io.pbft.protocol.message.Message;
+import io.pbft.protocol.message.Outline;
+import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.client.Spread;
 import io.pbft.simulator.world.MessageKey;
 import io.pbft.simulator.world.Mix;
 import java.util.List;

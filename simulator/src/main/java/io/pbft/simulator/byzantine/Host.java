@@ -1,9 +1,9 @@
 package io.pbft.simulator.byzantine;
 
-import io.pbft.protocol.Message;
 import io.pbft.protocol.NodeId;
-import io.pbft.protocol.Request;
 import io.pbft.protocol.Sealer;
+import io.pbft.protocol.message.Message;
+import io.pbft.protocol.message.client.Request;
 import java.util.Optional;
 
 /**

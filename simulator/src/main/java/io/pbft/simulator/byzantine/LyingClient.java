@@ -1,11 +1,11 @@
 package io.pbft.simulator.byzantine;
 
 import io.pbft.crypto.Bytes;
-import io.pbft.protocol.Message;
 import io.pbft.protocol.NodeId;
-import io.pbft.protocol.Request;
-import io.pbft.protocol.Signed;
-import io.pbft.protocol.Spread;
+import io.pbft.protocol.message.Message;
+import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.client.Request;
+import io.pbft.protocol.message.client.Spread;
 import io.pbft.simulator.BehaviourSpec;
 import io.pbft.simulator.node.ClientNode;
 import io.pbft.simulator.node.Watch;

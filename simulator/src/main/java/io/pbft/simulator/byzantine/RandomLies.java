@@ -4,21 +4,21 @@ import static io.pbft.simulator.byzantine.PrimaryLies.keyOf;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
-import io.pbft.protocol.Checkpoint;
-import io.pbft.protocol.Commit;
-import io.pbft.protocol.CommitCertificate;
-import io.pbft.protocol.Decision;
-import io.pbft.protocol.Message;
-import io.pbft.protocol.NewView;
 import io.pbft.protocol.NodeId;
-import io.pbft.protocol.PrePrepare;
-import io.pbft.protocol.Prepare;
-import io.pbft.protocol.PreparedCertificate;
-import io.pbft.protocol.Proposal;
-import io.pbft.protocol.Signed;
-import io.pbft.protocol.StableProof;
-import io.pbft.protocol.Status;
-import io.pbft.protocol.ViewChange;
+import io.pbft.protocol.message.Checkpoint;
+import io.pbft.protocol.message.Commit;
+import io.pbft.protocol.message.CommitCertificate;
+import io.pbft.protocol.message.Decision;
+import io.pbft.protocol.message.Message;
+import io.pbft.protocol.message.NewView;
+import io.pbft.protocol.message.PrePrepare;
+import io.pbft.protocol.message.Prepare;
+import io.pbft.protocol.message.PreparedCertificate;
+import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.StableProof;
+import io.pbft.protocol.message.Status;
+import io.pbft.protocol.message.ViewChange;
 import io.pbft.simulator.world.Mix;
 import java.util.ArrayList;
 import java.util.List;
@@ -93,7 +93,7 @@ final class RandomLies extends Behaviour {
         } else if (message instanceof StableProof m) {
             var c = m.certificate();
             return new StableProof(
-                    new io.pbft.protocol.CheckpointCertificate(near(c.seq(), chance), c.state(), c.proof()));
+                    new io.pbft.protocol.message.CheckpointCertificate(near(c.seq(), chance), c.state(), c.proof()));
         }
         return message;
     }

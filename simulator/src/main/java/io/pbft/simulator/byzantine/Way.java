@@ -1,10 +1,10 @@
 package io.pbft.simulator.byzantine;
 
-import io.pbft.protocol.Message;
 import io.pbft.protocol.NodeId;
-import io.pbft.protocol.Request;
-import io.pbft.protocol.Signed;
 import io.pbft.protocol.Statement;
+import io.pbft.protocol.message.Message;
+import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.client.Request;
 
 /** What a {@link Behaviour} can do: the rest of the way out, and what its replica knows. */
 interface Way {

@@ -4,19 +4,19 @@ import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.PublicKey;
 import io.pbft.crypto.SignatureScheme;
-import io.pbft.protocol.AdminOperation;
-import io.pbft.protocol.AdminResult;
 import io.pbft.protocol.Administrators;
-import io.pbft.protocol.Batch;
-import io.pbft.protocol.Change;
-import io.pbft.protocol.Learners;
 import io.pbft.protocol.Outcome;
-import io.pbft.protocol.Plan;
-import io.pbft.protocol.Registration;
-import io.pbft.protocol.Request;
-import io.pbft.protocol.Signed;
+import io.pbft.protocol.membership.AdminOperation;
+import io.pbft.protocol.membership.AdminResult;
+import io.pbft.protocol.membership.Change;
+import io.pbft.protocol.membership.Learners;
+import io.pbft.protocol.membership.Plan;
+import io.pbft.protocol.membership.Registration;
+import io.pbft.protocol.message.Batch;
+import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.client.Request;
 import io.pbft.replica.core.Effect;
-import io.pbft.replica.core.Founders;
+import io.pbft.replica.core.GenesisRegistry;
 import io.pbft.replica.core.Promise;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -36,7 +36,7 @@ import java.util.function.Supplier;
  */
 public final class Access {
     private final Findings findings;
-    private final Founders founders;
+    private final GenesisRegistry founders;
     private final Digest clusterId;
     private final SignatureScheme scheme;
     private final Borders borders;
@@ -71,7 +71,7 @@ public final class Access {
      */
     public Access(
             Findings findings,
-            Founders founders,
+            GenesisRegistry founders,
             Digest clusterId,
             SignatureScheme scheme,
             Borders borders,
@@ -257,7 +257,7 @@ public final class Access {
     /** Until they have begun administrators change nothing but that, and they begin once. */
     private void begin(int replica, AdminOperation operation, AdminResult told) {
         boolean asksForIt = operation instanceof AdminOperation.Begin;
-        if (asksForIt && begins == Founders.NOT_YET) {
+        if (asksForIt && begins == GenesisRegistry.NOT_YET) {
             begins = last + window;
         }
         AdminResult expected = asksForIt

@@ -1,17 +1,17 @@
 package io.pbft.simulator.check;
 
-import io.pbft.checkpoint.JournalEntry;
+import io.pbft.checkpoint.journal.JournalEntry;
 import io.pbft.crypto.Digest;
-import io.pbft.protocol.BatchFetch;
-import io.pbft.protocol.Codec;
 import io.pbft.protocol.Era;
-import io.pbft.protocol.NewView;
-import io.pbft.protocol.PrePrepare;
-import io.pbft.protocol.Prepare;
-import io.pbft.protocol.PreparedCertificate;
-import io.pbft.protocol.ReadRequest;
-import io.pbft.protocol.Signed;
-import io.pbft.protocol.ViewChange;
+import io.pbft.protocol.codec.Codec;
+import io.pbft.protocol.message.BatchFetch;
+import io.pbft.protocol.message.NewView;
+import io.pbft.protocol.message.PrePrepare;
+import io.pbft.protocol.message.Prepare;
+import io.pbft.protocol.message.PreparedCertificate;
+import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.ViewChange;
+import io.pbft.protocol.message.client.ReadRequest;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Promise;
 import io.pbft.replica.core.ReplicaReport;

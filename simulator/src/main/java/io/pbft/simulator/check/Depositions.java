@@ -1,7 +1,7 @@
 package io.pbft.simulator.check;
 
-import io.pbft.protocol.Members;
-import io.pbft.protocol.Status;
+import io.pbft.protocol.membership.Members;
+import io.pbft.protocol.message.Status;
 import io.pbft.replica.core.CoreEvent;
 import io.pbft.replica.core.Effect;
 import java.util.Map;

@@ -1,8 +1,8 @@
 package io.pbft.simulator.check;
 
-import io.pbft.protocol.Equivocation;
-import io.pbft.protocol.Signed;
 import io.pbft.protocol.Statement;
+import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.proof.Equivocation;
 import java.util.Set;
 import java.util.function.Consumer;
 import java.util.function.IntPredicate;

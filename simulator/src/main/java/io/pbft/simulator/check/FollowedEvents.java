@@ -2,9 +2,9 @@ package io.pbft.simulator.check;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Emitted;
-import io.pbft.protocol.EventChain;
 import io.pbft.protocol.Outcome;
 import io.pbft.protocol.Place;
+import io.pbft.protocol.proof.EventChain;
 import io.pbft.replica.core.Input;
 import java.util.ArrayList;
 import java.util.List;

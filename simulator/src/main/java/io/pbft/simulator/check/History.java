@@ -2,7 +2,7 @@ package io.pbft.simulator.check;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.replica.core.Effect;
-import io.pbft.replica.core.ResultRoom;
+import io.pbft.replica.core.ResultBudget;
 import io.pbft.simulator.linear.Entry;
 import io.pbft.simulator.linear.Linearizability;
 import io.pbft.simulator.workload.Call;
@@ -116,7 +116,7 @@ public final class History {
         Map<Long, KeyModel.Answer> answers = new HashMap<>();
         Map<String, List<Version>> versions = new HashMap<>();
         for (Effect.Execute batch : agreed) {
-            ResultRoom.Meter room = batch.room().meter();
+            ResultBudget.Meter room = batch.room().meter();
             for (Effect.Call call : batch.calls()) {
                 run(batch.seq(), call, room, places, answers, versions);
             }
@@ -153,7 +153,7 @@ public final class History {
         reads.removeIf(record -> record.answer.isEmpty() || !record.isFastRead());
         explain(specification, 0, reads);
         for (Effect.Execute batch : agreed) {
-            ResultRoom.Meter room = batch.room().meter();
+            ResultBudget.Meter room = batch.room().meter();
             for (Effect.Call call : batch.calls()) {
                 Optional<KeyModel.Answer> answer = specification.apply(batch, call, room);
                 Optional<Call> asked = Call.decode(call.operation());
@@ -189,7 +189,7 @@ public final class History {
     private static void run(
             long seq,
             Effect.Call executed,
-            ResultRoom.Meter room,
+            ResultBudget.Meter room,
             Map<Long, Long> places,
             Map<Long, KeyModel.Answer> answers,
             Map<String, List<Version>> versions) {

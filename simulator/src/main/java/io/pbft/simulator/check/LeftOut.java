@@ -1,7 +1,7 @@
 package io.pbft.simulator.check;
 
 import io.pbft.crypto.Digest;
-import io.pbft.protocol.Held;
+import io.pbft.protocol.message.Held;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Promise;
 import java.util.HashSet;

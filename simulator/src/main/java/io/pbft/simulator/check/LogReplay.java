@@ -1,13 +1,13 @@
 package io.pbft.simulator.check;
 
-import io.pbft.checkpoint.MemoryStateStore;
 import io.pbft.checkpoint.State;
+import io.pbft.checkpoint.store.MemoryStateStore;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
-import io.pbft.protocol.AdminOperation;
 import io.pbft.protocol.Administrators;
+import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.replica.core.Effect;
-import io.pbft.replica.core.ResultRoom;
+import io.pbft.replica.core.ResultBudget;
 import io.pbft.simulator.workload.Call;
 import io.pbft.simulator.workload.KeyModel;
 import io.pbft.simulator.workload.Semantics;
@@ -42,7 +42,7 @@ public final class LogReplay {
     public void finish(List<Effect.Execute> agreed, CheckpointCheck checkpoints, LongPredicate isCheckpoint) {
         MemoryStateStore store = new MemoryStateStore(new MemoryStateStore.Disk());
         for (Effect.Execute batch : agreed) {
-            ResultRoom.Meter room = batch.room().meter();
+            ResultBudget.Meter room = batch.room().meter();
             batch.calls().forEach(call -> apply(call, store.state(), room));
             if (isCheckpoint.test(batch.seq())) {
                 Map<Bytes, Optional<Bytes>> system = systemChanges.get(batch.seq());
@@ -64,7 +64,7 @@ public final class LogReplay {
                                 + root));
     }
 
-    private static void apply(Effect.Call executed, State state, ResultRoom.Meter room) {
+    private static void apply(Effect.Call executed, State state, ResultBudget.Meter room) {
         if (executed.client() >= Administrators.FIRST_ID) {
             if (AdminOperation.decode(executed.operation()) instanceof AdminOperation.Serve serve) {
                 Versions.activate(serve.change().change(), state);

@@ -1,11 +1,11 @@
 package io.pbft.simulator.check;
 
-import io.pbft.protocol.Message;
 import io.pbft.protocol.NodeId;
-import io.pbft.protocol.Proposal;
-import io.pbft.protocol.Signed;
 import io.pbft.protocol.Statement;
-import io.pbft.protocol.Vote;
+import io.pbft.protocol.message.Message;
+import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.Vote;
 import java.util.HashMap;
 import java.util.Map;
 

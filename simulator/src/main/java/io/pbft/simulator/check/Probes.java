@@ -1,13 +1,13 @@
 package io.pbft.simulator.check;
 
 import io.pbft.crypto.Digest;
-import io.pbft.protocol.Batch;
 import io.pbft.protocol.MessageType;
-import io.pbft.protocol.NewView;
-import io.pbft.protocol.PreparedCertificate;
 import io.pbft.protocol.Rejection;
-import io.pbft.protocol.Signed;
-import io.pbft.protocol.ViewChange;
+import io.pbft.protocol.message.Batch;
+import io.pbft.protocol.message.NewView;
+import io.pbft.protocol.message.PreparedCertificate;
+import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.ViewChange;
 import io.pbft.replica.core.CoreEvent;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Promise;

@@ -1,17 +1,17 @@
 package io.pbft.simulator.check;
 
-import io.pbft.checkpoint.JournalEntry;
-import io.pbft.protocol.Checkpoint;
-import io.pbft.protocol.Codec;
-import io.pbft.protocol.Message;
+import io.pbft.checkpoint.journal.JournalEntry;
 import io.pbft.protocol.MessageType;
-import io.pbft.protocol.NewView;
-import io.pbft.protocol.Outline;
-import io.pbft.protocol.Proposal;
-import io.pbft.protocol.Signed;
 import io.pbft.protocol.Statement;
-import io.pbft.protocol.ViewChange;
-import io.pbft.protocol.Vote;
+import io.pbft.protocol.codec.Codec;
+import io.pbft.protocol.message.Checkpoint;
+import io.pbft.protocol.message.Message;
+import io.pbft.protocol.message.NewView;
+import io.pbft.protocol.message.Outline;
+import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.ViewChange;
+import io.pbft.protocol.message.Vote;
 import io.pbft.simulator.world.MessageKey;
 import java.util.HashMap;
 import java.util.Map;

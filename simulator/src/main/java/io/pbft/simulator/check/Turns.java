@@ -1,6 +1,6 @@
 package io.pbft.simulator.check;
 
-import io.pbft.protocol.Batch;
+import io.pbft.protocol.message.Batch;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Promise;
 import java.util.Map;

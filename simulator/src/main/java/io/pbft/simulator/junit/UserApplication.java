@@ -3,14 +3,14 @@ package io.pbft.simulator.junit;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
-import io.pbft.protocol.AdminOperation;
 import io.pbft.protocol.Administrators;
-import io.pbft.protocol.ServiceChange;
+import io.pbft.protocol.membership.AdminOperation;
+import io.pbft.protocol.membership.ServiceChange;
 import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.VersionedService;
 import io.pbft.replica.core.Effect;
-import io.pbft.replica.core.ResultRoom;
+import io.pbft.replica.core.ResultBudget;
 import io.pbft.simulator.workload.Application;
 import io.pbft.simulator.workload.Call;
 import io.pbft.simulator.workload.KeyModel;
@@ -186,7 +186,7 @@ final class UserApplication implements Application {
         }
 
         @Override
-        public Optional<KeyModel.Answer> apply(Effect.Execute batch, Effect.Call call, ResultRoom.Meter room) {
+        public Optional<KeyModel.Answer> apply(Effect.Execute batch, Effect.Call call, ResultBudget.Meter room) {
             seq = batch.seq();
             timeMillis = batch.timeMillis();
             if (call.client() >= Administrators.FIRST_ID) {
@@ -222,7 +222,7 @@ final class UserApplication implements Application {
             return Optional.of(answer(outcome));
         }
 
-        private void activate(ServiceChange change, int client, ResultRoom.Meter room) {
+        private void activate(ServiceChange change, int client, ResultBudget.Meter room) {
             String service = change.service();
             Operation operation =
                     activation(service, change.from(), change.to()).withSeq(seq);

@@ -1,6 +1,6 @@
 package io.pbft.simulator.model;
 
-import io.pbft.protocol.Members;
+import io.pbft.protocol.membership.Members;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Set;

@@ -1,8 +1,8 @@
 package io.pbft.simulator.model;
 
-import io.pbft.protocol.Batch;
 import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.Quorum;
+import io.pbft.protocol.message.Batch;
 import java.util.Optional;
 import java.util.Set;
 

@@ -1,7 +1,7 @@
 package io.pbft.simulator.model;
 
-import io.pbft.protocol.Members;
 import io.pbft.protocol.Quorum;
+import io.pbft.protocol.membership.Members;
 import io.pbft.simulator.model.Said.Place;
 import java.util.ArrayList;
 import java.util.HashMap;

@@ -1,7 +1,7 @@
 package io.pbft.simulator.model;
 
-import io.pbft.protocol.Members;
 import io.pbft.protocol.Quorum;
+import io.pbft.protocol.membership.Members;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;

@@ -2,9 +2,9 @@ package io.pbft.simulator.model;
 
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.ObjectMapper;
-import io.pbft.protocol.Batch;
-import io.pbft.protocol.Members;
 import io.pbft.protocol.ProtocolParameters;
+import io.pbft.protocol.membership.Members;
+import io.pbft.protocol.message.Batch;
 import io.pbft.replica.core.Config;
 import java.io.IOException;
 import java.io.OutputStream;

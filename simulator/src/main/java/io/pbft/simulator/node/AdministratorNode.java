@@ -7,20 +7,20 @@ import io.pbft.client.core.Input;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.PublicKey;
 import io.pbft.crypto.Signer;
-import io.pbft.protocol.AdminOperation;
-import io.pbft.protocol.AdminResult;
 import io.pbft.protocol.Administrators;
-import io.pbft.protocol.Change;
-import io.pbft.protocol.Message;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Outcome;
-import io.pbft.protocol.Plan;
 import io.pbft.protocol.ProtocolParameters;
-import io.pbft.protocol.Registration;
 import io.pbft.protocol.Rights;
-import io.pbft.protocol.ServiceChange;
+import io.pbft.protocol.membership.AdminOperation;
+import io.pbft.protocol.membership.AdminResult;
+import io.pbft.protocol.membership.Change;
+import io.pbft.protocol.membership.Plan;
+import io.pbft.protocol.membership.Registration;
+import io.pbft.protocol.membership.ServiceChange;
+import io.pbft.protocol.message.Message;
 import io.pbft.replica.core.Config;
-import io.pbft.replica.core.Founders;
+import io.pbft.replica.core.GenesisRegistry;
 import io.pbft.simulator.NodeFault;
 import io.pbft.simulator.SimOptions;
 import io.pbft.simulator.world.Fault;
@@ -111,7 +111,7 @@ public final class AdministratorNode implements SimNetwork.Endpoint {
     public AdministratorNode(World world, List<ClientNode> clients, Machines machines, Watch watch) {
         this.world = world;
         this.machines = machines;
-        this.begun = world.founders().after() != Founders.NOT_YET;
+        this.begun = world.founders().after() != GenesisRegistry.NOT_YET;
         this.planner = new Planner(world);
         this.clients = clients;
         for (int i = 0; i < world.options().administrators(); i++) {

@@ -2,19 +2,19 @@ package io.pbft.simulator.node;
 
 import io.pbft.crypto.PublicKey;
 import io.pbft.crypto.SignatureScheme;
-import io.pbft.protocol.AdminResult;
-import io.pbft.protocol.CheckpointCertificate;
 import io.pbft.protocol.ClientKeys;
 import io.pbft.protocol.ClusterConfig.ReplicaInfo;
 import io.pbft.protocol.Era;
 import io.pbft.protocol.Link;
-import io.pbft.protocol.Plan;
-import io.pbft.protocol.Signed;
 import io.pbft.protocol.Verifier;
 import io.pbft.protocol.VerifierContext;
+import io.pbft.protocol.membership.AdminResult;
+import io.pbft.protocol.membership.Plan;
+import io.pbft.protocol.message.CheckpointCertificate;
+import io.pbft.protocol.message.Signed;
 import io.pbft.replica.core.Config;
-import io.pbft.replica.core.Founders;
-import io.pbft.replica.core.Terms;
+import io.pbft.replica.core.ExecutionParameters;
+import io.pbft.replica.core.GenesisRegistry;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -29,7 +29,7 @@ public final class Eras {
     /** Who verifies: the replicas of an era that serve the same. */
     private record Judges(long era, Map<Integer, PublicKey> served) {}
 
-    private final Founders founders;
+    private final GenesisRegistry founders;
     private final SignatureScheme scheme;
     private final int cacheEntries;
     private final List<VerifierContext> contexts = new ArrayList<>();
@@ -41,7 +41,7 @@ public final class Eras {
     private final Map<Long, Verifier> verifiers = new HashMap<>();
     private final Map<Long, Verifier> withoutMemory = new HashMap<>();
 
-    Eras(VerifierContext first, Founders founders, SignatureScheme scheme, int cacheEntries) {
+    Eras(VerifierContext first, GenesisRegistry founders, SignatureScheme scheme, int cacheEntries) {
         this.founders = founders;
         this.scheme = scheme;
         this.cacheEntries = cacheEntries;
@@ -94,7 +94,7 @@ public final class Eras {
                 era.members().quorum(),
                 before.clients(),
                 plan.parameters(),
-                List.of(Terms.of(0, 0, plan.parameters())),
+                List.of(ExecutionParameters.of(0, 0, plan.parameters())),
                 before.founders(),
                 era,
                 links);

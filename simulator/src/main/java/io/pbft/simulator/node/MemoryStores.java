@@ -1,8 +1,8 @@
 package io.pbft.simulator.node;
 
-import io.pbft.checkpoint.MemoryStateStore;
-import io.pbft.checkpoint.StateStore;
 import io.pbft.checkpoint.StorageFailure;
+import io.pbft.checkpoint.store.MemoryStateStore;
+import io.pbft.checkpoint.store.StateStore;
 import io.pbft.simulator.SimOptions;
 import io.pbft.simulator.world.DiskHealth;
 import java.util.function.Consumer;

@@ -1,9 +1,9 @@
 package io.pbft.simulator.node;
 
-import io.pbft.protocol.AdminResult;
 import io.pbft.protocol.ClusterConfig.ReplicaInfo;
-import io.pbft.protocol.Plan;
 import io.pbft.protocol.ProtocolParameters;
+import io.pbft.protocol.membership.AdminResult;
+import io.pbft.protocol.membership.Plan;
 import io.pbft.simulator.NodeFault;
 import io.pbft.simulator.world.Fault;
 import io.pbft.simulator.world.Mix;

@@ -1,18 +1,18 @@
 package io.pbft.simulator.node;
 
-import io.pbft.checkpoint.JournalEntry;
 import io.pbft.checkpoint.StorageFailure;
+import io.pbft.checkpoint.journal.JournalEntry;
 import io.pbft.crypto.PublicKey;
-import io.pbft.protocol.AdminResult;
-import io.pbft.protocol.Codec;
 import io.pbft.protocol.Link;
-import io.pbft.protocol.Message;
-import io.pbft.protocol.NewView;
 import io.pbft.protocol.NodeId;
-import io.pbft.protocol.Outline;
-import io.pbft.protocol.Proposal;
 import io.pbft.protocol.Sealer;
 import io.pbft.protocol.Verdict;
+import io.pbft.protocol.codec.Codec;
+import io.pbft.protocol.membership.AdminResult;
+import io.pbft.protocol.message.Message;
+import io.pbft.protocol.message.NewView;
+import io.pbft.protocol.message.Outline;
+import io.pbft.protocol.message.Proposal;
 import io.pbft.replica.Outbox;
 import io.pbft.replica.core.Config;
 import io.pbft.replica.core.Input;

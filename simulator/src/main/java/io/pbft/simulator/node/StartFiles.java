@@ -1,11 +1,11 @@
 package io.pbft.simulator.node;
 
 import io.pbft.crypto.PublicKey;
-import io.pbft.protocol.AdminResult;
 import io.pbft.protocol.Link;
 import io.pbft.protocol.Sealer;
+import io.pbft.protocol.membership.AdminResult;
 import io.pbft.replica.core.Config;
-import io.pbft.replica.core.Terms;
+import io.pbft.replica.core.ExecutionParameters;
 import io.pbft.simulator.SimOptions;
 import java.util.List;
 import java.util.Optional;
@@ -40,10 +40,10 @@ final class StartFiles {
         if (!world.hasFounders()) {
             return new Config(index, options.quorum(), options.clients(), options.parameters());
         }
-        Terms inState = Terms.of(options.administratorsAfter(), 0, options.parameters());
-        List<Terms> terms = inState.after() == 0
+        ExecutionParameters inState = ExecutionParameters.of(options.administratorsAfter(), 0, options.parameters());
+        List<ExecutionParameters> terms = inState.after() == 0
                 ? List.of(inState)
-                : List.of(Terms.of(0, options.clients(), options.parameters()), inState);
+                : List.of(ExecutionParameters.of(0, options.clients(), options.parameters()), inState);
         return new Config(index, options.quorum(), options.clients(), options.parameters(), terms, world.founders());
     }
 

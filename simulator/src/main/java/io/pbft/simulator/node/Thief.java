@@ -1,9 +1,9 @@
 package io.pbft.simulator.node;
 
 import io.pbft.crypto.PublicKey;
-import io.pbft.protocol.Message;
 import io.pbft.protocol.NodeId;
-import io.pbft.protocol.Request;
+import io.pbft.protocol.message.Message;
+import io.pbft.protocol.message.client.Request;
 import io.pbft.simulator.workload.Call;
 import io.pbft.simulator.world.Parcel;
 import io.pbft.simulator.world.SimNetwork;

@@ -1,16 +1,16 @@
 package io.pbft.simulator.node;
 
-import io.pbft.checkpoint.JournalEntry;
+import io.pbft.checkpoint.journal.JournalEntry;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.PublicKey;
-import io.pbft.protocol.BatchFetch;
 import io.pbft.protocol.Link;
-import io.pbft.protocol.Message;
 import io.pbft.protocol.NodeId;
-import io.pbft.protocol.ReadRequest;
-import io.pbft.protocol.Signed;
 import io.pbft.protocol.Verdict;
+import io.pbft.protocol.message.BatchFetch;
+import io.pbft.protocol.message.Message;
+import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.client.ReadRequest;
 import io.pbft.replica.core.Config;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.ReplicaReport;

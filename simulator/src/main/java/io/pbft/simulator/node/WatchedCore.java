@@ -1,7 +1,7 @@
 package io.pbft.simulator.node;
 
-import io.pbft.protocol.BatchFetch;
-import io.pbft.protocol.ReadRequest;
+import io.pbft.protocol.message.BatchFetch;
+import io.pbft.protocol.message.client.ReadRequest;
 import io.pbft.replica.core.Core;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Effects;

@@ -8,14 +8,14 @@ import io.pbft.crypto.SignatureScheme;
 import io.pbft.crypto.Signer;
 import io.pbft.protocol.Administrators;
 import io.pbft.protocol.NodeId;
-import io.pbft.protocol.Request;
 import io.pbft.protocol.Sealer;
-import io.pbft.protocol.Signed;
 import io.pbft.protocol.Verifier;
 import io.pbft.protocol.VerifierContext;
+import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.client.Request;
 import io.pbft.replica.ReplicaDriver;
 import io.pbft.replica.core.Config;
-import io.pbft.replica.core.Founders;
+import io.pbft.replica.core.GenesisRegistry;
 import io.pbft.simulator.NodeFault;
 import io.pbft.simulator.SimOptions;
 import io.pbft.simulator.workload.Application;
@@ -70,7 +70,7 @@ public final class World {
     /** Of the replicas that may come later. */
     private final List<PublicKey> spareKeys;
 
-    private final Founders founders;
+    private final GenesisRegistry founders;
     private final Application application;
     private final Map<NodeId, Signer> signers = new TreeMap<>();
 
@@ -115,8 +115,8 @@ public final class World {
                 options.parameters(),
                 Optional.empty());
         this.founders = options.administrators() == 0
-                ? Founders.NONE
-                : Founders.of(
+                ? GenesisRegistry.NONE
+                : GenesisRegistry.of(
                                 (options.administrators() + 1) / 2,
                                 clientKeys.subList(0, options.founders()),
                                 keys(NodeId.Kind.CLIENT, Administrators.FIRST_ID, options.administrators()),
@@ -193,7 +193,7 @@ public final class World {
         return founders.needed() > 0;
     }
 
-    public Founders founders() {
+    public GenesisRegistry founders() {
         return founders;
     }
 

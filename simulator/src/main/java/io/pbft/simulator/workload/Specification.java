@@ -1,7 +1,7 @@
 package io.pbft.simulator.workload;
 
 import io.pbft.replica.core.Effect;
-import io.pbft.replica.core.ResultRoom;
+import io.pbft.replica.core.ResultBudget;
 import java.util.List;
 import java.util.Optional;
 
@@ -10,7 +10,7 @@ public interface Specification {
     /**
      * Runs the next operation of the order; empty: its result found no {@code room}, so it was undone, and its client told so.
      */
-    Optional<KeyModel.Answer> apply(Effect.Execute batch, Effect.Call call, ResultRoom.Meter room);
+    Optional<KeyModel.Answer> apply(Effect.Execute batch, Effect.Call call, ResultBudget.Meter room);
 
     /** What a read gives in the state that has been reached. */
     KeyModel.Answer query(int client, Call call);

@@ -3,7 +3,7 @@ package io.pbft.simulator.workload;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
-import io.pbft.protocol.ServiceChange;
+import io.pbft.protocol.membership.ServiceChange;
 import io.pbft.replica.Operation;
 import io.pbft.replica.Releases;
 import io.pbft.replica.StateMachine;

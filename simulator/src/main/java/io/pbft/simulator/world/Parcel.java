@@ -1,9 +1,9 @@
 package io.pbft.simulator.world;
 
-import io.pbft.protocol.Message;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Verdict;
 import io.pbft.protocol.Verifier;
+import io.pbft.protocol.message.Message;
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -1,8 +1,8 @@
 package io.pbft.simulator.world;
 
-import io.pbft.checkpoint.Journal;
-import io.pbft.checkpoint.JournalEntry;
 import io.pbft.checkpoint.StorageFailure;
+import io.pbft.checkpoint.journal.Journal;
+import io.pbft.checkpoint.journal.JournalEntry;
 import io.pbft.crypto.Bytes;
 import io.pbft.replica.core.Reservation;
 import java.util.ArrayList;

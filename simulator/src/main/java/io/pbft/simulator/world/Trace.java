@@ -1,7 +1,7 @@
 package io.pbft.simulator.world;
 
-import io.pbft.protocol.Message;
 import io.pbft.protocol.NodeId;
+import io.pbft.protocol.message.Message;
 import java.util.Optional;
 
 /**

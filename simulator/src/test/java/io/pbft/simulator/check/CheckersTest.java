@@ -2,23 +2,23 @@ package io.pbft.simulator.check;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.pbft.checkpoint.JournalEntry;
-import io.pbft.checkpoint.MemoryStateStore;
+import io.pbft.checkpoint.journal.JournalEntry;
+import io.pbft.checkpoint.store.MemoryStateStore;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.Signature;
-import io.pbft.protocol.Checkpoint;
-import io.pbft.protocol.CheckpointCertificate;
-import io.pbft.protocol.Codec;
-import io.pbft.protocol.Commit;
-import io.pbft.protocol.Message;
-import io.pbft.protocol.PrePrepare;
-import io.pbft.protocol.Prepare;
-import io.pbft.protocol.Signed;
 import io.pbft.protocol.Statement;
-import io.pbft.protocol.ViewChange;
+import io.pbft.protocol.codec.Codec;
+import io.pbft.protocol.message.Checkpoint;
+import io.pbft.protocol.message.CheckpointCertificate;
+import io.pbft.protocol.message.Commit;
+import io.pbft.protocol.message.Message;
+import io.pbft.protocol.message.PrePrepare;
+import io.pbft.protocol.message.Prepare;
+import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.ViewChange;
 import io.pbft.replica.core.Effect;
-import io.pbft.replica.core.ResultRoom;
+import io.pbft.replica.core.ResultBudget;
 import io.pbft.simulator.workload.Call;
 import io.pbft.simulator.workload.KeyModel;
 import java.util.ArrayList;
@@ -51,7 +51,7 @@ class CheckersTest {
                 List.of(calls).stream()
                         .map(call -> new Effect.Call(client, call.encode()))
                         .toList(),
-                ResultRoom.UNBOUNDED);
+                ResultBudget.UNBOUNDED);
     }
 
     private static Call put(long number, String key, String value) {
@@ -90,8 +90,8 @@ class CheckersTest {
 
     @Test
     void agreementFindsAnotherTime() {
-        order.executed(0, new Effect.Execute(1, 1_000, A, List.of(), ResultRoom.UNBOUNDED));
-        order.executed(1, new Effect.Execute(1, 1_001, A, List.of(), ResultRoom.UNBOUNDED));
+        order.executed(0, new Effect.Execute(1, 1_000, A, List.of(), ResultBudget.UNBOUNDED));
+        order.executed(1, new Effect.Execute(1, 1_001, A, List.of(), ResultBudget.UNBOUNDED));
         found(Check.AGREEMENT);
     }
 
@@ -103,10 +103,10 @@ class CheckersTest {
 
     @Test
     void validityFindsATimeThatGoesBack() {
-        order.executed(0, new Effect.Execute(1, 1_000, A, List.of(), ResultRoom.UNBOUNDED));
-        order.executed(0, new Effect.Execute(2, 1_000, A, List.of(), ResultRoom.UNBOUNDED));
+        order.executed(0, new Effect.Execute(1, 1_000, A, List.of(), ResultBudget.UNBOUNDED));
+        order.executed(0, new Effect.Execute(2, 1_000, A, List.of(), ResultBudget.UNBOUNDED));
         assertThat(findings.isEmpty()).isTrue();
-        order.executed(0, new Effect.Execute(3, 999, A, List.of(), ResultRoom.UNBOUNDED));
+        order.executed(0, new Effect.Execute(3, 999, A, List.of(), ResultBudget.UNBOUNDED));
         found(Check.VALIDITY);
     }
 

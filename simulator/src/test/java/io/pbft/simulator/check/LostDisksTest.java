@@ -4,9 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.Signature;
-import io.pbft.protocol.Commit;
-import io.pbft.protocol.Message;
-import io.pbft.protocol.Signed;
+import io.pbft.protocol.message.Commit;
+import io.pbft.protocol.message.Message;
+import io.pbft.protocol.message.Signed;
 import org.junit.jupiter.api.Test;
 
 /** Planted votes. */

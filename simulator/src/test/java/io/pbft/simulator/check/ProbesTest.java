@@ -5,20 +5,20 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.Signature;
-import io.pbft.protocol.Batch;
-import io.pbft.protocol.CheckpointCertificate;
-import io.pbft.protocol.NewView;
 import io.pbft.protocol.NodeId;
-import io.pbft.protocol.PrePrepare;
-import io.pbft.protocol.Prepare;
-import io.pbft.protocol.PreparedCertificate;
-import io.pbft.protocol.Proposal;
-import io.pbft.protocol.Signed;
 import io.pbft.protocol.Statement;
-import io.pbft.protocol.ViewChange;
+import io.pbft.protocol.message.Batch;
+import io.pbft.protocol.message.CheckpointCertificate;
+import io.pbft.protocol.message.NewView;
+import io.pbft.protocol.message.PrePrepare;
+import io.pbft.protocol.message.Prepare;
+import io.pbft.protocol.message.PreparedCertificate;
+import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.ViewChange;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Promise;
-import io.pbft.replica.core.ResultRoom;
+import io.pbft.replica.core.ResultBudget;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -123,9 +123,9 @@ class ProbesTest {
 
     @Test
     void checkpointsAtNullRequests() {
-        probes.checkpointAfter(new Effect.Execute(8, 1, A, List.of(), ResultRoom.UNBOUNDED));
+        probes.checkpointAfter(new Effect.Execute(8, 1, A, List.of(), ResultBudget.UNBOUNDED));
         assertThat(hits).isEmpty();
-        probes.checkpointAfter(new Effect.Execute(16, 1, Batch.NULL.digest(), List.of(), ResultRoom.UNBOUNDED));
+        probes.checkpointAfter(new Effect.Execute(16, 1, Batch.NULL.digest(), List.of(), ResultBudget.UNBOUNDED));
         assertThat(hits).containsExactly(Probes.NULL_CHECKPOINT);
     }
 }

@@ -1,5 +1,7 @@
 package io.pbft.simulator.planted;
 
+import static org.assertj.core.api.Assertions.assertThatCode;
+import org.junit.jupiter.api.Tag;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -67,6 +69,16 @@ class PlantedBugsTest {
             assertThat(bug.rule()).as(bug.name()).isNotEmpty();
             assertThat(bug.sources()).as(bug.name()).isNotEmpty();
         }
+    }
+
+    /** A patch that no longer compiles would otherwise go unnoticed until the next full campaign. */
+    @Test
+    @Tag("slow")
+    void everyBugCompiles() {
+        assertThat(PlantedBug.all())
+                .allSatisfy(bug -> assertThatCode(() -> PlantedProduct.compile(bug.sources()))
+                        .as(bug.name())
+                        .doesNotThrowAnyException());
     }
 
     @Test

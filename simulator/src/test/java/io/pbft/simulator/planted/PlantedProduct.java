@@ -86,7 +86,7 @@ final class PlantedProduct extends ClassLoader {
         }
     }
 
-    private static Map<String, byte[]> compile(Map<String, String> sources) {
+    static Map<String, byte[]> compile(Map<String, String> sources) {
         JavaCompiler compiler = ToolProvider.getSystemJavaCompiler();
         StringWriter said = new StringWriter();
         Map<String, ByteArrayOutputStream> written = new HashMap<>();

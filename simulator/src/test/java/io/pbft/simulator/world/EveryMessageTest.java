@@ -3,9 +3,9 @@ package io.pbft.simulator.world;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.crypto.Bytes;
-import io.pbft.protocol.Codec;
-import io.pbft.protocol.Message;
 import io.pbft.protocol.MessageType;
+import io.pbft.protocol.codec.Codec;
+import io.pbft.protocol.message.Message;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

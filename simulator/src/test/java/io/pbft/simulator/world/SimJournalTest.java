@@ -2,8 +2,8 @@ package io.pbft.simulator.world;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.pbft.checkpoint.JournalEntry;
 import io.pbft.checkpoint.StorageFailure;
+import io.pbft.checkpoint.journal.JournalEntry;
 import io.pbft.crypto.Bytes;
 import java.util.ArrayList;
 import java.util.List;

@@ -1,7 +1,7 @@
 package io.pbft.zookeeper.tree;
 
 import io.pbft.crypto.Bytes;
-import io.pbft.protocol.WireWriter;
+import io.pbft.protocol.wire.WireWriter;
 
 /**
  * Defines the keys of the replicated state. The first byte determines the kind of entry:

@@ -1,8 +1,8 @@
 package io.pbft.zookeeper.tree;
 
 import io.pbft.crypto.Bytes;
-import io.pbft.protocol.WireReader;
-import io.pbft.protocol.WireWriter;
+import io.pbft.protocol.wire.WireReader;
+import io.pbft.protocol.wire.WireWriter;
 
 /**
  * Notifies subscribed front ends that the tree has changed. Replicas emit one notice per operation, regardless of its

@@ -1,8 +1,8 @@
 package io.pbft.zookeeper.tree;
 
 import io.pbft.crypto.Bytes;
-import io.pbft.protocol.WireReader;
-import io.pbft.protocol.WireWriter;
+import io.pbft.protocol.wire.WireReader;
+import io.pbft.protocol.wire.WireWriter;
 
 /**
  * The stored form of one run of a front end.

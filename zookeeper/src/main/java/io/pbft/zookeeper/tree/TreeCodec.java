@@ -2,8 +2,8 @@ package io.pbft.zookeeper.tree;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Limits;
-import io.pbft.protocol.WireReader;
-import io.pbft.protocol.WireWriter;
+import io.pbft.protocol.wire.WireReader;
+import io.pbft.protocol.wire.WireWriter;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;

@@ -1,8 +1,8 @@
 package io.pbft.zookeeper.tree;
 
 import io.pbft.crypto.Bytes;
-import io.pbft.protocol.WireReader;
-import io.pbft.protocol.WireWriter;
+import io.pbft.protocol.wire.WireReader;
+import io.pbft.protocol.wire.WireWriter;
 
 /** The tree's global counters, which are stored in one state entry. Not thread-safe. */
 final class TreeCounters {

@@ -2,7 +2,7 @@ package io.pbft.zookeeper.tree;
 
 import io.pbft.checkpoint.State;
 import io.pbft.crypto.Bytes;
-import io.pbft.protocol.WireWriter;
+import io.pbft.protocol.wire.WireWriter;
 import java.util.List;
 import java.util.Optional;
 

@@ -3,8 +3,8 @@ package io.pbft.zookeeper.tree;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Limits;
-import io.pbft.protocol.WireReader;
-import io.pbft.protocol.WireWriter;
+import io.pbft.protocol.wire.WireReader;
+import io.pbft.protocol.wire.WireWriter;
 import java.util.ArrayList;
 import java.util.List;
 

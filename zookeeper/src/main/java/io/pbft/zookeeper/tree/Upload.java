@@ -1,7 +1,7 @@
 package io.pbft.zookeeper.tree;
 
 import io.pbft.crypto.Bytes;
-import io.pbft.protocol.WireReader;
+import io.pbft.protocol.wire.WireReader;
 
 /** Stores the parts of a large write in the state until all of them have arrived. Not thread-safe. */
 final class Upload {

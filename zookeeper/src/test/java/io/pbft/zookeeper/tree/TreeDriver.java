@@ -1,8 +1,8 @@
 package io.pbft.zookeeper.tree;
 
-import io.pbft.checkpoint.MemoryStateStore;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
+import io.pbft.checkpoint.store.MemoryStateStore;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.Ed25519;

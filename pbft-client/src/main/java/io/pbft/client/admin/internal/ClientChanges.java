@@ -4,11 +4,11 @@ import io.pbft.client.admin.AdminException;
 import io.pbft.client.admin.AdminException.Reason;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.PublicKey;
-import io.pbft.protocol.AdminResult;
-import io.pbft.protocol.AdminResult.Verdict;
 import io.pbft.protocol.Limits;
-import io.pbft.protocol.Registration;
 import io.pbft.protocol.Rights;
+import io.pbft.protocol.membership.AdminResult;
+import io.pbft.protocol.membership.AdminResult.Verdict;
+import io.pbft.protocol.membership.Registration;
 import java.util.function.IntConsumer;
 import java.util.function.IntFunction;
 

@@ -1,7 +1,7 @@
 package io.pbft.client.admin.internal;
 
 import io.pbft.crypto.PublicKey;
-import io.pbft.protocol.Registration;
+import io.pbft.protocol.membership.Registration;
 import java.util.List;
 import java.util.Optional;
 

@@ -1,10 +1,10 @@
 package io.pbft.client.admin.internal;
 
 import io.pbft.crypto.PublicKey;
-import io.pbft.protocol.Change;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ClusterConfig.ReplicaInfo;
-import io.pbft.protocol.Plan;
+import io.pbft.protocol.membership.Change;
+import io.pbft.protocol.membership.Plan;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Comparator;

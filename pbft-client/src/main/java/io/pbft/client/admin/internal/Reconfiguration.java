@@ -2,14 +2,14 @@ package io.pbft.client.admin.internal;
 
 import io.pbft.client.admin.AdminException;
 import io.pbft.client.admin.AdminException.Reason;
-import io.pbft.protocol.AdminResult;
-import io.pbft.protocol.AdminResult.Verdict;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ClusterConfig.ReplicaInfo;
-import io.pbft.protocol.Plan;
 import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.Quorum;
-import io.pbft.protocol.ReplicaSummary;
+import io.pbft.protocol.membership.AdminResult;
+import io.pbft.protocol.membership.AdminResult.Verdict;
+import io.pbft.protocol.membership.Plan;
+import io.pbft.protocol.membership.ReplicaSummary;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -126,7 +126,8 @@ public final class Reconfiguration {
                 .orElseThrow(() -> new AdminException(
                         Reason.PENDING_CHANGE,
                         "cannot withdraw only replica " + id + ": the pending change does not record which member it"
-                                + " replaces (" + pending.describe() + "). To repeat only the parts that you want, first"
+                                + " replaces (" + pending.describe()
+                                + "). To repeat only the parts that you want, first"
                                 + " cancel the whole change"));
     }
 

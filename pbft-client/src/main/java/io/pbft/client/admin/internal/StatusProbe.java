@@ -6,7 +6,7 @@ import io.pbft.crypto.Bytes;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ClusterConfig.ReplicaInfo;
 import io.pbft.protocol.NodeId;
-import io.pbft.protocol.ReplicaSummary;
+import io.pbft.protocol.membership.ReplicaSummary;
 import io.pbft.transport.FrameHandler;
 import io.pbft.transport.Inbound;
 import io.pbft.transport.Incident;

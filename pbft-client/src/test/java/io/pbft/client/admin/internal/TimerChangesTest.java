@@ -2,7 +2,7 @@ package io.pbft.client.admin.internal;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.pbft.protocol.ReplicaSummary;
+import io.pbft.protocol.membership.ReplicaSummary;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 

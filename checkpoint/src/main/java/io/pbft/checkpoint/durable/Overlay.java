@@ -1,0 +1,247 @@
+package io.pbft.checkpoint.durable;
+
+import io.pbft.checkpoint.State;
+import io.pbft.checkpoint.store.StateLimits;
+import io.pbft.checkpoint.tree.StateTree;
+import io.pbft.crypto.Bytes;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.Iterator;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The application's keyspace as operations see it: what they wrote, in memory, over what is durable. Reads look in memory first.
+ * A change stays there until the checkpoint that it belongs to is durable, unless it was overwritten since.
+ *
+ * <pre>
+ *   put -> [ of checkpoint 20, under way | of checkpoint 30, under way | since ] over the durable state at 10
+ * </pre>
+ *
+ * <p>NOT thread-safe.
+ */
+final class Overlay implements State {
+    /** The last durable checkpoint. */
+    interface Durable {
+        Optional<Bytes> get(Bytes place);
+
+        void scan(Bytes first, StateTables.EntrySink sink);
+    }
+
+    /** A value that is not durable yet, and the checkpoint that makes it so. Empty: deleted. */
+    private record Pending(Optional<Bytes> value, long checkpoint) {}
+
+    /** What a place gets; empty: nothing is there any more. */
+    record Change(Bytes place, Optional<Bytes> value) {}
+
+    /** What a checkpoint takes: all changes since the one before, in no order. */
+    record Taken(long checkpoint, List<Change> changes) {}
+
+    /**
+     * What was pending at a place before it was written to.
+     *
+     * @param pending null: nothing
+     */
+    private record Before(Bytes place, @Nullable Pending pending) {}
+
+    private final Durable durable;
+
+    /** In no order, since each operation looks here and few scan. */
+    private final HashMap<Bytes, Pending> pending = new HashMap<>();
+
+    /** The places of what is pending, while there are scans: see {@link #order}. */
+    private @Nullable TreeSet<Bytes> ordered;
+
+    /** Whether there was a scan since the last checkpoint. */
+    private boolean scanned;
+
+    /** Where something was written since the last checkpoint, each place once. */
+    private List<Bytes> changed = new ArrayList<>();
+
+    /** What to undo. */
+    private List<Before> marked = new ArrayList<>();
+
+    /** How many places had changed at the mark. */
+    private int changedBefore;
+
+    /** Counts the checkpoints that were taken. */
+    private long checkpoint;
+
+    Overlay(Durable durable) {
+        this.durable = durable;
+    }
+
+    /** See {@link io.pbft.checkpoint.store.StateStore#mark}. */
+    void mark() {
+        marked.clear();
+        changedBefore = changed.size();
+    }
+
+    /** See {@link io.pbft.checkpoint.store.StateStore#undo}. */
+    void undo() {
+        for (int i = marked.size() - 1; i >= 0; i--) {
+            Before before = marked.get(i);
+            if (before.pending() == null) {
+                forget(before.place());
+            } else {
+                pending.put(before.place(), before.pending());
+            }
+        }
+        marked.clear();
+        changed.subList(changedBefore, changed.size()).clear();
+    }
+
+    private void forget(Bytes place) {
+        pending.remove(place);
+        if (ordered != null) {
+            ordered.remove(place);
+        }
+    }
+
+    Taken take() {
+        List<Change> changes = new ArrayList<>(changed.size());
+        for (Bytes place : changed) {
+            changes.add(
+                    new Change(place, Objects.requireNonNull(pending.get(place)).value()));
+        }
+        Taken taken = new Taken(checkpoint, changes);
+        beginNext();
+        if (!scanned) {
+            ordered = null;
+        }
+        scanned = false;
+        return taken;
+    }
+
+    private void beginNext() {
+        checkpoint++;
+        changed = new ArrayList<>();
+        marked = new ArrayList<>();
+        changedBefore = 0;
+    }
+
+    /** The checkpoint is durable: what it took is found there now. */
+    void settle(Taken taken) {
+        for (Change change : taken.changes()) {
+            Pending written = pending.get(change.place());
+            if (written != null && written.checkpoint() == taken.checkpoint()) {
+                forget(change.place());
+            }
+        }
+    }
+
+    /** Another state has taken the place of the one that was written to. */
+    void clear() {
+        pending.clear();
+        ordered = null;
+        beginNext();
+    }
+
+    @Override
+    public Optional<Bytes> get(Bytes key) {
+        StateLimits.requireKey(key);
+        Bytes place = StateTree.key(StateTree.APPLICATION, key);
+        Pending written = pending.get(place);
+        return written != null ? written.value() : durable.get(place);
+    }
+
+    @Override
+    public void put(Bytes key, Bytes value) {
+        StateLimits.requireKey(key);
+        StateLimits.requireValue(value);
+        // The batch that it came in may have gone long before its checkpoint is durable.
+        change(StateTree.key(StateTree.APPLICATION, key), Optional.of(value.compact()));
+    }
+
+    @Override
+    public boolean delete(Bytes key) {
+        boolean found = get(key).isPresent();
+        if (found) {
+            change(StateTree.key(StateTree.APPLICATION, key), Optional.empty());
+        }
+        return found;
+    }
+
+    private void change(Bytes place, Optional<Bytes> value) {
+        Pending before = pending.put(place, new Pending(value, checkpoint));
+        marked.add(new Before(place, before));
+        if (before == null || before.checkpoint() != checkpoint) {
+            changed.add(place);
+        }
+        if (before == null && ordered != null) {
+            ordered.add(place);
+        }
+    }
+
+    /** The places of what is pending, in order. Kept so from a scan on until there is none between two checkpoints. */
+    private TreeSet<Bytes> order() {
+        scanned = true;
+        TreeSet<Bytes> places = ordered;
+        if (places == null) {
+            places = new TreeSet<>(pending.keySet());
+            ordered = places;
+        }
+        return places;
+    }
+
+    @Override
+    public List<Entry> scan(Bytes prefix, Bytes from, int limit) {
+        Bytes first = StateTree.key(StateTree.APPLICATION, from.compareTo(prefix) > 0 ? from : prefix);
+        Merge merge = new Merge(StateTree.key(StateTree.APPLICATION, prefix), first, limit);
+        if (limit > 0) {
+            durable.scan(first, merge);
+            merge.writtenBefore(null);
+        }
+        return merge.found;
+    }
+
+    /** Brings what was written and what is durable into one order; where both have a key, what was written is right. */
+    private final class Merge implements StateTables.EntrySink {
+        private final Bytes prefix;
+        private final int limit;
+        private final List<Entry> found = new ArrayList<>();
+        private final Iterator<Bytes> written;
+        private @Nullable Bytes next;
+
+        Merge(Bytes prefix, Bytes first, int limit) {
+            this.prefix = prefix;
+            this.limit = limit;
+            this.written = order().tailSet(first, true).iterator();
+            this.next = written.hasNext() ? written.next() : null;
+        }
+
+        @Override
+        public boolean take(Bytes key, Bytes value) {
+            if (!key.startsWith(prefix)) {
+                return false;
+            }
+            writtenBefore(key);
+            if (next != null && next.equals(key)) {
+                return found.size() < limit;
+            }
+            add(key, value);
+            return found.size() < limit;
+        }
+
+        /** @param end null: to the end of the prefix */
+        void writtenBefore(@Nullable Bytes end) {
+            while (next != null
+                    && found.size() < limit
+                    && next.startsWith(prefix)
+                    && (end == null || next.compareTo(end) < 0)) {
+                Bytes key = next;
+                Objects.requireNonNull(pending.get(key)).value().ifPresent(value -> add(key, value));
+                next = written.hasNext() ? written.next() : null;
+            }
+        }
+
+        private void add(Bytes key, Bytes value) {
+            if (found.size() < limit) {
+                found.add(new Entry(StateTree.bare(key), value));
+            }
+        }
+    }
+}

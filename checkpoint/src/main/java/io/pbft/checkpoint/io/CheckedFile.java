@@ -1,0 +1,220 @@
+package io.pbft.checkpoint.io;
+
+import io.pbft.checkpoint.StorageFailure;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.ClosedChannelException;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.OpenOption;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.util.Optional;
+import java.util.concurrent.atomic.AtomicBoolean;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * A file that is scanned for damage. It is read from the disk and not from the system's cache, which says nothing about
+ * the disk. Where the file system cannot do that, or needs larger blocks for it, the file is read like any other.
+ *
+ * <p>NOT thread-safe.
+ */
+public final class CheckedFile implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(CheckedFile.class);
+
+    /** Direct reads begin and end at blocks of the file system. No device has larger sectors than this. */
+    static final int BLOCK_BYTES_MIN = 4096;
+
+    /** Some file systems have larger blocks. Beyond this a look at one page would read too much. */
+    static final int BLOCK_BYTES_MAX = 65_536;
+
+    /** The JDK's option for direct reads, which not every JDK has. */
+    private static final Optional<OpenOption> DIRECT = directOption();
+
+    private static final AtomicBoolean TOLD = new AtomicBoolean();
+
+    /** Reads from the disk itself; returns the number of bytes, or -1 at the end of the file. */
+    interface DirectReads {
+        int read(ByteBuffer to, long at) throws IOException;
+
+        void close() throws IOException;
+    }
+
+    private final Path path;
+    private final UninterruptibleFile file;
+
+    /** Null: as the system's cache has it. */
+    private final @Nullable DirectReads direct;
+
+    /** What direct reads are aligned to; more than {@link #BLOCK_BYTES_MAX}: all of it was refused. */
+    private int blockBytes = BLOCK_BYTES_MIN;
+
+    private ByteBuffer aligned = ByteBuffer.allocate(0);
+
+    CheckedFile(Path path, UninterruptibleFile file, @Nullable DirectReads direct) {
+        this.path = path;
+        this.file = file;
+        this.direct = direct;
+    }
+
+    public static CheckedFile cached(Path path) throws IOException {
+        return new CheckedFile(path, UninterruptibleFile.open(path, StandardOpenOption.READ), null);
+    }
+
+    public static CheckedFile uncached(Path path) throws IOException {
+        // Finds what is wrong with the file itself, so that it is not taken for a refusal of the file system.
+        UninterruptibleFile file = UninterruptibleFile.open(path, StandardOpenOption.READ);
+        return new CheckedFile(path, file, openDirect(path));
+    }
+
+    private static @Nullable DirectReads openDirect(Path path) {
+        if (DIRECT.isEmpty()) {
+            tellRefused(path, "this JDK has none");
+            return null;
+        }
+        try {
+            UninterruptibleFile opened = UninterruptibleFile.open(path, StandardOpenOption.READ, DIRECT.get());
+            return new DirectReads() {
+                @Override
+                public int read(ByteBuffer to, long at) throws IOException {
+                    return opened.read(to, at);
+                }
+
+                @Override
+                public void close() throws IOException {
+                    opened.close();
+                }
+            };
+        } catch (UnsupportedOperationException e) {
+            tellRefused(path, String.valueOf(e.getMessage()));
+        } catch (NoSuchFileException e) {
+            LOG.debug("{} went just now", path, e);
+        } catch (IOException e) {
+            tellRefused(path, StorageFailure.reason(e));
+        }
+        return null;
+    }
+
+    private static void tellRefused(Path path, String why) {
+        if (TOLD.compareAndSet(false, true)) {
+            LOG.info(
+                    "{}: its file system cannot read past the system's cache ({}), so the scan may find damage"
+                            + " of the disk only after the machine has restarted",
+                    path.toAbsolutePath(),
+                    why);
+        }
+    }
+
+    private static Optional<OpenOption> directOption() {
+        try {
+            for (Object option :
+                    Class.forName("com.sun.nio.file.ExtendedOpenOption").getEnumConstants()) {
+                if (option instanceof OpenOption direct && option.toString().equals("DIRECT")) {
+                    return Optional.of(direct);
+                }
+            }
+        } catch (ClassNotFoundException e) {
+            // Then files are read through the cache.
+        }
+        return Optional.empty();
+    }
+
+    public long size() throws IOException {
+        return file.size();
+    }
+
+    /** The system could open the file, and not read it: the medium is damaged. */
+    public static final class Unreadable extends IOException {
+        private static final long serialVersionUID = 1L;
+
+        Unreadable(IOException cause) {
+            super("it cannot be read (" + StorageFailure.reason(cause) + ")", cause);
+        }
+    }
+
+    /**
+     * Fills {@code to} from {@code offset} on, as far as the file goes.
+     *
+     * @throws Unreadable when the medium does not give back what is there
+     */
+    public void read(long offset, ByteBuffer to) throws IOException {
+        try {
+            if (direct == null || !readDirect(direct, offset, to)) {
+                file.readFully(to, offset);
+            }
+        } catch (ClosedChannelException e) {
+            throw e;
+        } catch (IOException e) {
+            throw new Unreadable(e);
+        }
+    }
+
+    /** False: no blocks are right for that. */
+    private boolean readDirect(DirectReads from, long offset, ByteBuffer to) throws IOException {
+        while (blockBytes <= BLOCK_BYTES_MAX) {
+            try {
+                readBlocks(from, offset, to);
+                return true;
+            } catch (ClosedChannelException e) {
+                throw e;
+            } catch (IOException e) {
+                if (isOneReadRight(from)) {
+                    throw e;
+                }
+                blockBytes *= 2;
+                aligned = ByteBuffer.allocate(0);
+                if (blockBytes > BLOCK_BYTES_MAX) {
+                    tellRefused(path, StorageFailure.reason(e));
+                }
+            }
+        }
+        return false;
+    }
+
+    /** Whether blocks of this size can be read anywhere. Then one that cannot is damaged, and otherwise the size is wrong. */
+    private boolean isOneReadRight(DirectReads from) throws IOException {
+        long last = Math.max(0, size() - 1);
+        for (long place : new long[] {0, last / 2, last}) {
+            try {
+                readBlocks(from, place, ByteBuffer.allocate(1));
+                return true;
+            } catch (ClosedChannelException e) {
+                throw e;
+            } catch (IOException e) {
+                LOG.debug("{}: no direct read of {} bytes at {}", path, blockBytes, place, e);
+            }
+        }
+        return false;
+    }
+
+    private void readBlocks(DirectReads from, long offset, ByteBuffer to) throws IOException {
+        long begin = offset / blockBytes * blockBytes;
+        long end = (offset + to.remaining() + blockBytes - 1) / blockBytes * blockBytes;
+        int bytes = Math.toIntExact(end - begin);
+        if (aligned.capacity() < bytes) {
+            aligned = ByteBuffer.allocateDirect(bytes + blockBytes).alignedSlice(blockBytes);
+        }
+        aligned.clear().limit(bytes);
+        int read = 0;
+        // Only the end of the file lies within a block: behind it there is nothing to ask for.
+        while (aligned.hasRemaining() && read >= 0 && aligned.position() % blockBytes == 0) {
+            read = from.read(aligned, begin + aligned.position());
+        }
+        aligned.flip();
+        int skipped = (int) Math.min(offset - begin, aligned.limit());
+        aligned.position(skipped).limit(Math.min(aligned.limit(), skipped + to.remaining()));
+        to.put(aligned);
+    }
+
+    @Override
+    public void close() throws IOException {
+        try {
+            if (direct != null) {
+                direct.close();
+            }
+        } finally {
+            file.close();
+        }
+    }
+}

@@ -1,0 +1,116 @@
+package io.pbft.checkpoint.io;
+
+import io.pbft.checkpoint.StorageFailure;
+import io.pbft.checkpoint.journal.SegmentFiles;
+import java.io.IOException;
+import java.nio.file.DirectoryStream;
+import java.nio.file.FileVisitResult;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.SimpleFileVisitor;
+import java.nio.file.StandardCopyOption;
+import java.nio.file.attribute.BasicFileAttributes;
+import java.util.List;
+import java.util.TreeMap;
+import java.util.function.Predicate;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/** Folder operations that the standard library lacks. */
+public final class Folders {
+    private static final String ASIDE = ".aside";
+
+    private Folders() {}
+
+    /**
+     * Renames a folder to its name with {@code .aside}, or {@code .aside-2} and so on where there is one, and deletes {@code
+     * mark} with it. Durable on return. Cut short anywhere, it is done again by the next call: where the folder holds nothing
+     * yet, since what should follow it was only being begun, it goes.
+     *
+     * @param content the files in the folder that hold anything when they are not empty
+     * @throws StorageFailure when that cannot be done
+     */
+    public static void putAside(Path folder, String what, Predicate<Path> content, @Nullable Path mark) {
+        Path own = folder.toAbsolutePath();
+        try {
+            if (holdsAny(own, content)) {
+                Files.move(own, nextAside(own), StandardCopyOption.ATOMIC_MOVE);
+            } else {
+                delete(own);
+            }
+            if (mark != null) {
+                Files.deleteIfExists(mark);
+            }
+            SegmentFiles.forceFolder(own.resolveSibling("."));
+        } catch (IOException e) {
+            throw new StorageFailure(
+                    what + " " + own + " cannot be put aside (" + StorageFailure.reason(e)
+                            + "); check permissions and health of the disk",
+                    e);
+        }
+    }
+
+    /** Behind all that are there. */
+    private static Path nextAside(Path folder) throws IOException {
+        TreeMap<Integer, Path> all = aside(folder);
+        int number = all.isEmpty() ? 1 : all.lastKey() + 1;
+        return folder.resolveSibling(folder.getFileName() + ASIDE + (number == 1 ? "" : "-" + number));
+    }
+
+    /** What was put aside of a folder: by number, in the order in which that was done. */
+    public static TreeMap<Integer, Path> aside(Path folder) throws IOException {
+        Pattern name = Pattern.compile(Pattern.quote(folder.getFileName() + ASIDE) + "(?:-([0-9]{1,9}))?");
+        TreeMap<Integer, Path> found = new TreeMap<>();
+        try (DirectoryStream<Path> beside = Files.newDirectoryStream(folder.resolveSibling("."))) {
+            for (Path file : beside) {
+                Matcher matcher = name.matcher(file.getFileName().toString());
+                if (matcher.matches()) {
+                    found.put(matcher.group(1) == null ? 1 : Integer.parseInt(matcher.group(1)), file);
+                }
+            }
+        }
+        return found;
+    }
+
+    /** What is no file holds something too: a disk that fails shows such things. */
+    private static boolean holdsAny(Path folder, Predicate<Path> content) throws IOException {
+        if (!Files.isDirectory(folder)) {
+            return Files.exists(folder);
+        }
+        List<Path> files;
+        try (Stream<Path> all = Files.list(folder)) {
+            files = all.filter(content).toList();
+        }
+        for (Path file : files) {
+            if (!Files.isRegularFile(file) || Files.size(file) > 0) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    /** Deletes a folder with all that is in it; nothing where there is none. Links are not followed. */
+    public static void delete(Path folder) throws IOException {
+        if (!Files.exists(folder)) {
+            return;
+        }
+        Files.walkFileTree(folder, new SimpleFileVisitor<>() {
+            @Override
+            public FileVisitResult visitFile(Path file, BasicFileAttributes attributes) throws IOException {
+                Files.delete(file);
+                return FileVisitResult.CONTINUE;
+            }
+
+            @Override
+            public FileVisitResult postVisitDirectory(Path directory, @Nullable IOException failed) throws IOException {
+                if (failed != null) {
+                    throw failed;
+                }
+                Files.delete(directory);
+                return FileVisitResult.CONTINUE;
+            }
+        });
+    }
+}

@@ -1,0 +1,61 @@
+package io.pbft.checkpoint.io;
+
+import io.pbft.checkpoint.StorageFailure;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.util.Optional;
+import java.util.regex.Pattern;
+
+/**
+ * Tells a full disk from a failing one. LMDB reports both as an input/output error, so this writes a small file to find
+ * out.
+ */
+public final class FullDisk {
+    /** What ENOSPC and EDQUOT are called. */
+    private static final Pattern WORDS =
+            Pattern.compile("No space left on device|quota exceeded", Pattern.CASE_INSENSITIVE);
+
+    /** As much as LMDB asks for in one transaction, about: some room may have become free since it failed. */
+    private static final int PROBE_BYTES = 32 << 20;
+
+    private static final int PIECE_BYTES = 1 << 20;
+
+    private FullDisk() {}
+
+    /**
+     * What an operator does after {@code reason}, and why: "(reason); what to do".
+     *
+     * @param folder that could not be written, or read
+     */
+    public static String advice(Path folder, String reason) {
+        return seen(folder, reason)
+                .map(words -> "(" + words + "): its disk is full, or its quota used up. Make room there, or enlarge it,"
+                        + " then start again")
+                .orElse("(" + reason + "); check free space, permissions and health of the disk, then start again");
+    }
+
+    private static Optional<String> seen(Path folder, String reason) {
+        return WORDS.matcher(reason).find() ? Optional.of(reason) : probe(folder.resolve("probe"));
+    }
+
+    private static Optional<String> probe(Path file) {
+        try {
+            try (UninterruptibleFile probe =
+                    UninterruptibleFile.open(file, StandardOpenOption.CREATE, StandardOpenOption.WRITE)) {
+                ByteBuffer piece = ByteBuffer.allocateDirect(PIECE_BYTES);
+                for (int at = 0; at < PROBE_BYTES; at += PIECE_BYTES) {
+                    probe.write(piece.clear(), at);
+                }
+            } finally {
+                Files.deleteIfExists(file);
+            }
+            return Optional.empty();
+        } catch (IOException e) {
+            return Optional.of(StorageFailure.reason(e))
+                    .filter(words -> WORDS.matcher(words).find());
+        }
+    }
+}

@@ -1,0 +1,163 @@
+package io.pbft.checkpoint.lmdb;
+
+import io.pbft.checkpoint.lmdb.LmdbPages.Damage;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A page of one of LMDB's trees, whose nodes lie where they may: inside of it, without touching each other, in the order of
+ * their keys. The layout is drawn at {@link LmdbPages}.
+ */
+public final class LmdbPage {
+    static final int HEAD_BYTES = 16;
+
+    static final int BRANCH = 1;
+    public static final int LEAF = 2;
+    public static final int OVERFLOW = 4;
+    static final int META = 8;
+
+    /** A node's value lies on pages of its own. */
+    static final int NODE_BIG = 1;
+
+    /** A node's value describes a tree. */
+    static final int NODE_TREE = 2;
+
+    private static final int NODE_HEAD_BYTES = 8;
+    private static final int KEY_BYTES_MAX = 511;
+
+    /** How a tree orders its keys. */
+    enum Order {
+        /** Of tables: as bytes without a sign. */
+        BYTES,
+        /** Of the list of free pages: numbers of eight bytes. */
+        NUMBERS;
+
+        int compare(ByteBuffer a, ByteBuffer b) {
+            if (this == NUMBERS) {
+                return Long.compareUnsigned(a.getLong(a.position()), b.getLong(b.position()));
+            }
+            int difference = a.mismatch(b);
+            boolean differ = difference >= 0 && difference < Math.min(a.remaining(), b.remaining());
+            return differ
+                    ? Byte.compareUnsigned(a.get(a.position() + difference), b.get(b.position() + difference))
+                    : Integer.compare(a.remaining(), b.remaining());
+        }
+
+        private boolean takes(ByteBuffer key) {
+            return this == BYTES || key.remaining() == Long.BYTES;
+        }
+    }
+
+    private final ByteBuffer page;
+    private final String place;
+    private final boolean leaf;
+    private final int nodes;
+
+    /**
+     * @param page all of it, in the machine's byte order
+     * @throws Damage when LMDB must not find its way by it
+     */
+    LmdbPage(ByteBuffer page, long number, boolean leaf, Order order) throws Damage {
+        this.page = page;
+        this.place = "page " + number;
+        this.leaf = leaf;
+        require(page.getLong(0) == number, "it is another page");
+        require(page.getShort(10) == (leaf ? LEAF : BRANCH), "it is of another kind");
+        int lower = page.getShort(12) & 0xffff;
+        int upper = page.getShort(14) & 0xffff;
+        require(
+                lower > HEAD_BYTES && lower % 2 == 0 && lower <= upper && upper <= page.capacity(),
+                "its bounds are wrong");
+        this.nodes = (lower - HEAD_BYTES) / 2;
+        checkNodes(upper, order);
+    }
+
+    private void checkNodes(int upper, Order order) throws Damage {
+        int bytes = 0;
+        @Nullable ByteBuffer before = null;
+        for (int i = 0; i < nodes; i++) {
+            int node = node(i);
+            require(
+                    node >= upper && node % 2 == 0 && node + NODE_HEAD_BYTES <= page.capacity(),
+                    "node " + i + " lies outside of it");
+            int size = NODE_HEAD_BYTES + keyBytes(node) + (leaf ? inlineBytes(node) : 0);
+            require(
+                    keyBytes(node) <= KEY_BYTES_MAX && node + size <= page.capacity(),
+                    "node " + i + " reaches beyond it");
+            bytes += size + size % 2;
+            if (leaf || i > 0) {
+                ByteBuffer key = key(i);
+                require(
+                        order.takes(key) && (before == null || order.compare(before, key) < 0),
+                        "its keys are not in order");
+                before = key;
+            }
+        }
+        require(bytes == page.capacity() - upper, "its nodes overlap");
+    }
+
+    int nodes() {
+        return nodes;
+    }
+
+    String place() {
+        return place;
+    }
+
+    /** That of a branch's first node says nothing. */
+    ByteBuffer key(int i) {
+        int node = node(i);
+        return page.slice(node + NODE_HEAD_BYTES, keyBytes(node)).order(ByteOrder.nativeOrder());
+    }
+
+    /** Of a branch: the page that begins with the node's key. */
+    long child(int i) {
+        int node = node(i);
+        return (page.getInt(node) & 0xffff_ffffL) | ((page.getShort(node + 4) & 0xffffL) << 32);
+    }
+
+    int flags(int i) {
+        return page.getShort(node(i) + 4) & 0xffff;
+    }
+
+    /** Of a value, wherever it lies. */
+    int valueBytes(int i) {
+        return page.getInt(node(i));
+    }
+
+    /** A value that stands in the leaf itself. */
+    ByteBuffer value(int i) {
+        return page.slice(valueAt(i), valueBytes(i)).order(ByteOrder.nativeOrder());
+    }
+
+    /** The first page of a value that does not. */
+    long overflow(int i) {
+        return page.getLong(valueAt(i));
+    }
+
+    private int valueAt(int i) {
+        int node = node(i);
+        return node + NODE_HEAD_BYTES + keyBytes(node);
+    }
+
+    private int node(int i) {
+        return page.getShort(HEAD_BYTES + 2 * i) & 0xffff;
+    }
+
+    private int keyBytes(int node) {
+        return page.getShort(node + 6) & 0xffff;
+    }
+
+    private int inlineBytes(int node) {
+        if ((page.getShort(node + 4) & NODE_BIG) != 0) {
+            return Long.BYTES;
+        }
+        int size = page.getInt(node);
+        return size < 0 || size > page.capacity() ? page.capacity() : size;
+    }
+
+    private void require(boolean holds, String how) throws Damage {
+        LmdbPages.require(holds, place, how);
+    }
+}

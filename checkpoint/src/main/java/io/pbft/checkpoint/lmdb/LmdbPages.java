@@ -1,0 +1,530 @@
+package io.pbft.checkpoint.lmdb;
+
+import io.pbft.checkpoint.io.CheckedFile;
+import io.pbft.checkpoint.lmdb.LmdbPage.Order;
+import io.pbft.crypto.Bytes;
+import java.io.EOFException;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.BitSet;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Looks at an LMDB file before LMDB does. LMDB believes what its pages say: an offset or a page number with a flipped
+ * bit makes it read or write outside of its map, which ends the process, or overwrite pages that are in use. So
+ * everything by which it finds its way is checked here: both first pages, and, from the newer one down, each page's
+ * number, kind and bounds, each node's place and size, the order of keys, the counts that each tree gives of itself,
+ * and the list of free pages, which must have no page in common with the trees. What the values say is for
+ * the caller to check, who is shown each.
+ *
+ * <p>The layout is that of LMDB 0.9 (data format 1), in the machine's byte order:
+ *
+ * <pre>
+ *   page     number (8) | unused (2) | flags (2) | lower (2), upper (2); or number of overflow pages (4)
+ *              | offsets of nodes (2 each, up to lower) | free | nodes (from upper on)
+ *   node     size of value, or child's number (4) | flags, or the child's number's upper bits (2) | size of key (2)
+ *              | key | value, or the number of the overflow page that it begins on
+ *   meta     page's head | magic (4) | version (4) | address (8) | map size (8) | tree of free pages (48) | main tree
+ *              (48) | last page (8) | transaction (8)
+ *   tree     page size or unused (4) | flags (2) | depth (2) | branch pages, leaf pages, overflow pages, entries, root
+ *   (8 each)
+ * </pre>
+ *
+ * <p>{@link #check} reads every page that is in use once; {@link #checkSome} a few of them. NOT thread-safe, used once.
+ */
+public final class LmdbPages {
+    private static final int TREE_BYTES = 48;
+    private static final int DEPTH_MAX = 32;
+    private static final long NO_PAGE = -1;
+
+    private static final int META_MAGIC = 0xbeefc0de;
+    private static final int META_VERSION = 1;
+    private static final int META_MAGIC_OFFSET = 16;
+    private static final int META_PAGE_BYTES_OFFSET = 40;
+    private static final int META_FREE_OFFSET = 40;
+    private static final int META_MAIN_OFFSET = 88;
+    private static final int META_LAST_PAGE_OFFSET = 136;
+    private static final int META_TRANSACTION_OFFSET = 144;
+    private static final int META_BYTES = 152;
+
+    private static final int TREE_INTEGER_KEYS = 8;
+
+    /** What a tree says of itself. */
+    private record Tree(int flags, int depth, long branches, long leaves, long overflows, long entries, long root) {
+        static Tree at(ByteBuffer in, int offset) {
+            return new Tree(
+                    in.getShort(offset + 4) & 0xffff,
+                    in.getShort(offset + 6) & 0xffff,
+                    in.getLong(offset + 8),
+                    in.getLong(offset + 16),
+                    in.getLong(offset + 24),
+                    in.getLong(offset + 32),
+                    in.getLong(offset + 40));
+        }
+    }
+
+    /** What a walk through a tree counts. */
+    private static final class Count {
+        private long branches;
+        private long leaves;
+        private long overflows;
+        private long entries;
+    }
+
+    /** What is to be done with the nodes of a leaf. */
+    private enum Content {
+        /** While LMDB makes room in this tree a branch may have one child. */
+        FREE_PAGES(Order.NUMBERS, 1),
+        TREES(Order.BYTES, 2),
+        VALUES(Order.BYTES, 2);
+
+        private final Order order;
+        private final int childrenMin;
+
+        Content(Order order, int childrenMin) {
+            this.order = order;
+            this.childrenMin = childrenMin;
+        }
+    }
+
+    /** Where the pages above look for a page's keys: the first, and the first behind them. Null: no bound. */
+    private record Range(
+            @Nullable ByteBuffer from, @Nullable ByteBuffer to) {
+        static final Range ALL = new Range(null, null);
+
+        Range of(LmdbPage branch, int child) {
+            return new Range(
+                    child > 0 ? branch.key(child) : from, child + 1 < branch.nodes() ? branch.key(child + 1) : to);
+        }
+
+        boolean holds(LmdbPage leaf, Order order) {
+            return (from == null || order.compare(leaf.key(0), from) >= 0)
+                    && (to == null || order.compare(leaf.key(leaf.nodes() - 1), to) < 0);
+        }
+    }
+
+    /** Looks at what a tree holds. */
+    public interface Values {
+        /** @param tree the name of the tree */
+        void check(String tree, ByteBuffer key, ByteBuffer value) throws Damage;
+
+        /** After the last one. */
+        void end() throws Damage;
+    }
+
+    /** Where it is wrong, and how. */
+    public static final class Damage extends Exception {
+        private static final long serialVersionUID = 1L;
+
+        public Damage(String message) {
+            super(message);
+        }
+    }
+
+    private final CheckedFile file;
+    /** Null: nobody wants to see them. */
+    private final @Nullable Values values;
+
+    private int pageBytes;
+    private long pages;
+    private long lastPage;
+    private long transaction;
+    private final BitSet used = new BitSet();
+
+    /** Whether a value was found that has more pages than it needs. */
+    private boolean longer;
+
+    /** Of the tree that is being walked through. */
+    private String name = "";
+
+    /**
+     * Of the tree of which only a part is looked at: the keys behind {@code after}, from a bounded number of leaves.
+     */
+    private @Nullable Part part;
+
+    private static final class Part {
+        private final String tree;
+        private final Bytes after;
+        private int leavesLeft;
+
+        /** The last key that was looked at. */
+        private Bytes last;
+
+        private boolean cut;
+
+        Part(String tree, Bytes after, int leaves) {
+            this.tree = tree;
+            this.after = after;
+            this.leavesLeft = leaves;
+            this.last = after;
+        }
+    }
+
+    private LmdbPages(CheckedFile file, @Nullable Values values) {
+        this.file = file;
+        this.values = values;
+    }
+
+    /**
+     * Looks through {@code file}; an empty one, or none, is as it must be.
+     *
+     * @throws Damage when LMDB must not see it
+     */
+    public static void check(Path file, Values values) throws IOException, Damage {
+        if (!Files.exists(file) || Files.size(file) == 0) {
+            return;
+        }
+        try (CheckedFile open = CheckedFile.cached(file)) {
+            LmdbPages look = new LmdbPages(open, values);
+            checkedWhole(() -> {
+                look.checkAll(look.newestMeta());
+                return true;
+            });
+        }
+        values.end();
+    }
+
+    /**
+     * How far a look at a part came.
+     *
+     * @param next where to go on; empty: at the end of the tree
+     * @param longer whether a value has more pages than it needs: whether that is right, only {@link #checkPages} can tell
+     */
+    public record Seen(Optional<Bytes> next, boolean longer) {}
+
+    /**
+     * Looks at some of the pages of one tree, as {@code transaction} left it, while others read and write. Whoever
+     * calls this holds a read transaction of that number, so that none of these pages is used again meanwhile.
+     *
+     * @param after looks at what comes behind this key
+     * @param leaves how many leaf pages, with the values that lie outside of them, are looked at
+     * @throws Damage when something is not as it must be
+     */
+    public static Seen checkSome(
+            CheckedFile file, long transaction, String tree, Bytes after, int leaves, Values values)
+            throws IOException, Damage {
+        LmdbPages look = new LmdbPages(file, values);
+        Part wanted = new Part(tree, after, leaves);
+        look.part = wanted;
+        boolean looked = checkedWhole(() -> {
+            Optional<ByteBuffer> meta = look.metaOf(transaction);
+            if (meta.isPresent()) {
+                look.begin(meta.get());
+                look.walk(Tree.at(meta.get(), META_MAIN_OFFSET), Content.TREES, "its trees");
+            }
+            return meta.isPresent();
+        });
+        if (!looked) {
+            return new Seen(Optional.of(after), false);
+        }
+        return new Seen(wanted.cut ? Optional.of(wanted.last) : Optional.empty(), look.longer);
+    }
+
+    /**
+     * Looks at all pages, and not at what the values say; otherwise as {@link #checkSome}.
+     *
+     * @return false: a later transaction has taken the place of this one; to be tried again with that
+     */
+    public static boolean checkPages(CheckedFile file, long transaction) throws IOException, Damage {
+        LmdbPages look = new LmdbPages(file, null);
+        return checkedWhole(() -> {
+            Optional<ByteBuffer> meta = look.metaOf(transaction);
+            if (meta.isPresent()) {
+                look.checkAll(meta.get());
+            }
+            return meta.isPresent();
+        });
+    }
+
+    /** The number of the last transaction of a file that nobody writes. */
+    public static long transaction(CheckedFile file) throws IOException, Damage {
+        LmdbPages look = new LmdbPages(file, null);
+        long[] number = new long[1];
+        checkedWhole(() -> {
+            number[0] = look.newestMeta().getLong(META_TRANSACTION_OFFSET);
+            return true;
+        });
+        return number[0];
+    }
+
+    private interface Look {
+        boolean look() throws IOException, Damage;
+    }
+
+    /** What the file does not give back is damaged. */
+    private static boolean checkedWhole(Look look) throws IOException, Damage {
+        try {
+            return look.look();
+        } catch (EOFException e) {
+            throw new Damage("it ends early");
+        } catch (CheckedFile.Unreadable e) {
+            throw new Damage(String.valueOf(e.getMessage()));
+        }
+    }
+
+    /** Empty: a later transaction has taken its place already. */
+    private Optional<ByteBuffer> metaOf(long number) throws IOException, Damage {
+        ByteBuffer first = meta(0);
+        pageBytes = first.getInt(META_PAGE_BYTES_OFFSET);
+        requirePageSize();
+        ByteBuffer meta = number % 2 == 0 ? first : meta(pageBytes);
+        if (meta.getLong(META_TRANSACTION_OFFSET) > number) {
+            return Optional.empty();
+        }
+        requireMeta(meta, (int) (number % 2));
+        require(
+                meta.getLong(META_TRANSACTION_OFFSET) == number,
+                "page " + number % 2,
+                "transaction " + number + " is not there");
+        return Optional.of(meta);
+    }
+
+    private void begin(ByteBuffer meta) throws IOException {
+        pages = file.size() / pageBytes;
+        lastPage = meta.getLong(META_LAST_PAGE_OFFSET);
+        transaction = meta.getLong(META_TRANSACTION_OFFSET);
+    }
+
+    private void checkAll(ByteBuffer newest) throws IOException, Damage {
+        begin(newest);
+        require(lastPage >= 1 && lastPage < Integer.MAX_VALUE, "its first pages", "there is no page " + lastPage);
+        used.set(0, 2);
+        walk(Tree.at(newest, META_MAIN_OFFSET), Content.TREES, "its trees");
+        walk(Tree.at(newest, META_FREE_OFFSET), Content.FREE_PAGES, "its list of free pages");
+    }
+
+    /**
+     * The file begins with two pages that say where everything is, one of the last transaction and one of that before;
+     * LMDB takes the one with the higher number. Were that number damaged, the last transaction would be gone without a
+     * trace. But the numbers are always neighbours (after creation both are 0), the even one in the first page.
+     */
+    private ByteBuffer newestMeta() throws IOException, Damage {
+        ByteBuffer first = meta(0);
+        pageBytes = first.getInt(META_PAGE_BYTES_OFFSET);
+        requirePageSize();
+        ByteBuffer second = meta(pageBytes);
+        requireMeta(first, 0);
+        requireMeta(second, 1);
+        long even = first.getLong(META_TRANSACTION_OFFSET);
+        long odd = second.getLong(META_TRANSACTION_OFFSET);
+        boolean created = even == 0 && odd == 0;
+        require(
+                created || (even % 2 == 0 && Math.abs(even - odd) == 1),
+                "its first pages",
+                "transactions " + even + " and " + odd + " are no neighbours");
+        return even >= odd ? first : second;
+    }
+
+    private void requirePageSize() throws Damage {
+        require(
+                pageBytes >= 512 && pageBytes <= 65_536 && Integer.bitCount(pageBytes) == 1,
+                "page 0",
+                "the size of pages is wrong");
+    }
+
+    private ByteBuffer meta(long offset) throws IOException {
+        return read(offset, META_BYTES);
+    }
+
+    private void requireMeta(ByteBuffer meta, int number) throws Damage {
+        String place = "page " + number;
+        require(
+                meta.getInt(META_MAGIC_OFFSET) == META_MAGIC && meta.getInt(META_MAGIC_OFFSET + 4) == META_VERSION,
+                place,
+                "it is not the beginning of such a file");
+        require(meta.getLong(0) == number && meta.getShort(10) == LmdbPage.META, place, "it is another page");
+        require(meta.getInt(META_PAGE_BYTES_OFFSET) == pageBytes, place, "the size of pages is wrong");
+        require(
+                (Tree.at(meta, META_FREE_OFFSET).flags() & 0xff) == TREE_INTEGER_KEYS
+                        && Tree.at(meta, META_MAIN_OFFSET).flags() == 0,
+                place,
+                "the kind of keys is wrong");
+    }
+
+    private void walk(Tree tree, Content content, String name) throws IOException, Damage {
+        Count count = new Count();
+        if (tree.root() == NO_PAGE) {
+            require(tree.depth() == 0 && tree.entries() == 0, name, "it has entries and no root");
+            return;
+        }
+        require(tree.depth() >= 1 && tree.depth() <= DEPTH_MAX, name, "its depth is " + tree.depth());
+        walkPage(tree.root(), tree.depth(), content, Range.ALL, count);
+        if (part != null && content == Content.VALUES) {
+            return;
+        }
+        require(
+                count.branches == tree.branches()
+                        && count.leaves == tree.leaves()
+                        && count.overflows == tree.overflows()
+                        && count.entries == tree.entries(),
+                name,
+                "it has not as many pages and entries as it says");
+    }
+
+    private void walkPage(long number, int depth, Content content, Range range, Count count)
+            throws IOException, Damage {
+        take(number, 1);
+        LmdbPage page = new LmdbPage(read(number * pageBytes, pageBytes), number, depth == 1, content.order);
+        if (depth == 1) {
+            count.leaves++;
+            count.entries += page.nodes();
+            require(range.holds(page, content.order), page.place(), "the page above leads to it by another key");
+            walkLeaf(page, content, count);
+            return;
+        }
+        require(page.nodes() >= content.childrenMin, page.place(), "it has " + page.nodes() + " children");
+        count.branches++;
+        for (int i = 0; i < page.nodes(); i++) {
+            if (!isBeside(page, i, content)) {
+                walkPage(page.child(i), depth - 1, content, range.of(page, i), count);
+            }
+        }
+    }
+
+    private void walkLeaf(LmdbPage page, Content content, Count count) throws IOException, Damage {
+        Part some = content == Content.VALUES ? part : null;
+        for (int i = 0; i < page.nodes(); i++) {
+            if (some != null) {
+                Bytes key = LmdbEnvironment.copy(page.key(i));
+                if (key.compareTo(some.after) <= 0) {
+                    continue;
+                }
+                some.last = key;
+            }
+            walkValue(page, i, content, count);
+        }
+        if (some != null) {
+            some.leavesLeft--;
+        }
+    }
+
+    /** Whether child {@code i} of a branch is not to be looked into. */
+    private boolean isBeside(LmdbPage page, int i, Content content) {
+        Part some = content == Content.VALUES ? part : null;
+        if (some == null) {
+            return false;
+        }
+        if (some.leavesLeft <= 0) {
+            some.cut = true;
+            return true;
+        }
+        // Child i ends where child i + 1 begins.
+        return i + 1 < page.nodes() && LmdbEnvironment.copy(page.key(i + 1)).compareTo(some.after) <= 0;
+    }
+
+    private void walkValue(LmdbPage page, int i, Content content, Count count) throws IOException, Damage {
+        int flags = page.flags(i);
+        boolean big = flags == LmdbPage.NODE_BIG;
+        if (big) {
+            count.overflows += walkOverflow(page.overflow(i), page.valueBytes(i));
+        } else {
+            require(
+                    flags == (content == Content.TREES ? LmdbPage.NODE_TREE : 0),
+                    page.place(),
+                    "a node of it is of another kind");
+        }
+        switch (content) {
+            case TREES -> {
+                require(!big && page.valueBytes(i) == TREE_BYTES, page.place(), "it describes no tree");
+                walkTable(StandardCharsets.UTF_8.decode(page.key(i)).toString(), Tree.at(page.value(i), 0));
+            }
+            case VALUES -> {
+                if (values != null) {
+                    values.check(name, page.key(i), valueOf(page, i, big));
+                }
+            }
+            case FREE_PAGES -> {
+                long freedBy = page.key(i).getLong();
+                require(
+                        freedBy > 0 && freedBy <= transaction,
+                        page.place(),
+                        "pages were freed by transaction " + freedBy);
+                takeFree(valueOf(page, i, big), page.place());
+            }
+        }
+    }
+
+    private void walkTable(String table, Tree tree) throws IOException, Damage {
+        require(tree.flags() == 0, "its tree " + table, "the kind of keys is wrong");
+        name = table;
+        if (part == null || part.tree.equals(name)) {
+            walk(tree, Content.VALUES, "its tree " + name);
+        }
+    }
+
+    private ByteBuffer valueOf(LmdbPage page, int i, boolean big) throws IOException {
+        return big ? read(page.overflow(i) * pageBytes + LmdbPage.HEAD_BYTES, page.valueBytes(i)) : page.value(i);
+    }
+
+    /**
+     * How many pages there are from {@code number} on for a value of {@code size} bytes. They may be more than it needs: where a
+     * value is put again in one transaction, and is smaller, LMDB leaves it the pages that it has. So it does with its own
+     * list of free pages. All of them go when the value goes, so that they must be its own.
+     */
+    private long walkOverflow(long number, int size) throws IOException, Damage {
+        String place = "page " + number;
+        long needed = (LmdbPage.HEAD_BYTES + (long) size + pageBytes - 1) / pageBytes;
+        require(size >= 0 && isThere(number, needed), place, "there is no such page");
+        ByteBuffer head = read(number * pageBytes, LmdbPage.HEAD_BYTES);
+        long there = head.getInt(12) & 0xffff_ffffL;
+        require(
+                head.getLong(0) == number && head.getShort(10) == LmdbPage.OVERFLOW && there >= needed,
+                place,
+                "it is not where that value begins");
+        take(number, there);
+        longer |= there > needed;
+        return there;
+    }
+
+    private void takeFree(ByteBuffer list, String place) throws Damage {
+        require(list.remaining() >= Long.BYTES, place, "a list of free pages is cut short");
+        long length = list.getLong();
+        require(length >= 0 && length <= list.remaining() / Long.BYTES, place, "a list of free pages is cut short");
+        long before = Long.MAX_VALUE;
+        for (long i = 0; i < length; i++) {
+            long free = list.getLong();
+            require(
+                    free < before && free > 1 && free <= lastPage && !used.get((int) free),
+                    place,
+                    "page " + free + " is in use, and among those that are free");
+            used.set((int) free);
+            before = free;
+        }
+    }
+
+    private boolean isThere(long number, long count) {
+        // The last free pages may lie behind the file's end.
+        return number > 1 && count > 0 && number <= Math.min(lastPage + 1, pages) - count;
+    }
+
+    /** Takes pages for a tree: no other may have them. */
+    private void take(long number, long count) throws Damage {
+        String place = "page " + number;
+        require(isThere(number, count), place, "there is no such page");
+        int from = Math.toIntExact(number);
+        int to = Math.toIntExact(number + count);
+        int taken = used.nextSetBit(from);
+        require(taken < 0 || taken >= to, place, "it is used twice");
+        used.set(from, to);
+    }
+
+    private ByteBuffer read(long offset, int bytes) throws IOException {
+        ByteBuffer in = ByteBuffer.allocate(bytes).order(ByteOrder.nativeOrder());
+        file.read(offset, in);
+        if (in.hasRemaining()) {
+            throw new EOFException();
+        }
+        return in.flip();
+    }
+
+    static void require(boolean holds, String place, String how) throws Damage {
+        if (!holds) {
+            throw new Damage(place + ": " + how);
+        }
+    }
+}

@@ -1,0 +1,50 @@
+package io.pbft.checkpoint.durable;
+
+import io.pbft.checkpoint.ChildProcess;
+import io.pbft.checkpoint.lmdb.LmdbBuffers;
+import io.pbft.checkpoint.lmdb.LmdbHistory;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.concurrent.locks.LockSupport;
+import org.lmdbjava.Dbi;
+import org.lmdbjava.Env;
+import org.lmdbjava.EnvFlags;
+import org.lmdbjava.Txn;
+
+/** Reads a state as LMDB's own programs do, in one transaction, before and after what others do meanwhile. */
+final class ReaderChild {
+    static final String READING = "reading";
+    static final String GO_ON = "go-on";
+
+    private ReaderChild() {}
+
+    /** @param arguments the state's folder, and one for signs: it makes one when it reads, and waits for the other */
+    public static void main(String[] arguments) throws IOException {
+        Path signs = Path.of(arguments[1]);
+        try (Env<ByteBuffer> env = Env.create(new LmdbBuffers())
+                .setMaxDbs(StateTables.Databases.COUNT)
+                .open(Path.of(arguments[0]).toFile(), EnvFlags.MDB_RDONLY_ENV, EnvFlags.MDB_NOTLS)) {
+            Dbi<ByteBuffer> entries = env.openDbi(StateCheck.ENTRIES);
+            read(env, entries, signs);
+        }
+    }
+
+    private static void read(Env<ByteBuffer> env, Dbi<ByteBuffer> entries, Path signs) throws IOException {
+        try (Txn<ByteBuffer> txn = env.txnRead()) {
+            long before = sum(entries, txn);
+            Files.createFile(signs.resolve(READING));
+            while (!Files.exists(signs.resolve(GO_ON))) {
+                LockSupport.parkNanos(1_000_000);
+            }
+            ChildProcess.reports().println(sum(entries, txn) == before ? "the same" : "something else");
+        }
+    }
+
+    private static long sum(Dbi<ByteBuffer> entries, Txn<ByteBuffer> txn) {
+        LmdbHistory.Sum sum = new LmdbHistory.Sum();
+        entries.iterate(txn).forEach(record -> sum.check(StateCheck.ENTRIES, record.key(), record.val()));
+        return sum.value();
+    }
+}

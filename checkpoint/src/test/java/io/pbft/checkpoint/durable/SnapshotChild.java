@@ -1,0 +1,27 @@
+package io.pbft.checkpoint.durable;
+
+import io.pbft.checkpoint.ChildProcess;
+import io.pbft.checkpoint.tree.StateRoot;
+import io.pbft.crypto.Digest;
+import java.nio.file.Path;
+import java.util.concurrent.locks.LockSupport;
+
+/** Reads a checkpoint while another process has the state in use, as a backup does, and then until it is killed. */
+final class SnapshotChild {
+    private SnapshotChild() {}
+
+    /** @param arguments the replica's folder, the checkpoint's number, its root */
+    public static void main(String[] arguments) {
+        long seq = Long.parseLong(arguments[1]);
+        Digest root = Digest.fromHex(arguments[2]);
+        try (StateSnapshot snapshot =
+                StateSnapshot.open(Path.of(arguments[0]), true, seq, root).orElseThrow()) {
+            Digest read = StateRoot.of(snapshot.entries());
+            ChildProcess.reports().println(read.equals(root) ? "the same" : "something else");
+            ChildProcess.reports().println(1);
+            while (true) {
+                LockSupport.park();
+            }
+        }
+    }
+}

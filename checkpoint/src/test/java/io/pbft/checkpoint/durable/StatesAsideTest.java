@@ -1,0 +1,81 @@
+package io.pbft.checkpoint.durable;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.pbft.checkpoint.io.Folders;
+import io.pbft.crypto.Bytes;
+import io.pbft.protocol.Limits;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.LinkedBlockingQueue;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+@Timeout(120)
+class StatesAsideTest {
+    @TempDir
+    Path replica;
+
+    private final LinkedBlockingQueue<Runnable> callbacks = new LinkedBlockingQueue<>();
+
+    /** Takes checkpoints up to {@code last} in a new state, of which {@code stable} is stable, and puts it aside. */
+    private void liveAndPutAside(long first, long last, long stable) throws InterruptedException {
+        try (LmdbStateStore store = LmdbStateStore.open(replica, callbacks::add, failure -> {
+            throw failure;
+        })) {
+            for (long seq = first; seq <= last; seq++) {
+                store.state().put(Bytes.utf8("k"), Bytes.utf8("of " + seq));
+                store.checkpoint(seq, Map.of(), root -> {});
+                callbacks.take().run();
+                store.release(Math.min(seq, stable), Set.of());
+            }
+        }
+        LmdbStateStore.putAside(replica);
+    }
+
+    private boolean holds(String aside) {
+        return Files.exists(replica.resolve(aside).resolve("data.mdb"));
+    }
+
+    /** However often it starts: what stood at 9 stays while nothing later than 8 is stable. */
+    @Test
+    void noCopyGoesBeforeALaterCheckpointIsStable() throws IOException, InterruptedException {
+        liveAndPutAside(7, 9, 7);
+        liveAndPutAside(1, 2, 1);
+        liveAndPutAside(1, 1, 1);
+        assertThat(holds("state.aside")).isTrue();
+        liveAndPutAside(7, 8, 8);
+        assertThat(holds("state.aside")).isTrue();
+        assertThat(holds("state.aside-2")).as("it stood at 2").isFalse();
+        liveAndPutAside(9, 10, 10);
+        assertThat(holds("state.aside")).isFalse();
+        assertThat(Folders.aside(LmdbStateStore.folder(replica)).keySet()).containsExactly(4, 5);
+    }
+
+    /** Nobody can say where it stood: so it stays until that can only be behind what is stable. */
+    @Test
+    void whatCannotBeReadStays() throws IOException, InterruptedException {
+        liveAndPutAside(1, 2, 1);
+        Path data = replica.resolve("state.aside/data.mdb");
+        byte[] bytes = Files.readAllBytes(data);
+        bytes[0] ^= 1;
+        Files.write(data, bytes);
+        liveAndPutAside(1, 9, 9);
+        liveAndPutAside(9, 10, 10);
+        assertThat(holds("state.aside")).isTrue();
+        try (LmdbStateStore store = LmdbStateStore.open(replica, callbacks::add, failure -> {
+            throw failure;
+        })) {
+            store.release(100, Set.of());
+            store.release(99 + Limits.WINDOW_MAX, Set.of());
+            store.release(100 + Limits.WINDOW_MAX, Set.of());
+        }
+        assertThat(holds("state.aside"))
+                .as("nothing that it may hold is needed any more")
+                .isFalse();
+    }
+}

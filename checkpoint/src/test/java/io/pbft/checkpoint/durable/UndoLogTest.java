@@ -1,0 +1,163 @@
+package io.pbft.checkpoint.durable;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.pbft.checkpoint.lmdb.LmdbEnvironment;
+import io.pbft.checkpoint.store.StateStore;
+import io.pbft.checkpoint.store.StateStoreContract;
+import io.pbft.checkpoint.tree.StateInstall;
+import io.pbft.checkpoint.tree.StateTree;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.concurrent.LinkedBlockingQueue;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/** What a disk, or another program, may have made of them; what they are for is in {@link io.pbft.checkpoint.store.HeldCheckpointsContract}. */
+@Timeout(120)
+class UndoLogTest {
+    @TempDir
+    Path folder;
+
+    private final LinkedBlockingQueue<Runnable> callbacks = new LinkedBlockingQueue<>();
+
+    private LmdbStateStore open(String name) {
+        return LmdbStateStore.open(folder.resolve(name), callbacks::add, failure -> {
+            throw failure;
+        });
+    }
+
+    private Digest checkpoint(StateStore store, long seq, String value) throws InterruptedException {
+        for (int i = 0; i < 40; i++) {
+            store.state().put(Bytes.utf8("k" + i), Bytes.utf8(value + i));
+        }
+        Digest[] root = new Digest[1];
+        store.checkpoint(seq, Map.of(), digest -> root[0] = digest);
+        callbacks.take().run();
+        return root[0];
+    }
+
+    /** Version 1 knows four tables, and writes its checkpoints without what they write over. */
+    @Test
+    void aProgramThatDoesNotKnowOfThemWasHere() throws InterruptedException {
+        try (LmdbStateStore store = open("one")) {
+            checkpoint(store, 10, "first");
+            checkpoint(store, 20, "second");
+            assertThat(store.holds(10)).isTrue();
+        }
+        try (LmdbEnvironment env = LmdbEnvironment.open(
+                LmdbStateStore.folder(folder.resolve("one")), "the state", 1 << 30, 5, new StateCheck())) {
+            StateTables tables = new StateTables(StateTables.Databases.open(env));
+            env.write(txn -> {
+                Bytes key = StateTree.key(StateTree.APPLICATION, Bytes.utf8("k1"));
+                TreeMap<Bytes, Optional<Bytes>> change = new TreeMap<>(Map.of(key, Optional.of(Bytes.utf8("x"))));
+                StateTables.Head head = tables.head(txn).orElseThrow();
+                Digest root =
+                        tables.tree(txn).update(tables.root(txn, head), change).digest();
+                tables.putEntry(txn, key, Bytes.utf8("x"));
+                tables.putHead(txn, new StateTables.Head(30, root));
+            });
+        }
+        try (LmdbStateStore store = open("one")) {
+            assertThat(store.seq()).isEqualTo(30);
+            assertThat(store.holds(20)).isFalse();
+            assertThat(store.holds(10)).isFalse();
+            checkpoint(store, 40, "fourth");
+            assertThat(store.holds(30)).isTrue();
+        }
+        try (LmdbStateStore store = open("one")) {
+            assertThat(store.holds(30)).isTrue();
+            assertThat(store.node(30, Bytes.EMPTY)).isPresent();
+        }
+    }
+
+    /** The state is whole: only the way back is not. */
+    @Test
+    void whatIsDamagedOfThemIsFetched() throws IOException, InterruptedException {
+        Digest root;
+        try (LmdbStateStore store = open("one");
+                LmdbStateStore other = open("other")) {
+            root = checkpoint(store, 10, "the first value of ");
+            checkpoint(store, 20, "second");
+            assertThat(checkpoint(other, 10, "the first value of ")).isEqualTo(root);
+        }
+        flip(folder.resolve("one/state/data.mdb"), "the first value of 7");
+        try (LmdbStateStore store = open("one");
+                LmdbStateStore other = open("other")) {
+            assertThat(store.seq()).isEqualTo(20);
+            assertThat(store.state().get(Bytes.utf8("k7"))).contains(Bytes.utf8("second7"));
+            StateInstall install = store.install(10, root);
+            assertThat(install.complete()).isTrue();
+            List<Boolean> ends = new ArrayList<>();
+            install.commit(ends::add);
+            callbacks.take().run();
+            assertThat(ends).containsExactly(false);
+            assertThat(store.seq()).isEqualTo(20);
+            StateStoreContract.fetch(other, install);
+            install.commit(ends::add);
+            callbacks.take().run();
+            assertThat(ends).containsExactly(false, true);
+            assertThat(store.root()).isEqualTo(root);
+            assertThat(store.state().get(Bytes.utf8("k7"))).contains(Bytes.utf8("the first value of 7"));
+            assertThat(install.missing(Set.of(), 1)).isEmpty();
+        }
+    }
+
+    /** Without the first lines of a step nobody knows what the others mean; of the state nothing is missing. */
+    @Test
+    void aDamagedStepEndsTheWayBackAlone() throws IOException, InterruptedException {
+        Digest first;
+        Digest second;
+        try (LmdbStateStore store = open("one")) {
+            first = checkpoint(store, 10, "first");
+            second = checkpoint(store, 20, "second");
+            checkpoint(store, 30, "third");
+            assertThat(store.holds(10)).isTrue();
+        }
+        flip(folder.resolve("one/state/data.mdb"), first.toBytes().toByteArray());
+        try (LmdbStateStore store = open("one")) {
+            assertThat(store.seq()).isEqualTo(30);
+            assertThat(store.holds(10)).isFalse();
+            assertThat(store.holds(20)).isTrue();
+        }
+        flip(folder.resolve("one/state/data.mdb"), second.toBytes().toByteArray());
+        try (LmdbStateStore store = open("one")) {
+            assertThat(store.holds(20)).isFalse();
+            assertThat(store.state().get(Bytes.utf8("k7"))).contains(Bytes.utf8("third7"));
+            checkpoint(store, 40, "fourth");
+            assertThat(store.holds(30)).isTrue();
+        }
+    }
+
+    private static void flip(Path file, String text) throws IOException {
+        flip(file, text.getBytes(StandardCharsets.UTF_8));
+    }
+
+    private static void flip(Path file, byte[] wanted) throws IOException {
+        byte[] bytes = Files.readAllBytes(file);
+        int flipped = 0;
+        try (FileChannel channel = FileChannel.open(file, StandardOpenOption.WRITE)) {
+            for (int i = 0; i + wanted.length <= bytes.length; i++) {
+                if (ByteBuffer.wrap(bytes, i, wanted.length).equals(ByteBuffer.wrap(wanted))) {
+                    channel.write(ByteBuffer.wrap(new byte[] {(byte) (bytes[i + 5] ^ 4)}), i + 5L);
+                    flipped++;
+                }
+            }
+        }
+        assertThat(flipped).isPositive();
+    }
+}

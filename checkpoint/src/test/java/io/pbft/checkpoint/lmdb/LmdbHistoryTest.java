@@ -1,0 +1,37 @@
+package io.pbft.checkpoint.lmdb;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+import org.lmdbjava.CopyFlags;
+
+/** What LMDB reads as whole is whole. */
+class LmdbHistoryTest {
+    @TempDir
+    private Path folder;
+
+    @ParameterizedTest
+    @ValueSource(ints = {512, 1024, 2048, 4096, 8192, 16_384, 32_768})
+    void ourReadingAgreesWithThatOfLmdbAfterEachCommit(int pageBytes) throws IOException, LmdbPages.Damage {
+        for (int seed = 0; seed < 2; seed++) {
+            try (LmdbHistory history = new LmdbHistory(folder.resolve("history-" + seed), seed, pageBytes, 600)) {
+                for (int i = 0; i < 40; i++) {
+                    history.step();
+                    assertThat(LmdbHistory.readByUs(history.data()))
+                            .as("seed %d, transaction %d", seed, i)
+                            .isEqualTo(history.readByLmdb());
+                    if (i % 10 == 0) {
+                        history.scrub();
+                    }
+                }
+                assertThat(LmdbHistory.readByUs(history.copy())).isEqualTo(history.readByLmdb());
+                assertThat(LmdbHistory.readByUs(history.copy(CopyFlags.MDB_CP_COMPACT)))
+                        .isEqualTo(history.readByLmdb());
+            }
+        }
+    }
+}

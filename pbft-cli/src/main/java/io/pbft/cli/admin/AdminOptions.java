@@ -1,0 +1,83 @@
+package io.pbft.cli.admin;
+
+import io.pbft.cli.cluster.ClusterDirOption;
+import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.cli.cluster.GeneratedKeys;
+import io.pbft.crypto.PublicKey;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+
+/** What all commands take that change a cluster while it runs. */
+public final class AdminOptions {
+    static final String KEYS =
+            "The key file of an administrator; repeat it where several must sign (D/admin-0/key.pem).";
+
+    static final String PUBLIC_KEY = "The public key that 'pbft key generate' printed on the node's own machine, or a"
+            + " PEM file with it. By default, a private key is generated in D.";
+
+    @Mixin
+    private ClusterDirOption dir;
+
+    @Option(names = "--admin", paramLabel = "FILE", description = KEYS)
+    private List<Path> admins = new ArrayList<>();
+
+    @Option(names = "--dry-run", description = "Only say what would be done.")
+    private boolean dryRun;
+
+    @Option(names = "--json", description = "Print one JSON document.")
+    private boolean json;
+
+    ClusterFolder folder() {
+        return dir.folder();
+    }
+
+    boolean dryRun() {
+        return dryRun;
+    }
+
+    boolean json() {
+        return json;
+    }
+
+    List<Path> keyFiles() {
+        return keyFiles(folder(), admins);
+    }
+
+    List<Path> keyFilesExcept(PublicKey key) {
+        return keyFiles().stream()
+                .filter(file -> !GeneratedKeys.publicKeyOf(file).equals(key))
+                .toList();
+    }
+
+    /** Returns the files given with {@code --admin}, or by default the key of administrator 0. */
+    static List<Path> keyFiles(ClusterFolder folder, List<Path> admins) {
+        return admins.isEmpty() ? List.of(folder.admin(0).resolve("key.pem")) : admins;
+    }
+
+    /**
+     * Connects, and records in {@code cluster.json} any membership change that has completed since the last command.
+     *
+     * @throws io.pbft.cli.support.CliException if the cluster has no administrators, or the keys are not theirs
+     */
+    AdminSession connect() {
+        AdminSession session = connect(folder(), admins);
+        try {
+            if (!dryRun) {
+                folder().advanceEra(session.inForce(session.standing()));
+            }
+            return session;
+        } catch (RuntimeException e) {
+            session.close();
+            throw e;
+        }
+    }
+
+    public static AdminSession connect(ClusterFolder folder, List<Path> admins) {
+        List<Path> keys = keyFiles(folder, admins);
+        keys.forEach(key -> AdminSession.endRotation(folder, key));
+        return AdminSession.connect(folder, folder.read(), keys);
+    }
+}

@@ -1,0 +1,238 @@
+package io.pbft.cli.admin;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.pbft.cli.admin.AdminSession.Configuration;
+import io.pbft.cli.cluster.PublicKeyConverter;
+import io.pbft.client.admin.internal.TimerChanges;
+import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.cli.support.CliException;
+import io.pbft.cli.support.Exit;
+import io.pbft.cli.support.Json;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.PublicKey;
+import io.pbft.protocol.Limits;
+import io.pbft.protocol.Rights;
+import io.pbft.protocol.membership.AdminResult;
+import io.pbft.protocol.membership.AdminResult.Verdict;
+import io.pbft.protocol.membership.Registration;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.security.SecureRandom;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.Callable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.ParameterException;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Spec;
+
+/** {@code pbft client}: who is served, changed while the cluster runs. */
+@Command(
+        name = "client",
+        description = "Adds and revokes clients of a running cluster.",
+        subcommands = {ClientCommand.Add.class, ClientCommand.Revoke.class})
+public final class ClientCommand implements Runnable {
+    @Spec
+    private CommandSpec spec;
+
+    @Override
+    public void run() {
+        throw new ParameterException(spec.commandLine(), "a command is needed: add or revoke");
+    }
+
+    /** {@code pbft client add}. */
+    @Command(
+            name = "add",
+            description = {
+                "Register a new client and print its ID, J. The client is served immediately.",
+                "With --public-key, copy D/cluster.json to the client's machine and run 'pbft key install' there."
+                        + " Otherwise, the client needs D/cluster.json and the private key in D/client-J."
+            },
+            footer = {
+                "Examples:",
+                "  pbft client add --dir D --name billing --public-key KEY",
+                "  pbft client add --dir D --read-only --prefix public/ --prefix shared/"
+            })
+    static final class Add implements Callable<Integer> {
+        /** Others may add clients at the same time: each takes the next number. */
+        private static final int ATTEMPTS = 10;
+
+        @Spec
+        private CommandSpec spec;
+
+        @Mixin
+        private AdminOptions options;
+
+        @Option(names = "--name", paramLabel = "N", defaultValue = "", description = "A name that pbft config shows.")
+        private String name;
+
+        @Option(names = "--read-only", description = "It may only read.")
+        private boolean readOnly;
+
+        @Option(
+                names = "--prefix",
+                paramLabel = "P",
+                description = "It may only use keys that begin with P; repeatable (all keys).")
+        private List<String> prefixes = new ArrayList<>();
+
+        @Option(
+                names = "--public-key",
+                paramLabel = "KEY",
+                converter = PublicKeyConverter.class,
+                description = AdminOptions.PUBLIC_KEY)
+        private Optional<PublicKey> publicKey = Optional.empty();
+
+        @Override
+        public Integer call() {
+            Rights rights;
+            try {
+                rights = new Rights(readOnly, prefixes.stream().map(Bytes::utf8).toList());
+            } catch (IllegalArgumentException e) {
+                throw CliException.usage("--prefix: " + e.getMessage(), e);
+            }
+            if (Bytes.utf8(name).size() > Registration.NAME_BYTES_MAX) {
+                throw CliException.usage("--name: expected at most " + Registration.NAME_BYTES_MAX + " bytes");
+            }
+            try (AdminSession session = options.connect()) {
+                for (int attempt = 0; attempt < ATTEMPTS; attempt++) {
+                    Configuration now = session.configuration();
+                    int id = now.clients().size();
+                    requirePossible(session, now, id);
+                    if (options.dryRun()) {
+                        print(id, 0);
+                        return Exit.OK;
+                    }
+                    AdminResult.Made made = add(session, id, rights);
+                    if (made.verdict() == Verdict.DONE) {
+                        session.updateFile(session.configuration());
+                        print(id, made.number());
+                        return Exit.OK;
+                    }
+                    if (publicKey.isEmpty()) {
+                        remove(options.folder().client(id));
+                    }
+                    if (made.verdict() != Verdict.OUTDATED) {
+                        throw session.refused(made.verdict(), now);
+                    }
+                }
+                throw CliException.failed("other clients are being added at the same time; try again");
+            }
+        }
+
+        private void requirePossible(AdminSession session, Configuration now, int id) {
+            session.requireSignatures(now);
+            if (id >= Limits.CLIENTS_MAX) {
+                throw session.refused(Verdict.NOT_POSSIBLE, now);
+            }
+            if (publicKey.isPresent()) {
+                session.requireUnused(publicKey.get(), now);
+            } else if (Files.exists(options.folder().client(id))) {
+                throw CliException.usage("cannot create " + options.folder().client(id) + " for the new client's key,"
+                        + " because it already exists. If it is left from an interrupted attempt, move it away");
+            }
+        }
+
+        private AdminResult.Made add(AdminSession session, int id, Rights rights) {
+            Path own = options.folder().client(id);
+            PublicKey key;
+            try {
+                key = publicKey.isPresent() ? publicKey.get() : ClusterFolder.newKey(own, new SecureRandom());
+            } catch (IOException e) {
+                throw CliException.usage(
+                        "cannot make " + own + " for the key of the new client: " + e
+                                + "; if it is left from an attempt with an unknown outcome, move it away",
+                        e);
+            }
+            return session.make(new Registration(id, key, name, rights, true, 0));
+        }
+
+        private static void remove(Path made) {
+            try {
+                Files.deleteIfExists(made.resolve("key.pem"));
+                Files.deleteIfExists(made);
+            } catch (IOException e) {
+                throw CliException.usage("cannot remove " + made + ", whose key is not registered: " + e, e);
+            }
+        }
+
+        private void print(int id, long number) {
+            if (options.json()) {
+                ObjectNode document = Json.object();
+                document.put("id", id);
+                document.put("configuration", number);
+                document.put("changed", number > 0);
+                Json.print(spec.commandLine().getOut(), document);
+            } else {
+                spec.commandLine().getOut().println(id);
+            }
+        }
+    }
+
+    /** {@code pbft client revoke}. */
+    @Command(
+            name = "revoke",
+            description = {
+                "Ends a client's access.",
+                "Nothing that it signed is executed from then on, and its connections are closed.",
+                "Its timers are cancelled, and its number is not used again."
+            })
+    static final class Revoke implements Callable<Integer> {
+        @Spec
+        private CommandSpec spec;
+
+        @Mixin
+        private AdminOptions options;
+
+        @Parameters(paramLabel = "J", description = "The client's number.")
+        private int id;
+
+        @Override
+        public Integer call() {
+            try (AdminSession session = options.connect()) {
+                Configuration now = session.configuration();
+                Registration before = now.find(id)
+                        .filter(one -> !one.isAdministrator())
+                        .orElseThrow(() -> CliException.usage("there is no client " + id + "; see: pbft config --dir "
+                                + options.folder().path()));
+                long number = before.number();
+                if (before.active()) {
+                    session.requireSignatures(now);
+                }
+                boolean change = before.active() && !options.dryRun();
+                if (change) {
+                    AdminResult.Made made = session.make(
+                            new Registration(id, before.key(), before.name(), before.rights(), false, number));
+                    if (made.verdict() != Verdict.DONE) {
+                        throw session.refused(made.verdict(), now);
+                    }
+                    number = made.number();
+                }
+                if (!options.dryRun()) {
+                    // Also for a client that is already revoked, so that repeating the command completes it.
+                    TimerCommand.withConnection(options, connection -> {
+                        new TimerChanges(connection).cancelAfterRevocation(id);
+                        return Exit.OK;
+                    });
+                }
+                if (options.json()) {
+                    ObjectNode document = Json.object();
+                    document.put("id", id);
+                    document.put("configuration", number);
+                    document.put("changed", change);
+                    Json.print(spec.commandLine().getOut(), document);
+                } else {
+                    spec.commandLine()
+                            .getOut()
+                            .println("client " + id + (options.dryRun() ? " would not be served" : " is not served")
+                                    + " any more");
+                }
+                return Exit.OK;
+            }
+        }
+    }
+}

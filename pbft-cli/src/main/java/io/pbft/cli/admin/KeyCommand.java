@@ -1,0 +1,193 @@
+package io.pbft.cli.admin;
+
+import com.fasterxml.jackson.databind.node.ArrayNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.pbft.cli.cluster.ClusterDirOption;
+import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.cli.cluster.GeneratedKeys;
+import io.pbft.cli.support.CliException;
+import io.pbft.cli.support.Exit;
+import io.pbft.cli.support.Failures;
+import io.pbft.cli.support.Json;
+import io.pbft.crypto.KeyFiles;
+import io.pbft.crypto.PublicKey;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.replica.server.ReplicaFolder;
+import java.io.IOException;
+import java.io.PrintWriter;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.Callable;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.ParameterException;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Spec;
+
+/** {@code pbft key}. */
+@Command(
+        name = "key",
+        description = "Generate, install and rotate keys.",
+        subcommands = {KeyCommand.Generate.class, KeyCommand.Install.class, KeyRotateCommand.class})
+public final class KeyCommand implements Runnable {
+    @Spec
+    private CommandSpec spec;
+
+    @Override
+    public void run() {
+        throw new ParameterException(spec.commandLine(), "a command is needed: generate, install or rotate");
+    }
+
+    /** {@code pbft key generate}. */
+    @Command(
+            name = "generate",
+            description = {
+                "Generate a private key on this machine and print its public key.",
+                "Pass the public key to init, member add, member replace, client add or key rotate with --public-key."
+                        + " The private key stays in D. Run this as the user that will use the key."
+            },
+            footer = {
+                "Examples:",
+                "  pbft key generate --dir D              for a new replica, or any client",
+                "  pbft key generate --dir D replica-2    the next key of an existing replica"
+            })
+    static final class Generate implements Callable<Integer> {
+        @Spec
+        private CommandSpec spec;
+
+        @Mixin
+        private ClusterDirOption dir;
+
+        @Parameters(
+                arity = "0..1",
+                paramLabel = "replica-I",
+                description = "Generate the next key of this replica. Repeating the command prints the same key.")
+        private @Nullable String node;
+
+        @Option(names = "--out", paramLabel = "FILE", description = "Also write the public key to a new PEM file.")
+        private Optional<Path> pem = Optional.empty();
+
+        @Option(names = "--json", description = "Print one JSON document.")
+        private boolean json;
+
+        @Override
+        public Integer call() {
+            if (pem.filter(Files::exists).isPresent()) {
+                throw CliException.usage("--out: " + pem.get() + " already exists; choose a different file name");
+            }
+            PublicKey key = node == null ? unassignedKey() : nextReplicaKey(node);
+            pem.ifPresent(file -> KeyFiles.writePublic(file, key));
+            if (json) {
+                Json.print(spec.commandLine().getOut(), Json.object().put("publicKey", key.toString()));
+            } else {
+                spec.commandLine().getOut().println(key);
+            }
+            return Exit.OK;
+        }
+
+        private PublicKey nextReplicaKey(String name) {
+            if (!name.matches("replica-[0-9]{1,5}")) {
+                throw CliException.usage("expected replica-I, found \"" + name
+                        + "\"; omit the name to generate a key for a client, an administrator or a new replica");
+            }
+            ReplicaFolder replica = new ReplicaFolder(dir.folder().path().resolve(name));
+            if (!Files.exists(replica.key())) {
+                throw CliException.usage("cannot generate the next key of " + name + ": " + replica.key()
+                        + " does not exist. Run this on the replica's machine, or omit the name for a new replica");
+            }
+            return ReplicaKeyRotation.generateNextKey(replica);
+        }
+
+        private PublicKey unassignedKey() {
+            GeneratedKeys keys = new GeneratedKeys(dir.folder().path());
+            try {
+                return keys.generate();
+            } catch (IOException e) {
+                throw CliException.usage(
+                        "cannot create " + keys.directory() + ": " + Failures.reason(e)
+                                + "; --dir must name a writable directory",
+                        e);
+            }
+        }
+    }
+
+    /** {@code pbft key install}. */
+    @Command(
+            name = "install",
+            description = {
+                "Move keys from 'pbft key generate' to the directories of the nodes that D/cluster.json lists for"
+                        + " them, replacing their previous keys.",
+                "First copy the operator's current cluster.json to D. A new replica installs its key when it starts"
+                        + " with --pack."
+            },
+            footer = {"Example:", "  pbft key install --dir D     prints the node's name, such as client-3"})
+    static final class Install implements Callable<Integer> {
+        @Spec
+        private CommandSpec spec;
+
+        @Mixin
+        private ClusterDirOption dir;
+
+        @Option(names = "--json", description = "Print one JSON document.")
+        private boolean json;
+
+        @Override
+        public Integer call() {
+            ClusterFolder folder = dir.folder();
+            GeneratedKeys keys = new GeneratedKeys(folder.path());
+            Map<Path, PublicKey> nodes = nodes(folder);
+            nodes.values().removeIf(key -> !keys.contains(key));
+            if (nodes.isEmpty()) {
+                throw CliException.failed("nothing to install: no key in " + keys.directory()
+                        + " belongs to a client or an administrator in " + folder.configFile()
+                        + ". Register the public key, then copy the operator's cluster.json here."
+                        + " For a new replica, start it with --pack instead");
+            }
+            nodes.forEach((node, key) -> {
+                try {
+                    keys.install(key, node);
+                } catch (IOException e) {
+                    throw CliException.usage("cannot install the key in " + node + ": " + Failures.reason(e), e);
+                }
+            });
+            print(nodes.keySet().stream()
+                    .map(node -> String.valueOf(node.getFileName()))
+                    .toList());
+            return Exit.OK;
+        }
+
+        /** Replicas count only if their directory exists, because a new replica needs more than a key. */
+        private static Map<Path, PublicKey> nodes(ClusterFolder folder) {
+            ClusterConfig cluster = folder.read();
+            Map<Path, PublicKey> nodes = new LinkedHashMap<>();
+            cluster.clients().forEach(client -> nodes.put(folder.client(client.id()), client.publicKey()));
+            List<PublicKey> administrators = cluster.administrators().keys();
+            for (int i = 0; i < administrators.size(); i++) {
+                nodes.put(folder.admin(i), administrators.get(i));
+            }
+            cluster.replicas().stream()
+                    .filter(replica -> Files.isDirectory(folder.replica(replica.id())))
+                    .forEach(replica -> nodes.put(folder.replica(replica.id()), replica.publicKey()));
+            return nodes;
+        }
+
+        private void print(List<String> names) {
+            PrintWriter out = spec.commandLine().getOut();
+            if (json) {
+                ObjectNode document = Json.object();
+                ArrayNode installed = document.putArray("installed");
+                names.forEach(installed::add);
+                Json.print(out, document);
+            } else {
+                names.forEach(out::println);
+            }
+        }
+    }
+}

@@ -1,0 +1,185 @@
+package io.pbft.cli.admin;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.pbft.cli.admin.AdminSession.Configuration;
+import io.pbft.cli.cluster.PublicKeyConverter;
+import io.pbft.cli.support.CliException;
+import io.pbft.cli.support.Exit;
+import io.pbft.cli.support.Json;
+import io.pbft.crypto.PublicKey;
+import io.pbft.protocol.Administrators;
+import io.pbft.protocol.membership.AdminResult;
+import io.pbft.protocol.membership.Registration;
+import java.io.PrintWriter;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.Callable;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Spec;
+
+/** {@code pbft key rotate}. */
+@Command(
+        name = "rotate",
+        description = {
+            "Replace the key of a client, an administrator or a replica.",
+            "Requests signed with the old key are rejected from then on. Restart a client with its new key; a replica"
+                    + " switches by itself.",
+            "Rotating an administrator's key cancels a pending membership change that the old key signed."
+        },
+        footer = {
+            "Examples:",
+            "  pbft key rotate --dir D admin-0",
+            "  pbft key rotate --dir D client-3 --public-key KEY",
+            "  pbft key rotate --dir D replica-2 --public-key KEY",
+            "  pbft key rotate --dir D replica-2      if the replica runs from D"
+        })
+final class KeyRotateCommand implements Callable<Integer> {
+    private static final Pattern NODE = Pattern.compile("(client|admin|replica)-([0-9]{1,5})");
+
+    @Spec
+    private CommandSpec spec;
+
+    @Mixin
+    private AdminOptions options;
+
+    @Parameters(paramLabel = "NODE", description = "client-J, admin-J or replica-I.")
+    private String node;
+
+    @Option(
+            names = "--public-key",
+            paramLabel = "KEY",
+            converter = PublicKeyConverter.class,
+            description = AdminOptions.PUBLIC_KEY)
+    private Optional<PublicKey> publicKey = Optional.empty();
+
+    @Option(
+            names = "--keep-pending",
+            paramLabel = "ID",
+            description = "Sign the pending membership change with the administrator's new key instead of cancelling"
+                    + " it. Review it first with 'pbft config', which prints its ID.")
+    private Optional<String> keepPending = Optional.empty();
+
+    @Option(
+            names = "--force",
+            description = "Rotate a replica's key even if the replica does not confirm that it has the new private"
+                    + " key. Without that key, the replica stops.")
+    private boolean force;
+
+    @Override
+    public Integer call() {
+        Matcher name = NODE.matcher(node);
+        if (!name.matches()) {
+            throw CliException.usage("expected client-J, admin-J or replica-I, found \"" + node + "\"");
+        }
+        String kind = name.group(1);
+        int index = Integer.parseInt(name.group(2));
+        if (keepPending.isPresent() && (!kind.equals("admin") || publicKey.isPresent())) {
+            throw CliException.usage("--keep-pending applies only to an administrator whose new key is generated here");
+        }
+        if (force && !kind.equals("replica")) {
+            throw CliException.usage("--force applies only to a replica");
+        }
+        ObjectNode document = Json.object().put("id", index);
+        if (kind.equals("replica")) {
+            try (AdminSession session = options.connect()) {
+                ReplicaKeyRotation rotation = new ReplicaKeyRotation(options.folder(), session, index, err());
+                document.put("configuration", rotation.rotate(publicKey, force, options.dryRun()));
+            }
+        } else {
+            rotateRegistered(kind.equals("admin"), index, document);
+        }
+        if (options.json()) {
+            Json.print(spec.commandLine().getOut(), document.put("changed", !options.dryRun()));
+        } else {
+            spec.commandLine().getOut().println(node + (options.dryRun() ? " would get a new key" : " has a new key"));
+        }
+        return Exit.OK;
+    }
+
+    private void rotateRegistered(boolean admin, int index, ObjectNode document) {
+        Path directory = options.folder().path().resolve(node);
+        if (publicKey.isEmpty() && !Files.isDirectory(directory)) {
+            throw CliException.usage("there is no folder " + directory + " for the new key. If " + node
+                    + " is on another machine, run 'pbft key generate' there and pass the result with --public-key");
+        }
+        try (AdminSession session = options.connect()) {
+            Configuration now = session.configuration();
+            Registration before = now.find(admin ? Administrators.FIRST_ID + index : index)
+                    .filter(one -> one.active() && one.isAdministrator() == admin)
+                    .orElseThrow(() -> CliException.usage("there is no " + node + " that is served; see: pbft config"
+                            + " --dir " + options.folder().path()));
+            session.requireSignatures(now);
+            if (publicKey.equals(Optional.of(before.key()))) {
+                // A repeated command: the earlier attempt took effect.
+                if (!options.dryRun()) {
+                    session.updateFile(now);
+                }
+                document.put("configuration", before.number());
+                return;
+            }
+            publicKey.ifPresent(key -> session.requireUnused(key, now));
+            if (admin) {
+                rotateAdministrator(session, now, before, document);
+            } else {
+                document.put("configuration", replaceKey(session, now, before));
+            }
+        }
+    }
+
+    private void rotateAdministrator(
+            AdminSession session, Configuration now, Registration before, ObjectNode document) {
+        PendingPlanReview review = new PendingPlanReview(options.folder(), keepPending, err());
+        List<Path> otherKeys = options.keyFilesExcept(before.key());
+        boolean signs = otherKeys.size() < options.keyFiles().size();
+        review.beforeRotation(session, now, before.key(), options.dryRun());
+        document.put("configuration", replaceKey(session, review.cancelled() ? session.configuration() : now, before));
+        if (!options.dryRun()) {
+            if (!signs) {
+                review.afterRotation(otherKeys);
+            } else if (publicKey.isEmpty()) {
+                review.afterRotation(
+                        Stream.concat(Stream.of(keyFile()), otherKeys.stream()).toList());
+            }
+            err().println("If the old key may have been stolen, check the replicas, clients and pending change that"
+                    + " 'pbft config' lists. Completed changes are not undone.");
+        }
+        document.put("cancelledPending", review.cancelled());
+    }
+
+    /** Returns the number of the configuration that contains the node's key. */
+    private long replaceKey(AdminSession session, Configuration now, Registration before) {
+        if (options.dryRun()) {
+            return before.number();
+        }
+        if (publicKey.isEmpty()) {
+            return new KeyRotation(keyFile(), options::connect).rotate(session, now, before);
+        }
+        Registration next =
+                new Registration(before.id(), publicKey.get(), before.name(), before.rights(), true, before.number());
+        AdminResult.Made made = session.make(next);
+        if (made.verdict() != AdminResult.Verdict.DONE) {
+            throw session.refused(made.verdict(), now);
+        }
+        session.updateFile(now.with(made.number(), next));
+        err().println("Copy " + options.folder().configFile() + " to the machine of " + node
+                + " and run 'pbft key install' there.");
+        return made.number();
+    }
+
+    private Path keyFile() {
+        return options.folder().path().resolve(node).resolve("key.pem");
+    }
+
+    private PrintWriter err() {
+        return spec.commandLine().getErr();
+    }
+}

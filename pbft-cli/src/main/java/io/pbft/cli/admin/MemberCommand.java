@@ -1,0 +1,404 @@
+package io.pbft.cli.admin;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.cli.cluster.PublicKeyConverter;
+import io.pbft.cli.cluster.PublicPack;
+import io.pbft.cli.support.CliException;
+import io.pbft.cli.support.Exit;
+import io.pbft.cli.support.Json;
+import io.pbft.crypto.PublicKey;
+import io.pbft.protocol.ClusterConfig.ReplicaInfo;
+import io.pbft.protocol.Limits;
+import io.pbft.replica.server.ReplicaFolder;
+import java.io.IOException;
+import java.io.PrintWriter;
+import java.nio.file.DirectoryStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.security.SecureRandom;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.Callable;
+import java.util.function.LongSupplier;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.ParameterException;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Spec;
+
+/** {@code pbft member}: the replicas of a cluster, changed while it runs. */
+@Command(
+        name = "member",
+        description = "Adds, replaces and removes replicas of a running cluster.",
+        subcommands = {
+            MemberCommand.Add.class,
+            MemberCommand.Replace.class,
+            MemberCommand.Remove.class,
+            MemberCommand.Cancel.class,
+            MemberWaitCommand.class
+        })
+public final class MemberCommand implements Runnable {
+    private static final String OLD_CLIENTS =
+            "Upgrade clients of release 0.1.0 first, because they do not follow membership changes.";
+
+    @Spec
+    private CommandSpec spec;
+
+    @Override
+    public void run() {
+        throw new ParameterException(spec.commandLine(), "a command is needed: add, replace, remove, cancel or wait");
+    }
+
+    /** Computes and submits the next set of replicas. */
+    private static final class Members {
+        private final AdminOptions options;
+        private final CommandSpec spec;
+        private final AdminSession session;
+        private final EraChange change;
+        private final List<ReplicaInfo> replicas;
+
+        Members(AdminOptions options, CommandSpec spec, AdminSession session) {
+            this.options = options;
+            this.spec = spec;
+            this.session = session;
+            this.change =
+                    new EraChange(options.folder(), session, spec.commandLine().getErr());
+            this.replicas = new ArrayList<>(change.awaited());
+        }
+
+        /** One that is there, or is to join. */
+        ReplicaInfo find(int id) {
+            return Stream.concat(change.before().replicas().stream(), replicas.stream())
+                    .filter(replica -> replica.id() == id)
+                    .findFirst()
+                    .orElseThrow(() -> CliException.usage(
+                            "there is no replica " + id + "; expected " + ClusterFolder.numbers(change.before())));
+        }
+
+        /** The first number above all that are in use, whose folder is not there. */
+        private int nextId() {
+            int id = change.before().era().members().end();
+            while (isTaken(id)) {
+                id++;
+            }
+            if (id >= Limits.REPLICAS_MAX) {
+                // Those that have left are free again.
+                id = 0;
+                while (isTaken(id)) {
+                    id++;
+                }
+            }
+            if (id >= Limits.REPLICAS_MAX) {
+                throw CliException.usage("all numbers up to " + (Limits.REPLICAS_MAX - 1)
+                        + " are taken: move the folders and packs of replicas that have left out of "
+                        + options.folder().path());
+            }
+            return id;
+        }
+
+        private boolean isTaken(int id) {
+            return change.before().replica(id).isPresent()
+                    || replicas.stream().anyMatch(replica -> replica.id() == id)
+                    || Files.exists(options.folder().replica(id))
+                    || Files.exists(options.folder().publicPack(id));
+        }
+
+        /** Adds a replica, in place of {@code leaving} if that is present, and returns its ID. */
+        int bring(Optional<ReplicaInfo> leaving, String host, int port, Optional<PublicKey> publicKey) {
+            leaving.ifPresent(this::requireStays);
+            publicKey.ifPresent(key -> session.requireUnused(key, session.configuration()));
+            int id = nextId();
+            boolean local = publicKey.isEmpty() && !options.dryRun();
+            PublicKey key = local ? createDirectory(id) : publicKey.orElseGet(ClusterFolder::placeholderKey);
+            ReplicaInfo joining = new ReplicaInfo(id, host, port, key);
+            leaving.ifPresent(one -> replicas.removeIf(replica -> replica.id() == one.id()));
+            replicas.add(joining);
+            replicas.sort(Comparator.comparingInt(ReplicaInfo::id));
+            Path pack = options.folder().publicPack(id);
+            try {
+                // The files are written first, because the change may take effect even if this command is interrupted.
+                if (local) {
+                    ReplicaFolder.of(options.folder().path(), id).markJoining(joining.address());
+                } else if (!options.dryRun()) {
+                    PublicPack.write(options.folder(), session.updatedConfig(), joining);
+                }
+                make(id, () -> change.await(replicas));
+            } catch (CliException e) {
+                if (!options.dryRun() && e.exitCode() != Exit.UNREACHABLE) {
+                    remove(local ? options.folder().replica(id) : pack);
+                }
+                throw e;
+            }
+            if (!options.dryRun()) {
+                spec.commandLine()
+                        .getErr()
+                        .println((local ? "Start" : "Copy " + pack + " to its machine and start") + " replica " + id
+                                + ". Then run 'pbft member wait' here to update cluster.json.");
+            }
+            return id;
+        }
+
+        private PublicKey createDirectory(int id) {
+            Path folder = options.folder().replica(id);
+            try {
+                PublicKey key = ClusterFolder.newKey(folder, new SecureRandom());
+                ReplicaFolder.of(options.folder().path(), id).markNew();
+                return key;
+            } catch (IOException e) {
+                throw CliException.usage("cannot make " + folder + " for the key of the new replica: " + e, e);
+            }
+        }
+
+        /** One that another is to replace already leaves once: a second one in its place would come in beside the first. */
+        private void requireStays(ReplicaInfo leaving) {
+            if (replicas.stream().noneMatch(replica -> replica.id() == leaving.id())) {
+                throw CliException.usage("another replica is to take the place of " + leaving.id()
+                        + " already: start it, or put one in its place: pbft member replace, with one of "
+                        + newcomers().stream().map(ReplicaInfo::id).toList());
+            }
+        }
+
+        private List<ReplicaInfo> newcomers() {
+            return replicas.stream()
+                    .filter(replica -> change.before().replica(replica.id()).isEmpty())
+                    .toList();
+        }
+
+        void without(ReplicaInfo leaving) {
+            if (change.before().replica(leaving.id()).isEmpty()) {
+                withdraw(leaving.id());
+                return;
+            }
+            replicas.clear();
+            replicas.addAll(change.before().replicas());
+            replicas.removeIf(replica -> replica.id() == leaving.id());
+            make(leaving.id(), () -> change.make(replicas, change.before().parameters()));
+            say("replica " + leaving.id() + " is no longer a member; stop it");
+        }
+
+        private void withdraw(int id) {
+            PendingPlan pending = change.pending().orElseThrow();
+            List<ReplicaInfo> remaining = pending.withdraw(
+                            id, () -> session.plansFor(pending.plan().era()))
+                    .orElseThrow(() -> CliException.failed("cannot withdraw only replica " + id + ": the pending change"
+                            + " does not record which member it replaces (" + pending.describe() + "). Run 'pbft member"
+                            + " cancel', then repeat the changes that you want. Nothing was changed"));
+            replicas.clear();
+            replicas.addAll(remaining);
+            make(id, () -> change.await(replicas));
+            if (!options.dryRun()) {
+                change.forgetJoining(id);
+            }
+            say("replica " + id + " will not join; stop it"
+                    + pending.leaving().stream()
+                            .filter(member -> remaining.stream().anyMatch(one -> one.id() == member.id()))
+                            .map(member -> ". Replica " + member.id() + " stays a member")
+                            .collect(Collectors.joining()));
+        }
+
+        private void make(int id, LongSupplier command) {
+            long number = 0;
+            if (options.dryRun()) {
+                String said = change.look(replicas, change.before().parameters());
+                if (!options.json()) {
+                    spec.commandLine().getOut().println(said);
+                }
+            } else {
+                number = command.getAsLong();
+            }
+            if (options.json()) {
+                ObjectNode document = Json.object();
+                document.put("id", id);
+                document.put("configuration", number);
+                document.put("changed", number > 0);
+                Json.print(spec.commandLine().getOut(), document);
+            }
+        }
+
+        /** Deletes the pack or the new directory of a replica that was rejected. */
+        private static void remove(Path path) {
+            try {
+                if (Files.isDirectory(path)) {
+                    try (DirectoryStream<Path> files = Files.newDirectoryStream(path)) {
+                        for (Path file : files) {
+                            Files.delete(file);
+                        }
+                    }
+                }
+                if (Files.exists(path)) {
+                    Files.delete(path);
+                }
+            } catch (IOException e) {
+                throw CliException.usage("cannot remove " + path + ", whose replica is no member: " + e, e);
+            }
+        }
+
+        void say(String text) {
+            if (!options.json() && !options.dryRun()) {
+                spec.commandLine().getOut().println(text);
+            }
+        }
+    }
+
+    /** {@code pbft member add}. */
+    @Command(
+            name = "add",
+            description = {
+                "Add a replica and print its ID, K. It becomes a member once it has copied the state.",
+                "With --public-key, start it from D/packs/replica-K.pack. Otherwise, its key is in D/replica-K.",
+                OLD_CLIENTS
+            },
+            footer = {"Example:", "  pbft member add --dir D --host 10.0.0.5 --port 7000 --public-key KEY"})
+    static final class Add implements Callable<Integer> {
+        @Spec
+        private CommandSpec spec;
+
+        @Mixin
+        private AdminOptions options;
+
+        @Option(names = "--host", paramLabel = "H", required = true, description = "Where the others find it.")
+        private String host;
+
+        @Option(names = "--port", paramLabel = "P", required = true, description = "And on which port.")
+        private int port;
+
+        @Option(
+                names = "--public-key",
+                paramLabel = "KEY",
+                converter = PublicKeyConverter.class,
+                description = AdminOptions.PUBLIC_KEY)
+        private Optional<PublicKey> publicKey = Optional.empty();
+
+        @Override
+        public Integer call() {
+            try (AdminSession session = options.connect()) {
+                Members members = new Members(options, spec, session);
+                members.say(String.valueOf(members.bring(Optional.empty(), host, port, publicKey)));
+            }
+            return Exit.OK;
+        }
+    }
+
+    /** {@code pbft member replace}. */
+    @Command(
+            name = "replace",
+            description = {
+                "Puts a new replica in the place of another, in one step, and prints its ID.",
+                "For a machine that is gone, a disk that is lost, or a key that may be known to others.",
+                "The other stays a member until the new one has the state.",
+                OLD_CLIENTS
+            },
+            footer = {
+                "Examples:",
+                "  pbft member replace --dir D 2 --host 10.0.0.9   another machine",
+                "  pbft member replace --dir D 2                   the same address: stop 2 first"
+            })
+    static final class Replace implements Callable<Integer> {
+        @Spec
+        private CommandSpec spec;
+
+        @Mixin
+        private AdminOptions options;
+
+        @Parameters(paramLabel = "I", description = "The replica that leaves.")
+        private int id;
+
+        @Option(names = "--host", paramLabel = "H", description = "Where the new one is (where I was).")
+        private Optional<String> host = Optional.empty();
+
+        @Option(names = "--port", paramLabel = "P", description = "On which port (that of I).")
+        private Optional<Integer> port = Optional.empty();
+
+        @Option(
+                names = "--public-key",
+                paramLabel = "KEY",
+                converter = PublicKeyConverter.class,
+                description = AdminOptions.PUBLIC_KEY)
+        private Optional<PublicKey> publicKey = Optional.empty();
+
+        @Override
+        public Integer call() {
+            try (AdminSession session = options.connect()) {
+                Members members = new Members(options, spec, session);
+                ReplicaInfo leaving = members.find(id);
+                int made = members.bring(
+                        Optional.of(leaving), host.orElse(leaving.host()), port.orElse(leaving.port()), publicKey);
+                members.say(String.valueOf(made));
+            }
+            return Exit.OK;
+        }
+    }
+
+    /** {@code pbft member remove}. */
+    @Command(
+            name = "remove",
+            description = {
+                "Remove a member, or withdraw a replica that has not joined yet. Stop its process afterwards.",
+                OLD_CLIENTS
+            },
+            footer = {"Example:", "  pbft member remove --dir D 4"})
+    static final class Remove implements Callable<Integer> {
+        @Spec
+        private CommandSpec spec;
+
+        @Mixin
+        private AdminOptions options;
+
+        @Parameters(paramLabel = "I", description = "The replica that leaves.")
+        private int id;
+
+        @Override
+        public Integer call() {
+            try (AdminSession session = options.connect()) {
+                Members members = new Members(options, spec, session);
+                members.without(members.find(id));
+            }
+            return Exit.OK;
+        }
+    }
+
+    /** {@code pbft member cancel}. */
+    @Command(
+            name = "cancel",
+            description = "Cancel all pending additions and replacements. The current members stay.",
+            footer = {"Example:", "  pbft member cancel --dir D"})
+    static final class Cancel implements Callable<Integer> {
+        @Spec
+        private CommandSpec spec;
+
+        @Mixin
+        private AdminOptions options;
+
+        @Override
+        public Integer call() {
+            try (AdminSession session = options.connect()) {
+                EraChange change = new EraChange(
+                        options.folder(), session, spec.commandLine().getErr());
+                if (change.isUnderWay()) {
+                    throw CliException.failed("cannot cancel the reconfiguration, because it is already committed. Wait"
+                            + " for it with 'pbft member wait', then undo it with the other 'pbft member' commands");
+                }
+                Optional<PendingPlan> pending = change.pending();
+                if (pending.isPresent()) {
+                    session.requireSignatures(session.configuration());
+                }
+                long number = pending.isEmpty() || options.dryRun() ? 0 : change.cancelPending();
+                PrintWriter out = spec.commandLine().getOut();
+                if (options.json()) {
+                    Json.print(out, Json.object().put("configuration", number).put("changed", number > 0));
+                } else {
+                    out.println(pending.map(plan -> (number > 0 ? "Cancelled: " : "Would cancel: ") + plan.describe())
+                            .orElse("No membership change is pending."));
+                }
+            }
+            return Exit.OK;
+        }
+    }
+}

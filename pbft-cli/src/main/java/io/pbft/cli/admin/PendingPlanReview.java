@@ -1,0 +1,102 @@
+package io.pbft.cli.admin;
+
+import io.pbft.cli.admin.AdminSession.Configuration;
+import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.cli.support.CliException;
+import io.pbft.cli.support.Exit;
+import io.pbft.crypto.PublicKey;
+import java.io.PrintWriter;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * Keeps a pending membership change from outliving the administrator key that signed it.
+ *
+ * <p>Replicas verify a plan's signatures only when they receive it, so a plan signed with a stolen key would still take
+ * effect after that key is rotated. The plan is therefore cancelled, unless the operator approves it by its ID. The
+ * check runs before the rotation, so that an interrupted command leaves no such plan, and again after it, because the
+ * old key can sign a new plan until then.
+ */
+public final class PendingPlanReview {
+    private final ClusterFolder folder;
+    private final Optional<String> keep;
+    private final PrintWriter err;
+    private boolean cancelled;
+
+    /** @param keep the ID of the plan to sign with the new key */
+    public PendingPlanReview(ClusterFolder folder, Optional<String> keep, PrintWriter err) {
+        this.folder = folder;
+        this.keep = keep;
+        this.err = err;
+    }
+
+    boolean cancelled() {
+        return cancelled;
+    }
+
+    void beforeRotation(AdminSession session, Configuration now, PublicKey retiring, boolean dryRun) {
+        EraChange change = new EraChange(folder, session, err);
+        Optional<PendingPlan> pending = change.pending();
+        if (keep.isPresent() && !keep.equals(pending.map(PendingPlan::id))) {
+            throw CliException.failed("--keep-pending: no pending membership change has the ID " + keep.get()
+                    + ". Nothing was changed. Review the current one with: pbft config --dir " + folder.path());
+        }
+        List<PublicKey> remaining = new ArrayList<>(now.administratorKeys());
+        remaining.remove(retiring);
+        if (keep.isPresent() || pending.isEmpty() || pending.get().isApprovedBy(remaining, now.needed())) {
+            return;
+        }
+        if (dryRun) {
+            err.println("The pending membership change would be cancelled: "
+                    + pending.get().describe() + ". To keep it, add --keep-pending "
+                    + pending.get().id());
+            return;
+        }
+        try {
+            cancel(change, pending.get());
+        } catch (CliException e) {
+            // A competing change must not be able to prevent the rotation.
+            err.println("Could not cancel the pending membership change before the rotation: " + e.getMessage());
+        }
+    }
+
+    /** @param keyFiles the administrators' keys that are valid after the rotation */
+    public void afterRotation(List<Path> keyFiles) {
+        try (AdminSession session = AdminOptions.connect(folder, keyFiles)) {
+            EraChange change = new EraChange(folder, session, err);
+            Configuration now = session.configuration();
+            Optional<PendingPlan> pending = change.pending();
+            if (change.isUnderWay()) {
+                err.println("Warning: a reconfiguration was already committed and cannot be cancelled. The replicas are"
+                        + " now " + change.awaitCommitted().era().members().ids() + ".");
+            } else if (pending.isEmpty()) {
+                return;
+            } else if (pending.get().isApprovedBy(now.administratorKeys(), now.needed())) {
+                err.println("A membership change signed by another administrator is still pending: "
+                        + pending.get().describe() + ".");
+            } else if (keep.equals(pending.map(PendingPlan::id))) {
+                change.signPendingAgain();
+                err.println("Signed the pending membership change with the new key: "
+                        + pending.get().describe() + ".");
+            } else {
+                cancel(change, pending.get());
+            }
+        } catch (CliException e) {
+            String message = "the key was rotated, but a membership change signed with the old key may still take"
+                    + " effect: " + e.getMessage() + ". Check with 'pbft config', and run 'pbft member cancel' if one"
+                    + " is pending";
+            throw e.exitCode() == Exit.UNREACHABLE
+                    ? CliException.unreachable(message, e)
+                    : CliException.failed(message);
+        }
+    }
+
+    private void cancel(EraChange change, PendingPlan pending) {
+        change.cancelPending();
+        cancelled = true;
+        err.println("Cancelled the pending membership change, because it was signed with the old key: "
+                + pending.describe() + ". If it was yours, repeat the 'pbft member' command.");
+    }
+}

@@ -1,0 +1,120 @@
+package io.pbft.cli.admin;
+
+import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.cli.cluster.GeneratedKeys;
+import io.pbft.cli.cluster.ReplicaRow;
+import io.pbft.cli.support.CliException;
+import io.pbft.crypto.Ed25519;
+import io.pbft.crypto.KeyFiles;
+import io.pbft.crypto.PublicKey;
+import io.pbft.protocol.ClusterConfig.ReplicaInfo;
+import io.pbft.replica.server.ReplicaFolder;
+import io.pbft.replica.server.status.ProbeResult;
+import io.pbft.replica.server.status.ReplicaNews;
+import java.io.PrintWriter;
+import java.nio.file.Files;
+import java.security.SecureRandom;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * Rotates a replica's key. The replica switches to {@code key.next.pem} when the next era begins and stops if that file
+ * does not hold the registered key, so the rotation first checks that the key is in the directory the replica uses.
+ */
+final class ReplicaKeyRotation {
+    private final ClusterFolder folder;
+    private final AdminSession session;
+    private final EraChange change;
+    private final int id;
+
+    ReplicaKeyRotation(ClusterFolder folder, AdminSession session, int id, PrintWriter err) {
+        this.folder = folder;
+        this.session = session;
+        this.change = new EraChange(folder, session, err);
+        this.id = id;
+    }
+
+    /** Never replaces an existing next key, because a rotation to it may already be in flight. */
+    static PublicKey generateNextKey(ReplicaFolder replica) {
+        if (!Files.exists(replica.nextKey())) {
+            KeyFiles.writePrivate(replica.nextKey(), Ed25519.newPrivateKey(new SecureRandom()));
+        }
+        return GeneratedKeys.publicKeyOf(replica.nextKey());
+    }
+
+    /**
+     * @param given the key that the replica's machine generated; if empty, the key is generated here
+     * @return the number of the resulting configuration, or 0 for a dry run
+     */
+    long rotate(Optional<PublicKey> given, boolean force, boolean dryRun) {
+        ReplicaInfo current = change.before()
+                .replica(id)
+                .orElseThrow(() -> CliException.usage(
+                        "there is no replica " + id + "; expected " + ClusterFolder.numbers(change.before())));
+        if (given.equals(Optional.of(current.publicKey()))) {
+            // A repeated command: the earlier attempt took effect.
+            return dryRun ? 0 : session.configuration().number();
+        }
+        ReplicaFolder local = ReplicaFolder.of(folder.path(), id);
+        if (given.isEmpty()) {
+            requireOwnDirectory(local, force);
+        } else {
+            session.requireUnused(given.get(), session.configuration());
+            if (!force) {
+                requireConfirmed(given.get());
+            }
+        }
+        PublicKey key = given.orElseGet(() -> dryRun ? ClusterFolder.placeholderKey() : generateNextKey(local));
+        List<ReplicaInfo> replicas = change.before().replicas().stream()
+                .map(one -> one.id() == id ? new ReplicaInfo(id, one.host(), one.port(), key) : one)
+                .toList();
+        if (dryRun) {
+            change.look(replicas, change.before().parameters());
+            return 0;
+        }
+        return change.make(replicas, change.before().parameters());
+    }
+
+    /** {@code pbft init} and {@code pbft pack} leave a copy of each replica's directory on the operator's machine. */
+    private void requireOwnDirectory(ReplicaFolder local, boolean force) {
+        String problem;
+        if (!Files.exists(local.key())) {
+            problem = local.key() + " does not exist";
+        } else if (force || ReplicaRow.ask(folder, id).status() != null) {
+            return;
+        } else if (!Files.isDirectory(local.journal())) {
+            problem = "the replica has never run from " + local.path();
+        } else if (status().isPresent()) {
+            problem = "the replica is running, but not from " + local.path();
+        } else {
+            return;
+        }
+        throw CliException.usage("cannot generate the new key of replica " + id + " here: " + problem + ". Run '"
+                + generateCommand() + "' on its machine, then repeat this command with --public-key");
+    }
+
+    private void requireConfirmed(PublicKey key) {
+        Optional<ReplicaNews> status = status();
+        if (status.isEmpty()) {
+            throw CliException.failed("cannot confirm that replica " + id + " has the new private key, because it does"
+                    + " not respond. Start it, or add --force if '" + generateCommand() + "' printed this key on its"
+                    + " machine. Nothing was changed");
+        }
+        if (!status.get().nextKey().equals(key.toString())) {
+            throw CliException.failed("replica " + id + " does not report this key as its next key, and would stop"
+                    + " without it. Use the key that '" + generateCommand() + "' prints on its machine. Release 0.2.0"
+                    + " does not report its next key: upgrade the replica or add --force. Nothing was changed");
+        }
+    }
+
+    private Optional<ReplicaNews> status() {
+        return session.probe(change.before()).stream()
+                .filter(seen -> seen.id() == id)
+                .findFirst()
+                .map(ProbeResult::news);
+    }
+
+    private String generateCommand() {
+        return "pbft key generate --dir D replica-" + id;
+    }
+}

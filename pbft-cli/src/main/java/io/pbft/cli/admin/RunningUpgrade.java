@@ -1,0 +1,104 @@
+package io.pbft.cli.admin;
+
+import io.pbft.checkpoint.StorageFailure;
+import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.cli.cluster.ClusterSight;
+import io.pbft.cli.support.CliException;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.ClusterConfig.ReplicaInfo;
+import io.pbft.replica.server.ReplicaFolder;
+import io.pbft.replica.server.config.ProtocolUpgradeWatcher;
+import io.pbft.replica.server.status.ProbeResult;
+import io.pbft.replica.server.status.ReplicaNews;
+import io.pbft.replica.server.status.Versions;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+
+/**
+ * Gives a cluster of version 1 administrators while it runs: prepares the replicas of this machine, one after the other, and
+ * activates version 2 once all replicas are prepared. What was cut short goes on when it is begun again.
+ */
+final class RunningUpgrade {
+    private static final Duration PATIENCE = Duration.ofSeconds(60);
+    private static final long PAUSE_MILLIS = 100;
+
+    /**
+     * What came of it.
+     *
+     * @param after the sequence number after which version 2 is in force; 0: it is not yet
+     * @param waitsFor replicas on other machines that have to be prepared there
+     *     (if it is empty and {@code after} is 0, only the administrator's key is missing on this machine)
+     */
+    record Done(long after, List<Integer> waitsFor) {}
+
+    private final ClusterFolder folder;
+
+    /** With administrators. */
+    private final ClusterConfig next;
+
+    RunningUpgrade(ClusterFolder folder, ClusterConfig next) {
+        this.folder = folder;
+        this.next = next;
+    }
+
+    /**
+     * @param admins the key files given with {@code --admin}
+     * @throws CliException when a replica does not come back
+     */
+    Done run(List<Path> admins) {
+        for (ReplicaInfo replica : next.replicas()) {
+            ReplicaFolder own = ReplicaFolder.of(folder.path(), replica.id());
+            if (Files.isDirectory(own.path())) {
+                prepare(replica.id(), own);
+            }
+        }
+        folder.replaceConfig(next);
+        List<Integer> unprepared = UpgradeSight.of(folder, next).unprepared();
+        List<Path> keys = AdminOptions.keyFiles(folder, admins);
+        if (!unprepared.isEmpty() || (admins.isEmpty() && !Files.exists(keys.get(0)))) {
+            return new Done(0, unprepared);
+        }
+        try (AdminSession session = AdminSession.connect(folder, next, keys)) {
+            return new Done(session.begin(), List.of());
+        }
+    }
+
+    /** No other replica is touched before this one is back: a quorum goes on. */
+    private void prepare(int id, ReplicaFolder own) {
+        try {
+            ProtocolUpgradeWatcher.prepare(own, next);
+        } catch (StorageFailure e) {
+            throw CliException.usage("replica " + id + ": " + e.getMessage(), e);
+        }
+        long end = System.nanoTime() + PATIENCE.toNanos();
+        while (!isBack(id)) {
+            if (System.nanoTime() > end) {
+                throw CliException.unreachable("replica " + id + " did not come back within " + PATIENCE.toSeconds()
+                        + " s after it was prepared; its log says why. The cluster goes on as before. Then give the"
+                        + " same command again");
+            }
+            pause();
+        }
+    }
+
+    private boolean isBack(int id) {
+        for (ProbeResult seen : ClusterSight.of(folder, next).replicas()) {
+            ReplicaNews news = seen.news();
+            if (seen.id() == id && news != null) {
+                return news.ready() && news.versions().prepared() == Versions.PROTOCOL;
+            }
+        }
+        return false;
+    }
+
+    private static void pause() {
+        try {
+            Thread.sleep(PAUSE_MILLIS);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw CliException.failed("interrupted; the cluster goes on as before. Give the same command again");
+        }
+    }
+}

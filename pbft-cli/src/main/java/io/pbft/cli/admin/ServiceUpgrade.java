@@ -1,0 +1,92 @@
+package io.pbft.cli.admin;
+
+import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.cli.support.CliException;
+import io.pbft.replica.server.status.ProbeResult;
+import io.pbft.replica.server.status.ReplicaNews;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.stream.IntStream;
+
+/** Activates another version of the application's state machine, once every replica has it. */
+final class ServiceUpgrade {
+    private final String service;
+    private final int version;
+
+    /** @throws CliException when {@code wanted} is not of the form NAME=VERSION */
+    ServiceUpgrade(String wanted) {
+        int end = wanted.indexOf('=');
+        try {
+            this.service = wanted.substring(0, Math.max(end, 0));
+            this.version = Integer.parseInt(wanted.substring(end + 1));
+        } catch (NumberFormatException e) {
+            throw expected(wanted);
+        }
+        if (service.isEmpty() || version < 1) {
+            throw expected(wanted);
+        }
+    }
+
+    private static CliException expected(String wanted) {
+        return CliException.usage("--service: expected NAME=VERSION, such as bank=2, found " + wanted);
+    }
+
+    /**
+     * Does it, or with {@code dryRun} only looks whether it could be done.
+     *
+     * @return the version that was in force before
+     * @throws CliException when a replica lacks the version, by name
+     */
+    int run(ClusterFolder folder, List<Path> admins, UpgradeSight sight, boolean dryRun) {
+        try (AdminSession session = AdminOptions.connect(folder, admins)) {
+            // Replicas that do not know the service would answer differently, and the answer is replicated state.
+            require(sight, List.of());
+            int before = session.serviceInForce(service);
+            if (version <= before) {
+                throw CliException.usage("version " + before + " of " + service + " is in force, and none before it"
+                        + " comes back: what was executed since may need it");
+            }
+            require(sight, IntStream.rangeClosed(before + 1, version).boxed().toList());
+            if (!dryRun) {
+                session.serve(service, before, version);
+            }
+            return before;
+        }
+    }
+
+    /** Fails unless every replica reports the service with all of these versions. */
+    private void require(UpgradeSight sight, List<Integer> versions) {
+        List<String> missing = new ArrayList<>();
+        for (ProbeResult seen : sight.replicas()) {
+            ReplicaNews news = seen.news();
+            if (news == null) {
+                missing.add("replica " + seen.id() + ": " + seen.problem());
+                continue;
+            }
+            List<Integer> installed = news.versions().services().get(service);
+            if (installed == null) {
+                String others = news.versions().describeServices();
+                missing.add("replica " + seen.id() + " has " + (others.isEmpty() ? "no versioned service" : others));
+            } else if (!installed.containsAll(versions)) {
+                missing.add("replica " + seen.id() + " has " + service + " " + installed + " but needs " + versions);
+            }
+        }
+        if (!missing.isEmpty()) {
+            throw CliException.failed("version " + version + " of " + service + " cannot be activated: "
+                    + String.join("; ", missing) + ". Nothing was changed");
+        }
+    }
+
+    String done(int before, boolean dryRun) {
+        return dryRun
+                ? "Version " + version + " of " + service + " can be activated in the place of " + before
+                        + ". Nothing was changed."
+                : "Version " + version + " of " + service + " is in force on all replicas, in the place of " + before
+                        + ".";
+    }
+
+    int version() {
+        return version;
+    }
+}

@@ -1,0 +1,187 @@
+package io.pbft.cli.admin;
+
+import io.pbft.cli.support.CliException;
+import io.pbft.cli.support.Failures;
+import io.pbft.cli.support.Exit;
+import io.pbft.cli.support.Json;
+import com.fasterxml.jackson.databind.node.ArrayNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.pbft.cli.text.Screen;
+import io.pbft.client.admin.AdminException;
+import io.pbft.client.admin.internal.AdminConnection;
+import io.pbft.client.admin.internal.TimerChanges;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.KeyFiles;
+import io.pbft.protocol.membership.TimerInfo;
+import io.pbft.protocol.service.Timer;
+import java.io.PrintWriter;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.Callable;
+import java.util.function.ToIntFunction;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.ParameterException;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Spec;
+
+/** Implements {@code pbft timer}, with which administrators list and cancel the timers that clients have set. */
+@Command(
+        name = "timer",
+        description = "Lists and cancels the timers that clients have set.",
+        subcommands = {TimerCommand.ListTimers.class, TimerCommand.Cancel.class})
+public final class TimerCommand implements Runnable {
+    private static final Duration TIMEOUT = Duration.ofSeconds(30);
+
+    @Spec
+    private CommandSpec spec;
+
+    @Override
+    public void run() {
+        throw new ParameterException(spec.commandLine(), "a command is needed: list or cancel");
+    }
+
+    /** Runs {@code work} on a connection with the administrators' keys. */
+    static int withConnection(AdminOptions options, ToIntFunction<AdminConnection> work) {
+        List<Bytes> keys =
+                options.keyFiles().stream().map(KeyFiles::readPrivate).toList();
+        try (AdminConnection connection = new AdminConnection(options.folder().read(), keys, TIMEOUT)) {
+            return work.applyAsInt(connection);
+        } catch (AdminException e) {
+            String message = String.valueOf(e.getMessage());
+            throw switch (e.reason()) {
+                case INVALID_REQUEST -> CliException.usage(message, e);
+                case OUTCOME_UNKNOWN -> CliException.unreachable(message, e);
+                default -> CliException.failed(message);
+            };
+        }
+    }
+
+    private static void requireClient(AdminConnection session, int client) {
+        if (session.configuration().clients().stream().noneMatch(one -> one.id() == client)) {
+            throw CliException.usage("There is no client " + client + ". To list the clients, run pbft config.");
+        }
+    }
+
+    /** Implements {@code pbft timer list}. */
+    @Command(
+            name = "list",
+            description = {
+                "Lists the timers that are waiting or have failed.",
+                "Each line has the client, the name, the phase, the due time and the named service, if any, separated"
+                        + " by tabs."
+            },
+            footer = {"Examples:", "  pbft timer list --dir D --owner 3"})
+    static final class ListTimers implements Callable<Integer> {
+        @Spec
+        private CommandSpec spec;
+
+        @Mixin
+        private AdminOptions options;
+
+        @Option(names = "--owner", paramLabel = "J", description = "List only the timers of client J.")
+        private Optional<Integer> owner = Optional.empty();
+
+        @Override
+        public Integer call() {
+            return withConnection(options, session -> {
+                owner.ifPresent(client -> requireClient(session, client));
+                TimerChanges timers = new TimerChanges(session);
+                print(timers.list(timer -> owner.isEmpty() || owner.get() == timer.client()));
+                return Exit.OK;
+            });
+        }
+
+        private void print(List<TimerInfo> timers) {
+            PrintWriter out = spec.commandLine().getOut();
+            if (options.json()) {
+                ObjectNode document = Json.object();
+                ArrayNode rows = document.putArray("timers");
+                timers.forEach(timer -> rows.addObject()
+                        .put("client", timer.client())
+                        .put("name", timer.name())
+                        .put("phase", phase(timer))
+                        .put("timeMillis", timer.timeMillis())
+                        .put("service", timer.service()));
+                Json.print(out, document);
+                return;
+            }
+            for (TimerInfo timer : timers) {
+                out.println(timer.client() + "\t" + Screen.line(timer.name()) + "\t" + phase(timer) + "\t"
+                        + Instant.ofEpochMilli(timer.timeMillis()) + "\t" + Screen.line(timer.service()));
+            }
+            out.flush();
+        }
+
+        private static String phase(TimerInfo timer) {
+            return (timer.failed() ? Timer.Phase.FAILED : Timer.Phase.WAITING).name();
+        }
+    }
+
+    /** Implements {@code pbft timer cancel}. */
+    @Command(
+            name = "cancel",
+            description = {
+                "Cancels one timer of a client, or all of them, without executing their operations.",
+                "Exits with 1 if a name is given and the client has no such timer."
+            },
+            footer = {"Examples:", "  pbft timer cancel --dir D 3", "  pbft timer cancel --dir D 3 rent"})
+    static final class Cancel implements Callable<Integer> {
+        @Spec
+        private CommandSpec spec;
+
+        @Mixin
+        private AdminOptions options;
+
+        @Parameters(index = "0", paramLabel = "J", description = "The client that set the timers.")
+        private int client;
+
+        @Parameters(
+                index = "1",
+                arity = "0..1",
+                paramLabel = "NAME",
+                description = "The name of the timer. By default, all timers of the client are cancelled.")
+        @SuppressWarnings("FieldCanBeFinal") // Picocli assigns it.
+        private Optional<String> name = Optional.empty();
+
+        @Override
+        public Integer call() {
+            // An empty name means all timers on the wire, which an unset shell variable must not trigger.
+            if (name.filter(text -> text.isEmpty() || Bytes.utf8(text).size() > Timer.NAME_BYTES_MAX)
+                    .isPresent()) {
+                throw CliException.usage("NAME: a timer's name has 1 to " + Timer.NAME_BYTES_MAX + " bytes.");
+            }
+            return withConnection(options, session -> {
+                requireClient(session, client);
+                session.requireSignatures(session.configuration());
+                TimerChanges timers = new TimerChanges(session);
+                long count = options.dryRun()
+                        ? timers.list(timer -> timer.client() == client
+                                        && name.orElse(timer.name()).equals(timer.name()))
+                                .size()
+                        : timers.cancel(client, name.orElse(""));
+                print(count);
+                return count == 0 && name.isPresent() ? Exit.DOES_NOT_HOLD : Exit.OK;
+            });
+        }
+
+        private void print(long count) {
+            PrintWriter out = spec.commandLine().getOut();
+            if (options.json()) {
+                Json.print(
+                        out,
+                        Json.object()
+                                .put("client", client)
+                                .put("timers", count)
+                                .put("changed", count > 0 && !options.dryRun()));
+            } else {
+                out.println((options.dryRun() ? "Would cancel " : "Cancelled ") + Failures.count(count, "timer")
+                        + " of client " + client + ".");
+            }
+        }
+    }
+}

@@ -1,0 +1,279 @@
+package io.pbft.cli.admin;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.pbft.cli.cluster.ClusterDirOption;
+import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.cli.cluster.ReplicaRow;
+import io.pbft.cli.support.CliException;
+import io.pbft.cli.support.Exit;
+import io.pbft.cli.support.Json;
+import io.pbft.crypto.Ed25519;
+import io.pbft.crypto.KeyFiles;
+import io.pbft.crypto.PublicKey;
+import io.pbft.protocol.Administrators;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.replica.server.ReplicaFolder;
+import java.io.IOException;
+import java.io.PrintWriter;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.security.SecureRandom;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.Callable;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.ParameterException;
+import picocli.CommandLine.Spec;
+
+/** {@code pbft upgrade}: the version of the protocol that a cluster runs by. */
+@Command(
+        name = "upgrade",
+        description = "Brings a cluster of version 1 to version 2, with which it has administrators.",
+        subcommands = {UpgradeCommand.Status.class, UpgradeCommand.Activate.class})
+public final class UpgradeCommand implements Runnable {
+    @Spec
+    private CommandSpec spec;
+
+    @Override
+    public void run() {
+        throw new ParameterException(spec.commandLine(), "a command is needed: status or activate");
+    }
+
+    /** {@code pbft upgrade status}. */
+    @Command(
+            name = "status",
+            description = {
+                "Shows which versions of the protocol the replicas speak, and whether the next can be activated.",
+                "Exits with 3 if no replica answers."
+            },
+            footer = {"Examples:", "  pbft upgrade status --dir D", "  pbft upgrade status --dir D --json"})
+    static final class Status implements Callable<Integer> {
+        @Spec
+        private CommandSpec spec;
+
+        @Mixin
+        private ClusterDirOption dir;
+
+        @Option(names = "--json", description = "Print one JSON document.")
+        private boolean json;
+
+        @Override
+        public Integer call() {
+            ClusterFolder folder = dir.folder();
+            UpgradeSight sight = UpgradeSight.of(folder, folder.read());
+            PrintWriter out = spec.commandLine().getOut();
+            if (json) {
+                Json.print(out, sight.document());
+            } else {
+                sight.print(out);
+            }
+            out.flush();
+            return sight.anyRuns() ? Exit.OK : Exit.UNREACHABLE;
+        }
+    }
+
+    /** {@code pbft upgrade activate}. */
+    @Command(
+            name = "activate",
+            description = {
+                "Gives a cluster of version 1 an administrator, while it runs or while all replicas are stopped.",
+                "Its clients, replicas and parameters then change without a stop. All that was answered stays, and its"
+                        + " clients go on. It is refused while a replica is missing or runs an earlier build."
+            },
+            footer = {
+                "Examples:",
+                "  pbft upgrade activate --dir D",
+                "  pbft upgrade activate --dir D --after 640    on each machine, all stopped",
+                "  pbft upgrade activate --dir D --service bank=2",
+                "",
+                "With several machines, run the command on the operator's machine, which creates the administrator's"
+                        + " key. Copy its cluster.json to each replica's machine and run the command there. Then run it"
+                        + " on the operator's machine again to activate.",
+                "If all replicas are stopped, run it with --dry-run on each machine first, and pass the greatest number"
+                        + " to --after everywhere."
+            })
+    static final class Activate implements Callable<Integer> {
+        @Spec
+        private CommandSpec spec;
+
+        @Mixin
+        private ClusterDirOption dir;
+
+        @Mixin
+        private TermsOptions terms;
+
+        @Option(
+                names = "--service",
+                paramLabel = "NAME=VERSION",
+                description = "Activate this version of the application's state machine instead.")
+        private @Nullable String service;
+
+        @Option(names = "--admin", paramLabel = "FILE", description = AdminOptions.KEYS)
+        private List<Path> admins = new ArrayList<>();
+
+        @Override
+        public Integer call() {
+            ClusterFolder folder = dir.folder();
+            ClusterConfig found = folder.read();
+            if (service != null) {
+                return activate(folder, new ServiceUpgrade(service));
+            }
+            Optional<UpgradeSight> running = running(folder, found);
+            if (running.isPresent()) {
+                return whileItRuns(folder, found, running.get());
+            }
+            if (found.administrators().configuration() > 1) {
+                throw CliException.usage(folder.configFile() + " shows that administrators have changed this cluster"
+                        + " already. Where replicas here have run without them, copy the files cluster.first.json and"
+                        + " terms from the folder of a replica that has run with them into the folder of each");
+            }
+            ClusterConfig before = new ClusterConfig(
+                    found.clusterId(), found.replicas(), found.clients(), found.parameters(), Administrators.NONE);
+            List<ReplicaFolder> here = TermsOptions.here(folder, before);
+            if (found.administrators().exist()
+                    && !here.isEmpty()
+                    && here.stream().allMatch(replica -> Files.exists(replica.firstCluster()))) {
+                throw CliException.usage("this cluster has administrators: " + folder.configFile() + " names them");
+            }
+            ClusterConfig next = found;
+            if (!found.administrators().exist()) {
+                next = terms.dryRun()
+                        ? before.with(new Administrators(1, List.of(ClusterFolder.placeholderKey())))
+                        : administered(folder, before);
+            }
+            long after = terms.change(folder, before, next);
+            if (!terms.dryRun()) {
+                for (ReplicaFolder replica : here) {
+                    replica.keepFirstCluster(next);
+                }
+                folder.replaceConfig(next);
+            }
+            print(folder, after);
+            return Exit.OK;
+        }
+
+        private Integer activate(ClusterFolder folder, ServiceUpgrade upgrade) {
+            UpgradeSight sight = UpgradeSight.of(folder, folder.read());
+            int before = upgrade.run(folder, admins, sight, terms.dryRun());
+            PrintWriter out = spec.commandLine().getOut();
+            if (terms.json()) {
+                ObjectNode document = Json.object();
+                document.put("id", upgrade.version());
+                document.put("before", before);
+                document.put("changed", !terms.dryRun());
+                Json.print(out, document);
+            } else {
+                out.println(upgrade.done(before, terms.dryRun()));
+            }
+            return Exit.OK;
+        }
+
+        /** What the replicas say; nothing: none runs, as far as can be seen from here. */
+        private static Optional<UpgradeSight> running(ClusterFolder folder, ClusterConfig cluster) {
+            boolean here = ReplicaRow.askHere(folder, cluster).stream().anyMatch(row -> row.status() != null);
+            boolean elsewhere =
+                    cluster.replicas().stream().anyMatch(replica -> !Files.isDirectory(folder.replica(replica.id())));
+            return here || elsewhere
+                    ? Optional.of(UpgradeSight.of(folder, cluster)).filter(UpgradeSight::anyRuns)
+                    : Optional.empty();
+        }
+
+        private Integer whileItRuns(ClusterFolder folder, ClusterConfig found, UpgradeSight sight) {
+            if (sight.isActive()) {
+                throw CliException.usage(
+                        "version " + sight.inForce() + " is in force: this cluster has administrators");
+            }
+            if (terms.after() != 0) {
+                throw CliException.usage("--after is for a cluster that is stopped, and this one runs");
+            }
+            if (!sight.mayActivate()) {
+                throw CliException.failed("version 2 cannot be activated: " + sight.why() + ". Nothing was changed");
+            }
+            requireSameAdministrator(folder, found, sight);
+            PrintWriter out = spec.commandLine().getOut();
+            RunningUpgrade.Done done = new RunningUpgrade.Done(0, List.of());
+            if (!terms.dryRun()) {
+                ClusterConfig next = found.administrators().exist() ? found : administered(folder, found);
+                done = new RunningUpgrade(folder, next).run(admins);
+            }
+            if (terms.json()) {
+                ObjectNode document = Json.object();
+                document.put("id", done.after());
+                document.put("after", done.after());
+                document.put("changed", done.after() > 0);
+                done.waitsFor().forEach(document.putArray("waitsFor")::add);
+                Json.print(out, document);
+            } else if (terms.dryRun()) {
+                out.println("Version 2 can be activated. Nothing was changed.");
+            } else if (done.after() > 0) {
+                out.println("Version 2 is in force after sequence number " + done.after()
+                        + ". The administrator's key is "
+                        + AdminOptions.keyFiles(folder, admins).get(0) + ".");
+            } else if (done.waitsFor().isEmpty()) {
+                out.println("All replicas are prepared, but version 2 is not active yet. To activate it, run this"
+                        + " command again on the machine where you ran it first, which has the administrator's key.");
+            } else {
+                out.println("Replicas " + done.waitsFor() + " are not prepared yet. Copy " + folder.configFile()
+                        + " to their machines and run this command on each. Then run it again on the machine that has"
+                        + " the administrator's key.");
+            }
+            return Exit.OK;
+        }
+
+        /** Replicas that were prepared with different administrators would diverge after the activation. */
+        private static void requireSameAdministrator(ClusterFolder folder, ClusterConfig found, UpgradeSight sight) {
+            boolean begun = sight.unprepared().size() < sight.replicas().size();
+            if (begun
+                    && !found.administrators().exist()
+                    && !Files.exists(folder.admin(0).resolve("key.pem"))) {
+                throw CliException.usage("the upgrade was started on another machine, and " + folder.configFile()
+                        + " does not list its administrator. Copy cluster.json from that machine and retry."
+                        + " Nothing was changed");
+            }
+        }
+
+        /** With a new administrator, or the one of an attempt that was cut short. */
+        private static ClusterConfig administered(ClusterFolder folder, ClusterConfig before) {
+            Path own = folder.admin(0);
+            PublicKey key;
+            try {
+                key = Files.exists(own.resolve("key.pem"))
+                        ? new Ed25519()
+                                .signer(KeyFiles.readPrivate(own.resolve("key.pem")))
+                                .publicKey()
+                        : ClusterFolder.newKey(own, new SecureRandom());
+            } catch (IOException e) {
+                throw CliException.usage("cannot make " + own + " for the administrator's key: " + e, e);
+            }
+            return new ClusterConfig(
+                    before.clusterId(),
+                    before.replicas(),
+                    before.clients(),
+                    before.parameters(),
+                    new Administrators(1, List.of(key)));
+        }
+
+        private void print(ClusterFolder folder, long after) {
+            PrintWriter out = spec.commandLine().getOut();
+            if (terms.json()) {
+                ObjectNode document = Json.object();
+                document.put("id", after);
+                document.put("after", after);
+                document.put("changed", !terms.dryRun());
+                Json.print(out, document);
+            } else if (terms.dryRun()) {
+                out.println("There could be administrators after sequence number " + after + ". Nothing was changed.");
+            } else {
+                out.println("There are administrators after sequence number " + after + "; the key of the first is "
+                        + folder.admin(0).resolve("key.pem") + ".");
+                out.println("Where replicas are on other machines: take " + folder.configFile() + " there, and give"
+                        + " this command with --after " + after + ". Then start all replicas again.");
+            }
+        }
+    }
+}

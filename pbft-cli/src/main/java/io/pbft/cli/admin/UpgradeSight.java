@@ -1,0 +1,151 @@
+package io.pbft.cli.admin;
+
+import com.fasterxml.jackson.databind.node.ArrayNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.cli.cluster.ClusterSight;
+import io.pbft.cli.support.Json;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.replica.server.status.ProbeResult;
+import io.pbft.replica.server.status.ReplicaNews;
+import io.pbft.replica.server.status.Versions;
+import java.io.PrintWriter;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.TreeMap;
+
+/**
+ * Which versions of the protocol the replicas of a running cluster can speak, and who keeps the next from being activated.
+ *
+ * @param inForce the version that the cluster runs by
+ * @param obstacles for each replica that keeps version {@link Versions#PROTOCOL} away: why
+ */
+record UpgradeSight(int inForce, List<ProbeResult> replicas, Map<Integer, String> obstacles) {
+    private static final String ROW = "%-8s %-15s %-7s %-9s %-9s %-20s %s";
+
+    /** @throws io.pbft.cli.support.CliException when nobody here may ask */
+    static UpgradeSight of(ClusterFolder folder, ClusterConfig cluster) {
+        List<ProbeResult> all = ClusterSight.of(folder, cluster).replicas();
+        Map<Integer, String> obstacles = new TreeMap<>();
+        int inForce = 1;
+        for (ProbeResult seen : all) {
+            ReplicaNews news = seen.news();
+            if (news != null) {
+                inForce = Math.max(inForce, news.versions().inForce());
+            }
+            String obstacle = obstacle(seen);
+            if (!obstacle.isEmpty()) {
+                obstacles.put(seen.id(), obstacle);
+            }
+        }
+        return new UpgradeSight(inForce, all, obstacles);
+    }
+
+    private static String obstacle(ProbeResult seen) {
+        ReplicaNews news = seen.news();
+        if (news == null) {
+            return seen.silent() ? "it is busy, or runs release 0.1.0, which sends no status" : seen.problem();
+        }
+        if (news.versions().protocol() < Versions.PROTOCOL) {
+            return "its build speaks version " + news.versions().protocol() + " alone";
+        }
+        if (news.status().halted() != null) {
+            return "it has halted: " + news.status().halted();
+        }
+        if (!news.ready()) {
+            return "it is not ready: " + news.notReady();
+        }
+        List<String> differences = new ArrayList<>();
+        news.status()
+                .otherConfigurations()
+                .forEach((other, what) ->
+                        differences.add("replica " + other + " has another cluster.json: " + String.join("; ", what)));
+        return String.join("; ", differences);
+    }
+
+    boolean isActive() {
+        return inForce == Versions.PROTOCOL;
+    }
+
+    boolean mayActivate() {
+        return !isActive() && obstacles.isEmpty();
+    }
+
+    /** Whether any replica runs. */
+    boolean anyRuns() {
+        return replicas.stream().anyMatch(seen -> seen.silent() || seen.news() != null);
+    }
+
+    /** Those that have not been prepared for the next version. */
+    List<Integer> unprepared() {
+        return replicas.stream()
+                .filter(seen -> seen.news() == null || seen.news().versions().prepared() < Versions.PROTOCOL)
+                .map(ProbeResult::id)
+                .toList();
+    }
+
+    String why() {
+        List<String> all = new ArrayList<>();
+        obstacles.forEach((replica, what) -> all.add("replica " + replica + ": " + what));
+        return String.join("; ", all);
+    }
+
+    ObjectNode document() {
+        ObjectNode document = Json.object();
+        document.put("inForce", inForce);
+        document.put("newest", Versions.PROTOCOL);
+        document.put("mayActivate", mayActivate());
+        ArrayNode list = document.putArray("replicas");
+        for (ProbeResult seen : replicas) {
+            ObjectNode node = list.addObject().put("id", seen.id());
+            ReplicaNews news = seen.news();
+            if (news == null) {
+                node.putNull("build").putNull("protocol").putNull("prepared").putNull("inForce");
+            } else {
+                node.put("build", news.version());
+                node.put("protocol", news.versions().protocol());
+                node.put("prepared", news.versions().prepared());
+                node.put("inForce", news.versions().inForce());
+                node.put("service", news.versions().service());
+                news.versions().releases().forEach(node.putArray("releases")::add);
+            }
+            node.put("obstacle", obstacles.get(seen.id()));
+        }
+        return document;
+    }
+
+    private static String service(Versions versions) {
+        return versions.service().isEmpty() ? "-" : versions.service() + " " + versions.releases();
+    }
+
+    void print(PrintWriter out) {
+        out.println(String.format(Locale.ROOT, ROW, "replica", "build", "speaks", "prepared", "in force", "service", "")
+                .strip());
+        for (ProbeResult seen : replicas) {
+            ReplicaNews news = seen.news();
+            String obstacle = obstacles.getOrDefault(seen.id(), "");
+            out.println((news == null
+                            ? String.format(Locale.ROOT, ROW, seen.id(), "-", "-", "-", "-", "-", obstacle)
+                            : String.format(
+                                    Locale.ROOT,
+                                    ROW,
+                                    seen.id(),
+                                    news.version(),
+                                    "1 to " + news.versions().protocol(),
+                                    news.versions().prepared(),
+                                    news.versions().inForce(),
+                                    service(news.versions()),
+                                    obstacle))
+                    .stripTrailing());
+        }
+        if (isActive()) {
+            out.println("Version " + inForce + " of the protocol is in force. There is no newer one.");
+        } else if (mayActivate()) {
+            out.println("Version 1 of the protocol is in force. Version 2 can be activated: pbft upgrade activate");
+        } else {
+            out.println("Version 1 of the protocol is in force. Version 2 cannot be activated now: " + why());
+        }
+    }
+}

@@ -1,0 +1,120 @@
+package io.pbft.cli.backup;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.pbft.cli.cluster.KnownEras;
+import io.pbft.cli.support.CliException;
+import io.pbft.cli.support.InputFile;
+import io.pbft.cli.support.Json;
+import io.pbft.cli.support.ProgressReporter;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.NativeProvider;
+import io.pbft.replica.PlainText;
+import io.pbft.replica.server.disk.BackupFile;
+import java.io.BufferedInputStream;
+import java.io.DataInputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.PrintWriter;
+import java.time.Instant;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Optional;
+
+/** Reads a backup whole and holds it against what the replicas signed: for {@code pbft verify} and {@code pbft restore}. */
+public final class BackupCheck {
+    private static final int BEGINNING_BYTES = 8;
+
+    /** Decompressors, by the magic number of their format. */
+    private static final Map<String, String> DECOMPRESSORS =
+            Map.of("1f8b", "gzip", "28b52ffd", "zstd", "fd377a58", "xz", "425a68", "bzip2", "04224d18", "lz4");
+
+    private BackupCheck() {}
+
+    /**
+     * Returns whether {@code in} starts like a backup, without consuming it.
+     *
+     * @throws CliException if the input is compressed
+     */
+    static boolean isBackup(InputFile file, BufferedInputStream in) throws IOException {
+        Bytes start = InputFile.peek(in, BEGINNING_BYTES);
+        DECOMPRESSORS.forEach((magic, program) -> {
+            if (start.startsWith(Bytes.fromHex(magic))) {
+                throw CliException.usage(file + " is compressed. Decompress it first, or pipe the output of \""
+                        + program + " -dc\" into this command and pass - as the file");
+            }
+        });
+        return BackupFile.isOne(start);
+    }
+
+    /** What is in a backup, once all of it has been checked. */
+    record Whole(BackupFile.Head head, BackupFile.Passed passed) {}
+
+    /**
+     * Reads a backup to its end.
+     *
+     * @param known the cluster that it should be of; empty: the one that it names
+     * @param sink takes the entries
+     * @throws BackupFile.NotWhole when it is none, or not what was certified
+     */
+    static Whole read(InputStream input, Optional<KnownEras> known, PrintWriter err, String doing, BackupFile.Sink sink)
+            throws IOException {
+        NativeProvider.register();
+        DataInputStream in = new DataInputStream(input);
+        BackupFile.Head head = BackupFile.readHead(in);
+        known.ifPresentOrElse(
+                eras -> BackupTrust.require(head, eras), () -> BackupFile.requireCertified(head, head.cluster()));
+        return new Whole(
+                head, BackupFile.readEntries(in, head, new ProgressReporter(err, doing, head.entries()), sink));
+    }
+
+    static VerifyCommand.Finding of(InputStream in, Optional<KnownEras> known, PrintWriter err) throws IOException {
+        ObjectNode document = Json.object();
+        document.put("kind", "backup");
+        Whole whole;
+        try {
+            whole = read(in, known, err, "checked", entry -> {});
+        } catch (BackupFile.NotWhole e) {
+            document.put("valid", false);
+            document.put("reason", e.getMessage());
+            return new VerifyCommand.Finding(
+                    false, List.of("This backup cannot be used: " + e.getMessage() + "."), document);
+        }
+        document.put("valid", true);
+        describe(document, whole.head(), whole.passed());
+        return new VerifyCommand.Finding(
+                true,
+                List.of(
+                        "The backup is whole.",
+                        sentence(whole.head(), whole.passed()),
+                        known.isPresent()
+                                ? "Replicas " + signers(whole.head())
+                                        + " of the cluster signed that this was its state."
+                                : "Replicas " + signers(whole.head())
+                                        + " signed it, by the keys that the file itself names."
+                                        + " To see whether they are yours: --config cluster.json"),
+                document);
+    }
+
+    static String sentence(BackupFile.Head head, BackupFile.Passed passed) {
+        return "It holds the state of checkpoint " + head.checkpoint().seq() + ", at the agreed time "
+                + Instant.ofEpochMilli(passed.timeMillis())
+                + String.format(Locale.ROOT, ": %,d entries, ", passed.entries())
+                + PlainText.megabytes(passed.bytes()) + ".";
+    }
+
+    static void describe(ObjectNode document, BackupFile.Head head, BackupFile.Passed passed) {
+        document.put("clusterId", head.cluster().clusterId().toHex());
+        document.put("seq", head.checkpoint().seq());
+        document.put("timeMillis", passed.timeMillis());
+        document.put("entries", passed.entries());
+        document.put("bytes", passed.bytes());
+        signers(head).forEach(document.putArray("replicas")::add);
+    }
+
+    public static List<Integer> signers(BackupFile.Head head) {
+        return head.checkpoint().proof().stream()
+                .map(signed -> signed.statement().replica())
+                .toList();
+    }
+}

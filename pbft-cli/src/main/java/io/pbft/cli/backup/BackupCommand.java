@@ -1,0 +1,165 @@
+package io.pbft.cli.backup;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.pbft.cli.cluster.ClusterDirOption;
+import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.cli.support.CliException;
+import io.pbft.cli.support.Exit;
+import io.pbft.cli.support.Failures;
+import io.pbft.cli.support.Json;
+import io.pbft.cli.support.ProgressReporter;
+import io.pbft.cli.support.StandardOutput;
+import io.pbft.crypto.NativeProvider;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.replica.server.disk.BackupFile;
+import java.io.BufferedOutputStream;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.io.PrintWriter;
+import java.nio.channels.Channels;
+import java.nio.channels.FileChannel;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.OptionalInt;
+import java.util.Set;
+import java.util.concurrent.Callable;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Spec;
+
+/** {@code pbft backup}. */
+@Command(
+        name = "backup",
+        description = {
+            "Copies the whole state, as it is at one moment, while the cluster works.",
+            "It has everything that was executed before the command began, and is checked against the signatures of a"
+                    + " quorum of the replicas while it is written. Run it on the machine of a replica, as its user.",
+            "If the replica is stopped, the backup ends at its last certified checkpoint and may lack recent writes."
+        },
+        footer = {
+            "Examples:",
+            "  pbft backup --dir D monday.backup",
+            "  pbft backup --dir D - | zstd > monday.backup.zst",
+            "  pbft verify --config D/cluster.json monday.backup",
+            "  pbft restore --dir NEW monday.backup          makes a new cluster from it",
+            "",
+            "A backup holds all data and no private key. FILE is never overwritten."
+        })
+public final class BackupCommand implements Callable<Integer> {
+    private static final int BUFFER_BYTES = 1 << 20;
+
+    @Spec
+    private CommandSpec spec;
+
+    @Mixin
+    private ClusterDirOption dir;
+
+    @Option(
+            names = "--id",
+            paramLabel = "I",
+            description = "Of which replica's state; by default of one that runs here.")
+    private @Nullable Integer id;
+
+    @Option(names = "--json", description = "Print one JSON document.")
+    private boolean json;
+
+    @Parameters(index = "0", paramLabel = "FILE", description = "Where to write it; -: to standard output.")
+    private Path file;
+
+    @Override
+    public Integer call() {
+        boolean toOutput = file.toString().equals("-");
+        if (toOutput && json) {
+            throw CliException.usage("--json: standard output takes the backup; name a file");
+        }
+        if (!toOutput && Files.exists(file)) {
+            throw CliException.usage(file + " exists and is not overwritten; name another file");
+        }
+        NativeProvider.register();
+        ClusterFolder folder = dir.folder();
+        ClusterConfig cluster = folder.read();
+        PrintWriter err = spec.commandLine().getErr();
+        BackupSource source =
+                BackupSource.open(folder, cluster, id == null ? OptionalInt.empty() : OptionalInt.of(id), err);
+        try (var state = source.state()) {
+            ProgressReporter passing =
+                    new ProgressReporter(err, "written", source.head().entries());
+            BackupFile.Passed passed = toOutput
+                    ? toOutput(out -> BackupFile.write(out, source.head(), state, passing))
+                    : toFile(out -> BackupFile.write(out, source.head(), state, passing));
+            if (!toOutput) {
+                print(folder, source, passed);
+            }
+            return Exit.OK;
+        } catch (BackupFile.NotWhole e) {
+            throw CliException.failed("the state of replica " + source.replica() + " is not what was certified: "
+                    + e.getMessage() + "; take another replica, with --id");
+        }
+    }
+
+    /** Writes a backup. */
+    private interface Writing {
+        BackupFile.Passed to(OutputStream out) throws IOException;
+    }
+
+    private static BackupFile.Passed toOutput(Writing writing) {
+        try {
+            OutputStream out = new BufferedOutputStream(StandardOutput.stream(), BUFFER_BYTES);
+            BackupFile.Passed passed = writing.to(out);
+            out.flush();
+            return passed;
+        } catch (IOException e) {
+            throw CliException.usage(StandardOutput.message(e), e);
+        }
+    }
+
+    /** For its owner alone, since it has all data; under its name only when it is whole and durable. */
+    private BackupFile.Passed toFile(Writing writing) {
+        Path unfinished = file.resolveSibling(file.getFileName() + ".unfinished");
+        var owner = PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------"));
+        try {
+            Files.deleteIfExists(unfinished);
+            BackupFile.Passed passed;
+            try (FileChannel channel = FileChannel.open(
+                    unfinished, Set.of(StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE), owner)) {
+                OutputStream out = new BufferedOutputStream(Channels.newOutputStream(channel), BUFFER_BYTES);
+                passed = writing.to(out);
+                out.flush();
+                channel.force(true);
+            }
+            Files.move(unfinished, file);
+            try (FileChannel directory = FileChannel.open(file.toAbsolutePath().resolveSibling(""))) {
+                directory.force(true);
+            }
+            return passed;
+        } catch (IOException e) {
+            throw CliException.usage(
+                    "cannot write " + file + ": " + Failures.reason(e)
+                            + "; the folder must be writable and its disk must have room; " + unfinished
+                            + " may be deleted",
+                    e);
+        }
+    }
+
+    private void print(ClusterFolder folder, BackupSource source, BackupFile.Passed passed) {
+        PrintWriter out = spec.commandLine().getOut();
+        if (json) {
+            ObjectNode document = Json.object();
+            document.put("file", file.toString());
+            document.put("replica", source.replica());
+            document.put("upToDate", source.upToDate());
+            BackupCheck.describe(document, source.head(), passed);
+            Json.print(out, document);
+        } else {
+            out.println("The backup is in " + file + ". " + BackupCheck.sentence(source.head(), passed));
+            out.println("Check it anywhere with: pbft verify --config " + folder.configFile() + " " + file);
+            out.flush();
+        }
+    }
+}

@@ -1,0 +1,65 @@
+package io.pbft.cli.backup;
+
+import io.pbft.cli.cluster.KnownEras;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.NodeId;
+import io.pbft.protocol.message.CheckpointCertificate;
+import io.pbft.replica.server.disk.BackupFile;
+import java.util.Optional;
+
+/**
+ * Decides whether the checkpoint of a backup was signed by a trusted cluster, possibly in a different era.
+ *
+ * <p>If the configuration of the backup's era is known, or follows from a known one, a quorum of its replicas must have
+ * signed. Otherwise only signers count that have the same key in a known configuration, and a quorum of that
+ * configuration is required. For a backup that is older than {@code cluster.json}, f + 1 of its replicas suffice: one
+ * of them is correct, and a correct replica signs only the state that it computed. This rule is not applied to a newer
+ * backup, because the keys in an outdated {@code cluster.json} may have been retired and disclosed since.
+ */
+public final class BackupTrust {
+    private BackupTrust() {}
+
+    /** @throws BackupFile.NotWhole if the trusted replicas did not sign the checkpoint */
+    public static void require(BackupFile.Head head, KnownEras known) {
+        ClusterConfig given = known.given();
+        BackupFile.requireSameCluster(head, given);
+        long era = head.cluster().era().number();
+        Optional<ClusterConfig> ofEra = known.find(era, head.history());
+        if (ofEra.isPresent()) {
+            BackupFile.requireCertified(head, ofEra.get());
+            return;
+        }
+        // Verifies the signatures under the keys that the backup names. Only keys that are also trusted count below.
+        BackupFile.requireCertified(head, head.cluster());
+        boolean older = era < given.era().number();
+        if (older && signersIn(given, head) >= given.quorum().weak()) {
+            return;
+        }
+        for (ClusterConfig cluster : known.all()) {
+            if (startsAt(cluster, head.checkpoint())
+                    || signersIn(cluster, head) >= cluster.quorum().quorum()) {
+                return;
+            }
+        }
+        throw new BackupFile.NotWhole("it was signed in era " + era + ", the configuration is from era "
+                + given.era().number() + ", and too few of the signers have the same key in both. Use the"
+                + " cluster.json of era " + era + ", which commands that change the cluster retain as "
+                + KnownEras.fileName(era));
+    }
+
+    /** A configuration names the state with which its era starts. */
+    private static boolean startsAt(ClusterConfig cluster, CheckpointCertificate checkpoint) {
+        CheckpointCertificate base = cluster.era().base();
+        return cluster.era().number() > 0
+                && base.seq() == checkpoint.seq()
+                && base.state().equals(checkpoint.state());
+    }
+
+    private static long signersIn(ClusterConfig trusted, BackupFile.Head head) {
+        return BackupCheck.signers(head).stream()
+                .map(NodeId::replica)
+                .filter(signer -> trusted.has(signer)
+                        && trusted.key(signer).equals(head.cluster().key(signer)))
+                .count();
+    }
+}

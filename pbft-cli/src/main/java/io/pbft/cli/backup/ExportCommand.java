@@ -1,0 +1,156 @@
+package io.pbft.cli.backup;
+
+import io.pbft.cli.cluster.ClientIdentity;
+import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.cli.cluster.KnownEras;
+import io.pbft.cli.kv.KvCommand;
+import io.pbft.cli.support.CliException;
+import io.pbft.cli.support.Exit;
+import io.pbft.cli.support.InputFile;
+import io.pbft.cli.support.Json;
+import io.pbft.cli.support.StandardOutput;
+import io.pbft.cli.text.Words;
+import io.pbft.client.ClientConfig;
+import io.pbft.client.PbftClient;
+import io.pbft.client.ReadMode;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.NativeProvider;
+import io.pbft.protocol.kv.KvOperation;
+import io.pbft.protocol.kv.KvResult;
+import io.pbft.replica.server.disk.BackupFile;
+import java.io.BufferedInputStream;
+import java.io.IOException;
+import java.io.PrintWriter;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.Callable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Spec;
+
+/** {@code pbft export}. */
+@Command(
+        name = "export",
+        description = {
+            "Prints all keys with their values, a JSON document a line: text as text, other bytes as Base64.",
+            "What is written meanwhile may be in it or not. What --backup reads is of one moment."
+        },
+        footer = {
+            "Examples:",
+            "  pbft export --dir D > all.jsonl",
+            "  pbft export --dir D user/ | jq -r .value",
+            "  pbft export --dir D --backup monday.backup user/ | pbft import --dir D",
+            "",
+            "  {\"key\":\"greeting\",\"value\":\"hello\"}",
+            "  {\"key\":\"picture\",\"valueBase64\":\"iVBORw0KGgo=\"}"
+        })
+public final class ExportCommand implements Callable<Integer> {
+    private static final Duration PAGE_TIMEOUT = Duration.ofSeconds(60);
+
+    /** Checking for a write error flushes the output, so it is not done for every line. */
+    private static final int LINES_PER_CHECK = 256;
+
+    @Spec
+    private CommandSpec spec;
+
+    @Mixin
+    private ClientIdentity identity;
+
+    @Option(
+            names = "--backup",
+            paramLabel = "FILE",
+            description = "Export a backup of this cluster (- for standard input), offline and in no particular order.")
+    private Optional<Path> backup = Optional.empty();
+
+    @Parameters(
+            index = "0",
+            paramLabel = "PREFIX",
+            arity = "0..1",
+            defaultValue = "",
+            description = "Only keys that begin so; every key by default.")
+    private String prefix;
+
+    private long printed;
+
+    @Override
+    public Integer call() {
+        NativeProvider.register();
+        PrintWriter out = spec.commandLine().getOut();
+        Bytes beginning = Words.bytes(prefix);
+        if (backup.isPresent()) {
+            fromBackup(new InputFile(backup.get()), beginning, out);
+        } else {
+            fromCluster(identity.config().withDeadline(PAGE_TIMEOUT), beginning, out);
+        }
+        requireWritten(out);
+        if (printed == 0) {
+            spec.commandLine().getErr().println(KvCommand.noKeys(beginning, Json::show));
+        }
+        return Exit.OK;
+    }
+
+    private void fromBackup(InputFile file, Bytes beginning, PrintWriter out) {
+        ClusterFolder folder = identity.folder();
+        try (BufferedInputStream in = file.open()) {
+            if (!BackupCheck.isBackup(file, in)) {
+                throw CliException.failed(file + " is not a backup");
+            }
+            BackupCheck.read(
+                    in,
+                    Optional.of(KnownEras.around(folder.configFile(), folder.read())),
+                    spec.commandLine().getErr(),
+                    "exported",
+                    entry -> {
+                        if (!entry.system() && entry.key().startsWith(beginning)) {
+                            print(out, entry.key(), entry.value());
+                        }
+                    });
+        } catch (BackupFile.NotWhole e) {
+            out.flush();
+            throw CliException.failed(
+                    "this backup cannot be used: " + e.getMessage() + "; nothing that was printed is certain");
+        } catch (IOException e) {
+            throw file.unreadable(e);
+        }
+    }
+
+    private void fromCluster(ClientConfig config, Bytes beginning, PrintWriter out) {
+        try (PbftClient client = PbftClient.connect(config)) {
+            Optional<Bytes> after = Optional.empty();
+            boolean more = true;
+            while (more) {
+                KvOperation page = new KvOperation.Scan(beginning, after, KvOperation.SCAN_ENTRIES_MAX);
+                KvResult result = KvResult.decode(
+                        client.query(page.encode(), ReadMode.FAST).result());
+                if (!(result instanceof KvResult.Entries found)) {
+                    throw KvCommand.unexpected(result);
+                }
+                List<KvResult.Entry> entries = found.entries();
+                entries.forEach(entry -> print(out, entry.key(), entry.value()));
+                more = found.more() && !entries.isEmpty();
+                if (more) {
+                    after = Optional.of(entries.get(entries.size() - 1).key());
+                }
+            }
+        }
+    }
+
+    private void print(PrintWriter out, Bytes key, Bytes value) {
+        out.print(JsonLines.write(key, value) + System.lineSeparator());
+        if (++printed % LINES_PER_CHECK == 0) {
+            requireWritten(out);
+        }
+    }
+
+    /** A closed pipe is an error here, because the reader may take a partial export for a complete one. */
+    private static void requireWritten(PrintWriter out) {
+        StandardOutput.failure(out).ifPresent(failure -> {
+            throw CliException.usage(StandardOutput.message(failure), failure);
+        });
+    }
+}

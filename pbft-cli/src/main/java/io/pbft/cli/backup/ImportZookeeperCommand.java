@@ -1,0 +1,126 @@
+package io.pbft.cli.backup;
+
+import io.pbft.checkpoint.tree.StateEntry;
+import io.pbft.cli.cluster.ClusterDirOption;
+import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.cli.cluster.PlanOptions;
+import io.pbft.cli.support.CliException;
+import io.pbft.cli.support.Exit;
+import io.pbft.cli.support.Failures;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.replica.server.disk.RestoredReplicas;
+import io.pbft.zookeeper.snapshot.ImportException;
+import io.pbft.zookeeper.snapshot.ImportedTree;
+import io.pbft.zookeeper.snapshot.ZookeeperData;
+import java.io.IOException;
+import java.io.PrintWriter;
+import java.nio.file.FileSystemException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Optional;
+import java.util.concurrent.Callable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Spec;
+
+/** {@code pbft import-zookeeper}: creates a cluster whose initial state is the tree of a ZooKeeper server. */
+@Command(
+        name = "import-zookeeper",
+        description = {
+            "Create a cluster from the data directory of a ZooKeeper server.",
+            "Nodes keep their data, ACLs, Stats and sequence counters. Sessions and ephemeral nodes are not imported."
+                    + " Stop ZooKeeper first. Its files are not modified."
+        },
+        footer = {
+            "Examples:",
+            "  pbft import-zookeeper --dir NEW /var/lib/zookeeper",
+            "  pbft import-zookeeper --dir NEW /data/zk --log-dir /wal/zk",
+            "  pbft import-zookeeper --dir NEW --snapshot-only snapshot.300001a2f"
+        })
+public final class ImportZookeeperCommand implements Callable<Integer> {
+    @Spec
+    private CommandSpec spec;
+
+    @Mixin
+    private ClusterDirOption dir;
+
+    @Mixin
+    private PlanOptions plan;
+
+    @Option(
+            names = "--log-dir",
+            paramLabel = "DIR",
+            description = "Read transaction logs from ZooKeeper's dataLogDir. Default: the snapshot's directory.")
+    private Optional<Path> logDir = Optional.empty();
+
+    @Option(
+            names = "--snapshot-only",
+            description = "Ignore transaction logs. Writes made after the snapshot started may be lost.")
+    private boolean snapshotOnly;
+
+    @Parameters(index = "0", paramLabel = "PATH", description = "ZooKeeper's dataDir, or one snapshot file.")
+    private Path source;
+
+    @Override
+    public Integer call() {
+        if (snapshotOnly && logDir.isPresent()) {
+            throw CliException.usage("--log-dir cannot be combined with --snapshot-only.");
+        }
+        if (!Files.exists(source)) {
+            throw CliException.usage("Cannot import " + source + ", because it does not exist.");
+        }
+        ClusterFolder folder = dir.folder();
+        ClusterFolder.Plan planned = plan.plan();
+        // Read and validate everything first, so that bad input leaves nothing behind.
+        ImportedTree tree = read();
+        folder.create(planned, cluster -> write(tree, folder, cluster));
+
+        PrintWriter out = spec.commandLine().getOut();
+        out.println("Read " + tree.snapshot() + " and " + Failures.count(tree.transactions(), "transaction")
+                + ", up to zxid 0x" + Long.toHexString(tree.lastZxid()) + ".");
+        out.println("Imported " + Failures.count(tree.nodes(), "node") + " and dropped "
+                + Failures.count(tree.droppedEphemerals(), "ephemeral node") + ".");
+        out.println("Start the new cluster with: pbft up --dir " + folder.path());
+        out.flush();
+        return Exit.OK;
+    }
+
+    private ImportedTree read() {
+        try {
+            return snapshotOnly
+                    ? ZookeeperData.readSnapshot(source, this::warn)
+                    : ZookeeperData.recover(source, logDir, this::warn);
+        } catch (ImportException e) {
+            throw CliException.failed("Cannot import ZooKeeper's data. " + e.getMessage());
+        } catch (IOException e) {
+            String file = e instanceof FileSystemException failed ? failed.getFile() : source.toString();
+            throw CliException.usage("Cannot read " + file + ": " + Failures.reason(e), e);
+        } catch (OutOfMemoryError e) {
+            throw CliException.usage(
+                    "Cannot import ZooKeeper's data, because the tree does not fit into memory. Use at least the heap"
+                            + " size of the ZooKeeper server, for example PBFT_JAVA_OPTS=-Xmx4g.",
+                    e);
+        }
+    }
+
+    private void warn(String message) {
+        spec.commandLine().getErr().println("pbft: warning: " + message);
+        spec.commandLine().getErr().flush();
+    }
+
+    private static void write(ImportedTree tree, ClusterFolder folder, ClusterConfig cluster) {
+        try (RestoredReplicas replicas = new RestoredReplicas(folder.path(), cluster)) {
+            tree.writeTo((key, value) -> replicas.take(new StateEntry(false, key, value)));
+            var unused = replicas.finish(0);
+        } catch (IOException e) {
+            throw CliException.usage(
+                    "Cannot write to " + folder.path() + ": " + Failures.reason(e)
+                            + ". The disk needs space for one copy of the tree per replica. Delete the incomplete"
+                            + " cluster and retry.",
+                    e);
+        }
+    }
+}

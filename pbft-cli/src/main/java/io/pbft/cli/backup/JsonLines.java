@@ -1,0 +1,31 @@
+package io.pbft.cli.backup;
+
+import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.pbft.cli.support.Json;
+import io.pbft.cli.text.Encoding;
+import io.pbft.crypto.Bytes;
+
+/**
+ * Keys with their values, a JSON document a line: {@code {"key":"greeting","value":"hello"}}. What is no text is in Base64,
+ * and its name says so: {@code keyBase64}, {@code valueBase64}.
+ */
+final class JsonLines {
+    private static final ObjectMapper MAPPER = new ObjectMapper();
+    private static final String BASE64 = "Base64";
+
+    private JsonLines() {}
+
+    static String write(Bytes key, Bytes value) {
+        ObjectNode line = MAPPER.createObjectNode();
+        put(line, "key", key);
+        put(line, "value", value);
+        return Json.escapeDelete(line.toString());
+    }
+
+    private static void put(ObjectNode line, String name, Bytes bytes) {
+        Json.text(bytes)
+                .ifPresentOrElse(
+                        text -> line.put(name, text), () -> line.put(name + BASE64, Encoding.BASE64.write(bytes)));
+    }
+}

@@ -1,0 +1,180 @@
+package io.pbft.cli.backup;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.pbft.cli.cluster.ClusterDirOption;
+import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.cli.cluster.InitCommand;
+import io.pbft.cli.cluster.KnownEras;
+import io.pbft.cli.cluster.PlanOptions;
+import io.pbft.cli.support.CliException;
+import io.pbft.cli.support.Exit;
+import io.pbft.cli.support.Failures;
+import io.pbft.cli.support.InputFile;
+import io.pbft.cli.support.Json;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.replica.server.disk.BackupFile;
+import io.pbft.replica.server.disk.RestoredReplicas;
+import java.io.BufferedInputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.PrintWriter;
+import java.nio.channels.Channels;
+import java.nio.channels.FileChannel;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.util.Optional;
+import java.util.concurrent.Callable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Spec;
+
+/** {@code pbft restore}. */
+@Command(
+        name = "restore",
+        description = {
+            "Makes a new cluster that begins with the state of a backup.",
+            "Its replicas, clients and administrators have new keys: nobody from the former cluster can use it. All"
+                    + " data of the application is there, and the agreed time goes on."
+        },
+        footer = {
+            "Examples:",
+            "  pbft restore --dir NEW monday.backup",
+            "  zstd -dc monday.backup.zst | pbft restore --dir NEW -",
+            "  pbft restore --dir NEW monday.backup --config OLD/cluster.json --clients 3 \\",
+            "      --replica a.example:7000 --replica b.example:7000 \\",
+            "      --replica c.example:7000 --replica d.example:7000",
+            "",
+            "For several machines, copy to each NEW/cluster.json and the folder replica-I of its own replica."
+        })
+public final class RestoreCommand implements Callable<Integer> {
+    private static final int BUFFER_BYTES = 1 << 20;
+
+    /** So much takes a while to copy. */
+    private static final long COPY_TOLD_BYTES = 100_000_000;
+
+    @Spec
+    private CommandSpec spec;
+
+    @Mixin
+    private ClusterDirOption dir;
+
+    @Mixin
+    private PlanOptions plan;
+
+    @Option(
+            names = "--config",
+            paramLabel = "cluster.json",
+            description = "The cluster that the backup must come from; without it the file's own word counts.")
+    private Optional<Path> config = Optional.empty();
+
+    @Option(names = "--json", description = "Print one JSON document.")
+    private boolean json;
+
+    @Parameters(index = "0", paramLabel = "FILE", description = "The backup: a file, a pipe, or - for standard input.")
+    private Path file;
+
+    /** What was restored, and where the new cluster begins. */
+    private record Restored(BackupCheck.Whole backup, long begins) {}
+
+    @Override
+    public Integer call() {
+        InputFile input = new InputFile(file);
+        try (BufferedInputStream in = input.open()) {
+            if (!BackupCheck.isBackup(input, in)) {
+                throw CliException.usage(input + " is no backup; pbft backup makes one");
+            }
+            Optional<KnownEras> known = config.map(KnownEras::read);
+            ClusterFolder folder = dir.folder();
+            ClusterFolder.Plan planned = plan.plan();
+            // The backup is read twice, so that nothing is created before all of it has been verified.
+            try (FileChannel copy = input.isRegularFile() ? FileChannel.open(file) : spool(in, folder.path())) {
+                read(copy, known, "checked", entry -> {});
+                Restored[] restored = new Restored[1];
+                ClusterConfig cluster =
+                        folder.create(planned, made -> restored[0] = restore(copy, folder, made, known));
+                print(folder, cluster, restored[0]);
+            }
+        } catch (IOException e) {
+            throw input.unreadable(e);
+        }
+        return Exit.OK;
+    }
+
+    /** Copies a pipe to a private temporary file on the target's disk, because /tmp is often small or in memory. */
+    private static FileChannel spool(InputStream in, Path target) throws IOException {
+        Path directory = target.toAbsolutePath();
+        while (!Files.isDirectory(directory)) {
+            directory = directory.resolveSibling("");
+        }
+        FileChannel copy = null;
+        try {
+            Path temporary = Files.createTempFile(directory, "restore", ".tmp");
+            copy = FileChannel.open(
+                    temporary, StandardOpenOption.READ, StandardOpenOption.WRITE, StandardOpenOption.DELETE_ON_CLOSE);
+            in.transferTo(Channels.newOutputStream(copy));
+            return copy;
+        } catch (IOException e) {
+            if (copy != null) {
+                copy.close();
+            }
+            throw CliException.usage(
+                    "cannot copy the piped backup to a temporary file in " + directory + ": " + Failures.reason(e)
+                            + ". The directory must be writable and have free space for the backup",
+                    e);
+        }
+    }
+
+    private BackupCheck.Whole read(FileChannel backup, Optional<KnownEras> known, String doing, BackupFile.Sink sink)
+            throws IOException {
+        InputStream in = new BufferedInputStream(Channels.newInputStream(backup.position(0)), BUFFER_BYTES);
+        try {
+            return BackupCheck.read(in, known, spec.commandLine().getErr(), doing, sink);
+        } catch (BackupFile.NotWhole e) {
+            throw CliException.failed("this backup cannot be used: " + e.getMessage());
+        }
+    }
+
+    private Restored restore(FileChannel copy, ClusterFolder folder, ClusterConfig cluster, Optional<KnownEras> known) {
+        try (RestoredReplicas replicas = new RestoredReplicas(folder.path(), cluster)) {
+            BackupCheck.Whole backup = read(copy, known, "restored", replicas::take);
+            if (backup.passed().bytes() >= COPY_TOLD_BYTES) {
+                spec.commandLine().getErr().println("copying the state to the other replicas");
+                spec.commandLine().getErr().flush();
+            }
+            return new Restored(
+                    backup, replicas.finish(backup.head().checkpoint().seq()));
+        } catch (IOException e) {
+            throw CliException.usage(
+                    "cannot write to " + folder.path() + ": " + Failures.reason(e)
+                            + "; its disk must have room for the state of each replica. Delete what was begun there,"
+                            + " then try again",
+                    e);
+        }
+    }
+
+    private void print(ClusterFolder folder, ClusterConfig cluster, Restored restored) {
+        PrintWriter out = spec.commandLine().getOut();
+        if (json) {
+            ObjectNode document = Json.object();
+            document.put("dir", folder.path().toString());
+            document.put("clusterId", cluster.clusterId().toHex());
+            document.put("begins", restored.begins());
+            document.set("backup", backup(restored.backup()));
+            Json.print(out, document);
+        } else {
+            out.println("A new cluster of " + InitCommand.describe(cluster.quorum()) + " is in " + folder.path()
+                    + ", with the state of the backup. Start it with: pbft up --dir " + folder.path());
+            out.flush();
+        }
+    }
+
+    private static ObjectNode backup(BackupCheck.Whole backup) {
+        ObjectNode document = Json.object();
+        BackupCheck.describe(document, backup.head(), backup.passed());
+        return document;
+    }
+}

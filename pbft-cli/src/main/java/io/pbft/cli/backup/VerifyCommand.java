@@ -1,0 +1,267 @@
+package io.pbft.cli.backup;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.pbft.cli.cluster.KnownEras;
+import io.pbft.cli.cluster.ReceiptHistory;
+import io.pbft.cli.support.CliException;
+import io.pbft.cli.support.Exit;
+import io.pbft.cli.support.Failures;
+import io.pbft.cli.support.InputFile;
+import io.pbft.cli.support.Json;
+import io.pbft.cli.text.Screen;
+import io.pbft.client.Receipt;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Ed25519;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.Era;
+import io.pbft.protocol.Outcome;
+import io.pbft.protocol.Statement;
+import io.pbft.protocol.Verifier;
+import io.pbft.protocol.kv.KvOperation;
+import io.pbft.protocol.kv.KvResult;
+import io.pbft.protocol.message.Vote;
+import io.pbft.protocol.proof.Equivocation;
+import io.pbft.protocol.proof.EraProofChain;
+import io.pbft.protocol.wire.MalformedMessage;
+import java.io.BufferedInputStream;
+import java.io.IOException;
+import java.io.PrintWriter;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.Callable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.ParameterException;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Spec;
+
+/** {@code pbft verify}. Everything in it is computed from two files; nobody is asked. */
+@Command(
+        name = "verify",
+        description = {
+            "Checks a receipt, evidence against a replica, or a backup, offline.",
+            "It needs nothing but cluster.json. Receipts come from --receipt of put, get and so on; evidence lies in"
+                    + " replica-I/evidence/. Exits with 1 where the file does not prove what it says."
+        },
+        footer = {
+            "Examples:",
+            "  pbft verify --config my-cluster/cluster.json put.receipt",
+            "  pbft verify --config my-cluster/cluster.json monday.backup",
+            "  pbft verify monday.backup        is it whole? It says itself who signed it"
+        })
+public final class VerifyCommand implements Callable<Integer> {
+    /** Two frames, and some. */
+    private static final int FILE_BYTES_MAX = 72 << 20;
+
+    @Spec
+    private CommandSpec spec;
+
+    @Option(
+            names = "--config",
+            paramLabel = "cluster.json",
+            description = "The cluster's configuration; only a backup can do without.")
+    private Optional<Path> config = Optional.empty();
+
+    @Option(names = "--json", description = "Print one JSON document.")
+    private boolean json;
+
+    @Parameters(
+            index = "0",
+            paramLabel = "FILE",
+            description = "A receipt, evidence or a backup; - for standard input.")
+    private Path file;
+
+    /** What was found: the sentences for a reader, and the document for a program. */
+    record Finding(boolean valid, List<String> sentences, ObjectNode document) {
+        Finding {
+            sentences = List.copyOf(sentences);
+        }
+    }
+
+    @Override
+    public Integer call() {
+        if (Files.isDirectory(file)) {
+            throw CliException.usage(
+                    file + " is a directory; expected a receipt, evidence or a backup, one file at a time");
+        }
+        Finding finding = verify(new InputFile(file), config.map(KnownEras::read));
+        if (json) {
+            Json.print(spec.commandLine().getOut(), finding.document());
+        } else {
+            finding.sentences().stream()
+                    .map(Screen::line)
+                    .forEach(spec.commandLine().getOut()::println);
+        }
+        spec.commandLine().getOut().flush();
+        return finding.valid() ? Exit.OK : Exit.DOES_NOT_HOLD;
+    }
+
+    private Finding verify(InputFile input, Optional<KnownEras> known) {
+        PrintWriter err = spec.commandLine().getErr();
+        try (BufferedInputStream in = input.open()) {
+            if (BackupCheck.isBackup(input, in)) {
+                return BackupCheck.of(in, known, err);
+            }
+            KnownEras eras = known.orElseThrow(() ->
+                    new ParameterException(spec.commandLine(), "Missing required option: '--config=cluster.json'"));
+            Bytes content = Bytes.wrap(in.readNBytes(FILE_BYTES_MAX + 1));
+            if (content.size() > FILE_BYTES_MAX) {
+                throw CliException.usage(input + " is larger than any receipt or evidence can be");
+            }
+            return Equivocation.isOne(content)
+                    ? evidence(eras, content)
+                    : receipt(signers(eras, content, ReceiptHistory.read(input, err)), content);
+        } catch (IOException e) {
+            throw input.unreadable(e);
+        }
+    }
+
+    /** Selects the configuration of the receipt's era, or else a known one in which the signers have the same keys. */
+    private static ClusterConfig signers(KnownEras known, Bytes content, EraProofChain.Answer history) {
+        try {
+            Receipt receipt = Receipt.decode(content);
+            return known.find(receipt.era(), history)
+                    .or(() -> known.all().stream()
+                            .filter(cluster -> receipt.verify(cluster).valid())
+                            .findFirst())
+                    .orElse(known.given());
+        } catch (Receipt.MalformedReceipt e) {
+            // The verdict reports the cause.
+            return known.given();
+        }
+    }
+
+    private Finding receipt(ClusterConfig cluster, Bytes content) {
+        ObjectNode document = Json.object();
+        document.put("kind", "receipt");
+        Receipt.Verdict verdict = Receipt.verify(cluster, new Ed25519(), content);
+        document.put("valid", verdict.valid());
+        if (!verdict.valid()) {
+            document.put("reason", verdict.reason());
+            return new Finding(false, List.of("This receipt proves nothing: " + verdict.reason() + "."), document);
+        }
+        Receipt receipt = Receipt.decode(content);
+        List<Integer> signed = new ArrayList<>();
+        receipt.trees().forEach(tree -> tree.signatories().forEach(by -> signed.add(by.replica())));
+        String operation = operation(receipt.operation());
+        String result = result(receipt);
+        document.put("client", receipt.leaf().client());
+        document.put("seq", receipt.leaf().seq());
+        document.put("timeMillis", receipt.leaf().timeMillis());
+        document.put("operation", operation);
+        document.put("outcome", receipt.leaf().outcome().name());
+        document.put("result", result);
+        signed.forEach(document.putArray("replicas")::add);
+        return new Finding(
+                true,
+                List.of(
+                        "The receipt holds.",
+                        "Client " + receipt.leaf().client() + " asked for: " + operation,
+                        "It was ordered as number " + receipt.leaf().seq() + ", at the agreed time "
+                                + Instant.ofEpochMilli(receipt.leaf().timeMillis()) + ", and the result was: " + result,
+                        "Replicas " + signed + " signed this; "
+                                + cluster.quorum().weak() + " of "
+                                + cluster.quorum().replicas() + " suffice, as at most "
+                                + cluster.quorum().faulty() + " may be faulty."),
+                document);
+    }
+
+    private Finding evidence(KnownEras known, Bytes content) {
+        ObjectNode document = Json.object();
+        document.put("kind", "evidence");
+        String reason;
+        try {
+            Equivocation evidence = Equivocation.decode(content);
+            document.put("accused", evidence.accused().toString());
+            ClusterConfig cluster = known.find(Math.max(0, Era.of(evidence.first())), EraProofChain.Answer.NONE)
+                    .orElse(known.given());
+            if (evidence.verify(new Verifier(cluster, new Ed25519(), 0))) {
+                document.put("valid", true);
+                document.put("first", describe(evidence.first().statement()));
+                document.put("second", describe(evidence.second().statement()));
+                return new Finding(
+                        true,
+                        List.of(
+                                "The evidence holds: " + evidence.accused()
+                                        + " is faulty, or somebody else has its key.",
+                                "It signed: " + describe(evidence.first().statement()),
+                                "It signed as well: "
+                                        + describe(evidence.second().statement()),
+                                "No correct replica signs both."),
+                        document);
+            }
+            reason = "a signature is not " + evidence.accused() + "'s";
+        } catch (MalformedMessage e) {
+            reason = String.valueOf(e.getMessage());
+        }
+        document.put("valid", false);
+        document.put("reason", reason);
+        return new Finding(false, List.of("This evidence proves nothing: " + reason + "."), document);
+    }
+
+    private static String describe(Statement statement) {
+        if (statement instanceof Vote vote) {
+            return vote.type() + " of digest " + vote.digest().toHex() + " for view " + Era.text(vote.view())
+                    + ", sequence number " + vote.seq();
+        }
+        return statement.toString();
+    }
+
+    /** In the words of the key-value service where it is one of its operations, otherwise in hexadecimal. */
+    private static String operation(Bytes payload) {
+        try {
+            KvOperation operation = KvOperation.decode(payload);
+            if (operation instanceof KvOperation.Put put) {
+                return "put " + Json.quote(put.key()) + " " + Json.quote(put.value());
+            }
+            if (operation instanceof KvOperation.Get get) {
+                return "get " + Json.quote(get.key());
+            }
+            if (operation instanceof KvOperation.Delete delete) {
+                return "delete " + Json.quote(delete.key());
+            }
+            if (operation instanceof KvOperation.CompareAndSet cas) {
+                return "cas " + Json.quote(cas.key()) + " "
+                        + cas.expected().map(Json::quote).orElse("(absent)") + " " + Json.quote(cas.value());
+            }
+            if (operation instanceof KvOperation.Increment increment) {
+                return "incr " + Json.quote(increment.key()) + " " + increment.by();
+            }
+            return "scan " + Json.quote(((KvOperation.Scan) operation).prefix());
+        } catch (MalformedMessage e) {
+            return "0x" + payload.toHex();
+        }
+    }
+
+    private static String result(Receipt receipt) {
+        if (receipt.leaf().outcome() != Outcome.EXECUTED) {
+            return receipt.leaf().outcome() + " " + Json.quote(receipt.result());
+        }
+        try {
+            KvResult result = KvResult.decode(receipt.result());
+            if (result instanceof KvResult.Value value) {
+                return value.value().map(Json::quote).orElse("absent");
+            }
+            if (result instanceof KvResult.Deleted deleted) {
+                return deleted.existed() ? "deleted" : "there was none";
+            }
+            if (result instanceof KvResult.Swapped swapped) {
+                return swapped.done() ? "swapped" : "not swapped";
+            }
+            if (result instanceof KvResult.Incremented incremented) {
+                return Long.toString(incremented.value());
+            }
+            if (result instanceof KvResult.Entries entries) {
+                return Failures.count(entries.entries().size(), "key");
+            }
+            return "done";
+        } catch (MalformedMessage e) {
+            return "0x" + receipt.result().toHex();
+        }
+    }
+}

@@ -1,0 +1,151 @@
+package io.pbft.cli.bench;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.pbft.cli.support.Json;
+import io.pbft.replica.Stage;
+import java.io.PrintWriter;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.EnumMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalDouble;
+import org.HdrHistogram.Histogram;
+
+/**
+ * Where the time of an ordered operation went: the stages that the primary measured, and what is left of the latency that the
+ * client measured. All are means over operations.
+ *
+ * @param notKnown why there is nothing to tell; otherwise empty
+ * @param millis by stage
+ * @param latencyMillis that of the client; none where the primary served others too, whose operations are in its means
+ */
+record StageTimes(String notKnown, int primary, Map<Stage, Double> millis, OptionalDouble latencyMillis) {
+    /** An operation more or less: samples are not taken at the very moment at which measuring begins and ends. */
+    private static final double TOLERANCE = 1.1;
+
+    StageTimes {
+        millis = Collections.unmodifiableMap(new EnumMap<>(millis));
+    }
+
+    private StageTimes(String notKnown) {
+        this(notKnown, -1, new EnumMap<>(Stage.class), OptionalDouble.empty());
+    }
+
+    /**
+     * @param latencyMicros of the client's ordered operations
+     * @param answered how many of them were answered between the samples, about
+     */
+    static StageTimes between(
+            List<ReplicaCost.Sample> before, List<ReplicaCost.Sample> after, Histogram latencyMicros, double answered) {
+        Optional<ReplicaCost.Sample> first = primary(before);
+        Optional<ReplicaCost.Sample> last = primary(after);
+        if (latencyMicros.getTotalCount() == 0) {
+            return new StageTimes("no operation was ordered");
+        }
+        if (first.isEmpty() || last.isEmpty()) {
+            return new StageTimes("the primary does not run on this machine");
+        }
+        ReplicaCost.Sample begin = first.get();
+        ReplicaCost.Sample end = last.get();
+        if (begin.pid() != end.pid() || !view(begin).equals(view(end))) {
+            return new StageTimes("the primary was replaced or restarted meanwhile");
+        }
+        Map<Stage, Double> millis = new EnumMap<>(Stage.class);
+        for (Stage stage : Stage.values()) {
+            double operations = grown(begin, end, stage, "count");
+            millis.put(stage, operations == 0 ? 0 : 1e3 * grown(begin, end, stage, "sum") / operations);
+        }
+        double served = grown(begin, end, Stage.REPLY, "count");
+        if (served <= 0) {
+            return new StageTimes("replica " + end.id() + ", the primary, did not measure it");
+        }
+        boolean alone = served <= TOLERANCE * answered;
+        return new StageTimes(
+                "",
+                end.id(),
+                millis,
+                alone ? OptionalDouble.of(latencyMicros.getMean() / 1e3) : OptionalDouble.empty());
+    }
+
+    /** One that was replaced, and does not know it yet, is in an earlier view. */
+    private static Optional<ReplicaCost.Sample> primary(List<ReplicaCost.Sample> samples) {
+        return samples.stream()
+                .filter(sample -> sample.metric("pbft_primary") == 1)
+                .max(Comparator.<ReplicaCost.Sample>comparingDouble(sample -> sample.metric("pbft_era"))
+                        .thenComparingDouble(sample -> sample.metric("pbft_view")));
+    }
+
+    private static List<Double> view(ReplicaCost.Sample sample) {
+        return List.of(sample.metric("pbft_era"), sample.metric("pbft_view"));
+    }
+
+    private static double grown(ReplicaCost.Sample begin, ReplicaCost.Sample end, Stage stage, String what) {
+        String series = "pbft_stage_seconds_" + what + "{stage=\"" + name(stage) + "\"}";
+        return end.metric(series) - begin.metric(series);
+    }
+
+    private static String name(Stage stage) {
+        return stage.name().toLowerCase(Locale.ROOT);
+    }
+
+    /** Nobody's at the primary; below 0 where the client had its result from others before the primary was through. */
+    private OptionalDouble elsewhereMillis() {
+        return latencyMillis.isEmpty()
+                ? latencyMillis
+                : OptionalDouble.of(latencyMillis.getAsDouble()
+                        - millis.values().stream().mapToDouble(x -> x).sum());
+    }
+
+    ObjectNode document() {
+        ObjectNode document = Json.object();
+        if (!notKnown.isEmpty()) {
+            return document.put("notKnown", notKnown);
+        }
+        document.put("primary", primary);
+        ObjectNode means = document.putObject("meanMillis");
+        millis.forEach((stage, mean) -> means.put(name(stage), mean));
+        elsewhereMillis().ifPresent(rest -> means.put("elsewhere", rest));
+        latencyMillis.ifPresent(all -> document.put("meanLatencyMillis", all));
+        return document;
+    }
+
+    void table(PrintWriter out) {
+        if (!notKnown.isEmpty()) {
+            out.println("Where the time went is not known: " + notKnown + ".");
+            return;
+        }
+        row(out, "", "mean ms", "what an operation waited for; replica " + primary + ", the primary, measured it");
+        millis.forEach((stage, mean) -> row(out, name(stage), BenchReport.number(mean, 3), what(stage)));
+        if (latencyMillis.isEmpty()) {
+            out.println("Operations of other clients are in these means.");
+            return;
+        }
+        double rest = elsewhereMillis().getAsDouble();
+        row(
+                out,
+                "elsewhere",
+                BenchReport.number(rest, 3),
+                rest < 0
+                        ? "other replicas answered before the primary did"
+                        : "this client, the network, f + 1 replies");
+        row(out, "in all", BenchReport.number(latencyMillis.getAsDouble(), 3), "the mean latency");
+    }
+
+    private static String what(Stage stage) {
+        return switch (stage) {
+            case QUEUE -> "its turn to be proposed";
+            case PREPARE -> "PREPAREs of other replicas";
+            case JOURNAL -> "the primary's disk";
+            case COMMIT -> "COMMITs of other replicas";
+            case EXECUTE -> "the state machine";
+            case REPLY -> "signing the replies";
+        };
+    }
+
+    private static void row(PrintWriter out, String name, String mean, String what) {
+        out.println(String.format(Locale.ROOT, "%-14s %12s  %s", name, mean, what));
+    }
+}

@@ -1,0 +1,73 @@
+package io.pbft.cli.cluster;
+
+import io.pbft.cli.probe.ClientKey;
+import io.pbft.cli.probe.ClusterLook;
+import io.pbft.cli.support.CliException;
+import io.pbft.cli.support.Failures;
+import io.pbft.client.ClientConfig;
+import io.pbft.client.NotAuthorisedException;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.NodeId;
+import io.pbft.replica.server.status.ProbeResult;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.stream.Collectors;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+
+/** As which client of which cluster a command asks. */
+public final class ClientIdentity {
+    private static final Duration PATIENCE = Duration.ofSeconds(2);
+
+    @Mixin
+    private ClusterDirOption dir;
+
+    @Option(
+            names = "--client",
+            paramLabel = "J",
+            defaultValue = "0",
+            description = "The client to act as (${DEFAULT-VALUE}).")
+    private int client;
+
+    public ClusterFolder folder() {
+        return dir.folder();
+    }
+
+    /** @throws CliException when the cluster does not know the client */
+    public ClientConfig config() {
+        ClusterFolder folder = dir.folder();
+        ClusterConfig cluster = folder.read();
+        if (!cluster.has(NodeId.client(client))) {
+            throw CliException.usage("--client: there is no client " + client + " in " + folder.configFile()
+                    + ", which knows " + Failures.count(cluster.clients().size(), "client") + ", counted from 0");
+        }
+        Path key = folder.client(client).resolve("key.pem");
+        try {
+            return ClientConfig.of(cluster, client, key);
+        } catch (NotAuthorisedException e) {
+            throw CliException.usage(
+                    "the keys do not match: " + key + " is not the key by which " + folder.configFile()
+                            + " knows client " + client + "; copy both from the same cluster, or cluster.json from"
+                            + " where the client's key was changed",
+                    e);
+        }
+    }
+
+    /** Why so many replicas give no answer that the others are too few; empty where they do, or each has its own reason. */
+    public Optional<String> silence() {
+        ClientConfig config = config();
+        Map<String, Long> problems =
+                ClusterLook.by(new ClientKey(client, config.privateKey()), config.cluster(), PATIENCE).stream()
+                        .filter(seen -> seen.news() == null)
+                        .collect(Collectors.groupingBy(ProbeResult::problem, TreeMap::new, Collectors.counting()));
+        int replicas = config.cluster().replicas().size();
+        return problems.entrySet().stream()
+                .filter(problem -> replicas - problem.getValue()
+                        < config.cluster().quorum().quorum())
+                .map(problem -> "Of " + problem.getValue() + " of " + replicas + " replicas: " + problem.getKey())
+                .findFirst();
+    }
+}

@@ -1,0 +1,133 @@
+package io.pbft.cli.cluster;
+
+import io.pbft.cli.probe.ClientKey;
+import io.pbft.cli.probe.ClusterLook;
+import io.pbft.cli.support.CliException;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Ed25519;
+import io.pbft.crypto.KeyFiles;
+import io.pbft.crypto.PublicKey;
+import io.pbft.protocol.Administrators;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.NodeId;
+import io.pbft.replica.server.ReplicaFolder;
+import io.pbft.replica.server.admin.AdminEndpoint;
+import io.pbft.replica.server.doctor.ClusterPicture;
+import io.pbft.replica.server.status.ProbeResult;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The cluster, from this machine: over the network where there is a client's key, otherwise as a replica sees it that runs here.
+ * Stateless and thread-safe.
+ */
+public final class ClusterSight {
+    private static final Logger LOG = LoggerFactory.getLogger(ClusterSight.class);
+    private static final Duration PATIENCE = Duration.ofSeconds(5);
+
+    private ClusterSight() {}
+
+    /** @throws CliException when nobody here may ask */
+    public static ClusterPicture of(ClusterFolder folder, ClusterConfig cluster) {
+        return look(folder, cluster).orElseThrow(() -> nobodyAsks(folder));
+    }
+
+    /** Empty when nobody here may ask. */
+    public static Optional<ClusterPicture> look(ClusterFolder folder, ClusterConfig cluster) {
+        Optional<ClientKey> client = client(folder, cluster);
+        if (client.isPresent()) {
+            return Optional.of(ClusterPicture.of(-1, cluster, ClusterLook.by(client.get(), cluster, PATIENCE)));
+        }
+        return cluster.replicas().stream()
+                .flatMap(replica -> byReplica(ReplicaFolder.of(folder.path(), replica.id())).stream())
+                .findFirst()
+                // Last, because replicas that are not prepared for administrators reject this key.
+                .or(() -> administrator(folder, cluster)
+                        .map(key -> ClusterPicture.of(-1, cluster, ClusterLook.by(key, cluster, PATIENCE))));
+    }
+
+    public static CliException nobodyAsks(ClusterFolder folder) {
+        return CliException.usage("nothing here can ask the replicas: there is no client-J/key.pem of this cluster in "
+                + folder.path() + ", and no replica runs; copy a client's folder here, or start the replica");
+    }
+
+    /** What the replicas say over the network; empty where no client's key is here. */
+    static List<ProbeResult> overNetwork(ClusterFolder folder, ClusterConfig cluster, Duration patience) {
+        return client(folder, cluster)
+                .or(() -> administrator(folder, cluster))
+                .map(client -> ClusterLook.by(client, cluster, patience))
+                .orElse(List.of());
+    }
+
+    /**
+     * Returns the newest configuration that the replicas can prove, or {@code known} if no key is available to query
+     * them. In an administrator's directory, the result is also recorded in {@code cluster.json}, so that later commands
+     * know the current members even while the cluster is down.
+     */
+    public static ClusterConfig follow(ClusterFolder folder, ClusterConfig known) {
+        Optional<ClientKey> administrator = administrator(folder, known);
+        ClusterConfig newest = client(folder, known)
+                .or(() -> administrator)
+                .map(client -> ClusterLook.follow(client, known, PATIENCE))
+                .orElse(known);
+        if (administrator.isPresent()) {
+            folder.advanceEra(newest);
+        }
+        return newest;
+    }
+
+    /** Returns the first current administrator key that is in this directory and usable. */
+    private static Optional<ClientKey> administrator(ClusterFolder folder, ClusterConfig cluster) {
+        List<PublicKey> keys = cluster.administrators().keys();
+        for (int i = 0; i < keys.size(); i++) {
+            try {
+                Bytes key = KeyFiles.readPrivate(folder.admin(i).resolve("key.pem"));
+                if (new Ed25519().signer(key).publicKey().equals(keys.get(i))) {
+                    return Optional.of(new ClientKey(Administrators.FIRST_ID + i, key));
+                }
+            } catch (KeyFiles.KeyFileException e) {
+                LOG.debug("Not using the key of administrator {}: {}", i, e.getMessage());
+            }
+        }
+        return Optional.empty();
+    }
+
+    /** The first client whose key is here and is the cluster's. */
+    private static Optional<ClientKey> client(ClusterFolder folder, ClusterConfig cluster) {
+        Ed25519 scheme = new Ed25519();
+        boolean other = false;
+        for (ClusterConfig.ClientInfo client : cluster.clients()) {
+            var file = folder.client(client.id()).resolve("key.pem");
+            if (Files.exists(file)) {
+                Bytes key = KeyFiles.readPrivate(file);
+                if (scheme.signer(key).publicKey().equals(cluster.key(NodeId.client(client.id())))) {
+                    return Optional.of(new ClientKey(client.id(), key));
+                }
+                other = true;
+            }
+        }
+        if (other && administrator(folder, cluster).isEmpty()) {
+            throw CliException.usage("the keys in " + folder.path() + "/client-* do not match " + folder.configFile()
+                    + ": that file is of another cluster; copy the one that the replicas have");
+        }
+        return Optional.empty();
+    }
+
+    private static Optional<ClusterPicture> byReplica(ReplicaFolder folder) {
+        if (!Files.exists(folder.admin())) {
+            return Optional.empty();
+        }
+        try {
+            int port = AdminEndpoint.locate(folder.admin()).port();
+            return Optional.of(Loopback.get(port, "/cluster", PATIENCE, ClusterPicture.class));
+        } catch (IOException e) {
+            // It does not run any more, or is of a version that has no such answer.
+            return Optional.empty();
+        }
+    }
+}

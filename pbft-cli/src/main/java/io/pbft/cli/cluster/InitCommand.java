@@ -1,0 +1,107 @@
+package io.pbft.cli.cluster;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.pbft.cli.support.CliException;
+import io.pbft.cli.support.Exit;
+import io.pbft.cli.support.Failures;
+import io.pbft.cli.support.Json;
+import io.pbft.crypto.PublicKey;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.Quorum;
+import java.util.List;
+import java.util.concurrent.Callable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Spec;
+
+/** {@code pbft init}. */
+@Command(
+        name = "init",
+        description = {"Makes the keys and the configuration of a new cluster.", "It never overwrites anything."},
+        footer = {
+            "Examples:",
+            "  pbft init --dir my-cluster",
+            "  pbft init --dir my-cluster --replicas 7 --clients 3 --base-port 9000",
+            "",
+            "  pbft init --dir my-cluster \\",
+            "      --replica a.example:7000 --replica b.example:7000 \\",
+            "      --replica c.example:7000 --replica d.example:7000",
+            "",
+            "The replicas listen on --host, on --base-port and the ports above it, or where --replica says.",
+            "For several machines, run 'pbft key generate' on each and pass the results with --public-key."
+        })
+public final class InitCommand implements Callable<Integer> {
+    @Spec
+    private CommandSpec spec;
+
+    @Mixin
+    private ClusterDirOption dir;
+
+    @Mixin
+    private PlanOptions plan;
+
+    @Option(
+            names = "--public-key",
+            paramLabel = "KEY",
+            converter = PublicKeyConverter.class,
+            description = "The public key that 'pbft key generate' printed on a replica's machine, or a PEM file with"
+                    + " it. Repeat it for each replica, in order. By default, the private keys are generated in D.")
+    private List<PublicKey> replicaKeys = List.of();
+
+    @Option(names = "--json", description = "Print one JSON document.")
+    private boolean json;
+
+    @Override
+    public Integer call() {
+        ClusterFolder folder = dir.folder();
+        ClusterFolder.Plan planned = plan.plan();
+        requireOneKeyPerReplica(planned.replicas().size());
+        ClusterConfig config = folder.create(planned, replicaKeys, created -> {});
+        Quorum quorum = config.quorum();
+        if (json) {
+            ObjectNode document = Json.object();
+            document.put("dir", folder.path().toString());
+            document.put("clusterId", config.clusterId().toHex());
+            document.put("replicas", quorum.replicas());
+            document.put("f", quorum.faulty());
+            document.put("clients", config.clients().size());
+            Json.print(spec.commandLine().getOut(), document);
+        } else {
+            spec.commandLine()
+                    .getOut()
+                    .println("A cluster of " + describe(quorum) + " is in " + folder.path() + next(config, folder));
+        }
+        return Exit.OK;
+    }
+
+    private void requireOneKeyPerReplica(int replicas) {
+        long distinct = replicaKeys.stream().distinct().count();
+        if (!replicaKeys.isEmpty() && (replicaKeys.size() != replicas || distinct != replicas)) {
+            throw CliException.usage("--public-key: expected one key for each of the " + replicas + " replicas, found "
+                    + replicaKeys.size() + (distinct < replicaKeys.size() ? " with duplicates" : "")
+                    + "; run 'pbft key generate' once per replica");
+        }
+    }
+
+    private String next(ClusterConfig config, ClusterFolder folder) {
+        if (!replicaKeys.isEmpty()) {
+            return ". Copy each file in " + folder.publicPack(0).getParent() + " to its replica's machine, and start"
+                    + " the replica there with: pbft replica --dir D --pack replica-I.pack";
+        }
+        long hosts = config.replicas().stream()
+                .map(ClusterConfig.ReplicaInfo::host)
+                .distinct()
+                .count();
+        return hosts == 1
+                ? ". Start it with: pbft up --dir " + folder.path()
+                : ". Make the file that each machine needs with: pbft pack --dir " + folder.path()
+                        + " --id I, for 0 to " + (config.replicas().size() - 1);
+    }
+
+    /** "4 replicas, of which 1 may be faulty". */
+    public static String describe(Quorum quorum) {
+        return Failures.count(quorum.replicas(), "replica") + ", of which " + quorum.faulty() + " may be faulty,";
+    }
+}

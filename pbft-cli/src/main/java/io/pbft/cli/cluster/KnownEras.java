@@ -1,0 +1,116 @@
+package io.pbft.cli.cluster;
+
+import io.pbft.checkpoint.StorageFailure;
+import io.pbft.crypto.Ed25519;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.ConfigException;
+import io.pbft.protocol.Link;
+import io.pbft.protocol.proof.EraProofChain;
+import io.pbft.replica.server.ReplicaFolder;
+import java.io.IOException;
+import java.nio.file.DirectoryStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.Supplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The configurations of a cluster that the user trusts: a {@code cluster.json}, and the configurations of other eras
+ * that commands and replicas have stored in the same directory. Signatures are verified with the keys of their era.
+ *
+ * @param given the content of {@code cluster.json}
+ * @param all {@code given}, followed by the other configurations
+ */
+public record KnownEras(ClusterConfig given, List<ClusterConfig> all, List<ReplicaFolder> replicas) {
+    private static final Logger LOG = LoggerFactory.getLogger(KnownEras.class);
+    private static final String PREFIX = "cluster.era-";
+
+    /** Returns where the {@code cluster.json} of an era is retained after a newer one replaces it. */
+    static Path file(Path directory, long era) {
+        return directory.resolve(fileName(era));
+    }
+
+    public static String fileName(long era) {
+        return PREFIX + era + ".json";
+    }
+
+    public static KnownEras read(Path configFile) {
+        return around(configFile, ClusterConfig.read(configFile, new Ed25519()));
+    }
+
+    public static KnownEras around(Path configFile, ClusterConfig given) {
+        Path directory = configFile.toAbsolutePath().resolveSibling("");
+        List<Path> files = list(directory, PREFIX + "*.json");
+        List<ReplicaFolder> replicas = list(directory, "replica-*").stream()
+                .filter(Files::isDirectory)
+                .map(ReplicaFolder::new)
+                .toList();
+        Set<ClusterConfig> all = new LinkedHashSet<>(List.of(given));
+        for (ReplicaFolder replica : replicas) {
+            orSkip(() -> replica.newest(given)).ifPresent(all::add);
+            if (Files.exists(replica.firstCluster())) {
+                files.add(replica.firstCluster());
+            }
+        }
+        for (Path file : files) {
+            orSkip(() -> ClusterConfig.read(file, new Ed25519()))
+                    .filter(kept -> kept.clusterId().equals(given.clusterId()))
+                    .ifPresent(all::add);
+        }
+        return new KnownEras(given, List.copyOf(all), replicas);
+    }
+
+    /**
+     * Returns the configuration of {@code era}, if it is stored here or follows from an earlier one.
+     *
+     * @param history untrusted era transition proofs, which are verified before they are used
+     */
+    public Optional<ClusterConfig> find(long era, EraProofChain.Answer history) {
+        List<Link> links = history.links().stream()
+                .filter(link -> link.plan().plan().era() <= era)
+                .toList();
+        EraProofChain.Answer upToEra = new EraProofChain.Answer(links, history.successions());
+        return all.stream()
+                .filter(known -> known.era().number() <= era)
+                .sorted(Comparator.comparingLong(known -> era - known.era().number()))
+                .map(known -> EraProofChain.follow(followLocalLinks(known, era), upToEra, new Ed25519())
+                        .proven())
+                .filter(reached -> reached.era().number() == era)
+                .findFirst();
+    }
+
+    private ClusterConfig followLocalLinks(ClusterConfig from, long era) {
+        ClusterConfig reached = from;
+        for (ReplicaFolder replica : replicas) {
+            ClusterConfig before = reached;
+            reached = orSkip(() -> replica.inEra(before, era)).orElse(before);
+        }
+        return reached;
+    }
+
+    private static Optional<ClusterConfig> orSkip(Supplier<ClusterConfig> reading) {
+        try {
+            return Optional.of(reading.get());
+        } catch (ConfigException | StorageFailure e) {
+            LOG.warn("Skipping an unreadable file: {}", e.getMessage());
+            return Optional.empty();
+        }
+    }
+
+    private static List<Path> list(Path directory, String pattern) {
+        List<Path> found = new ArrayList<>();
+        try (DirectoryStream<Path> files = Files.newDirectoryStream(directory, pattern)) {
+            files.forEach(found::add);
+        } catch (IOException e) {
+            LOG.debug("Cannot list {}", directory, e);
+        }
+        return found;
+    }
+}

@@ -1,0 +1,58 @@
+package io.pbft.cli.cluster;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.pbft.cli.support.CliException;
+import io.pbft.cli.support.Failures;
+import io.pbft.cli.support.Json;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.PublicKey;
+import io.pbft.protocol.ClusterConfig;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+
+/**
+ * A {@link ReplicaPack} that names a key from {@code pbft key generate} instead of containing one. Unpacking moves that
+ * key out of {@link GeneratedKeys}, so the pack can start a new replica only once and does not need to be writable.
+ */
+public final class PublicPack {
+    private PublicPack() {}
+
+    /** Writes the pack of a founding member of {@code cluster}, or of a replica that is to join it. */
+    public static void write(ClusterFolder folder, ClusterConfig cluster, ClusterConfig.ReplicaInfo replica) {
+        ObjectNode pack = Json.object();
+        pack.put("replica", replica.id()).put("publicKey", replica.publicKey().toString());
+        pack.put("cluster", cluster.toJson());
+        if (cluster.replica(replica.id()).isEmpty()) {
+            pack.put("joins", replica.address());
+        }
+        Path file = folder.publicPack(replica.id());
+        try {
+            Files.createDirectories(file.resolveSibling(""));
+            Files.writeString(file, pack.toString());
+        } catch (IOException e) {
+            throw CliException.usage("cannot write " + file + ": " + Failures.reason(e), e);
+        }
+    }
+
+    static boolean isPublic(JsonNode pack) {
+        return pack.path("publicKey").asText().matches("[0-9a-f]{64}");
+    }
+
+    static void requireGeneratedHere(Path file, JsonNode pack, ClusterFolder folder) {
+        if (!new GeneratedKeys(folder.path()).contains(key(pack))) {
+            throw CliException.usage("Cannot unpack " + file + ": its key " + key(pack) + " was not generated in "
+                    + folder.path() + ", or was already used. Use the machine and --dir where 'pbft key generate'"
+                    + " printed that key. If the key is lost, replace the replica with 'pbft member replace'.");
+        }
+    }
+
+    static void installKey(JsonNode pack, ClusterFolder folder, int id) throws IOException {
+        new GeneratedKeys(folder.path()).install(key(pack), folder.replica(id));
+    }
+
+    private static PublicKey key(JsonNode pack) {
+        return new PublicKey(Bytes.fromHex(pack.get("publicKey").asText()));
+    }
+}

@@ -1,0 +1,101 @@
+package io.pbft.cli.cluster;
+
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.replica.server.ReplicaFolder;
+import io.pbft.replica.server.ReplicaStatus;
+import io.pbft.replica.server.admin.AdminEndpoint;
+import io.pbft.replica.server.status.ProbeResult;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What one replica of this machine said when it was asked.
+ *
+ * @param status its answer; null: it gave none, and {@code problem} says why
+ */
+public record ReplicaRow(int id, @Nullable ReplicaStatus status, String problem) {
+    private static final Duration NETWORK_PATIENCE = Duration.ofSeconds(3);
+    private static final Duration PATIENCE = Duration.ofSeconds(2);
+
+    /** Whether it answered and is at work. */
+    public boolean works() {
+        return status != null && status.halted() == null;
+    }
+
+    /** Whether it is at work and has others to work with. */
+    public boolean serves() {
+        return works() && !List.of("NO_QUORUM", "REMOVED").contains(answer().state());
+    }
+
+    /** Its answer, which it must have given. */
+    public ReplicaStatus answer() {
+        if (status == null) {
+            throw new IllegalStateException("replica " + id + " gave no answer: " + problem);
+        }
+        return status;
+    }
+
+    /** Asks all replicas: those of this machine on loopback, and the others over the network, where there is a client's key. */
+    public static List<ReplicaRow> askAll(ClusterFolder folder, ClusterConfig cluster) {
+        List<ReplicaRow> here = askHere(folder, cluster);
+        if (here.stream().allMatch(row -> row.status() != null)) {
+            return here;
+        }
+        List<ProbeResult> seen = ClusterSight.overNetwork(folder, cluster, NETWORK_PATIENCE);
+        return seen.isEmpty() ? here : here.stream().map(row -> row.or(seen)).toList();
+    }
+
+    /** This row, or what the network says where it has no answer. */
+    private ReplicaRow or(List<ProbeResult> all) {
+        if (status != null) {
+            return this;
+        }
+        ProbeResult seen =
+                all.stream().filter(one -> one.id() == id).findFirst().orElseThrow();
+        return seen.news() == null
+                ? new ReplicaRow(id, null, problem + "; over the network: " + seen.problem())
+                : new ReplicaRow(id, seen.news().status(), "");
+    }
+
+    /** Asks the replicas of this machine, all at the same time. */
+    public static List<ReplicaRow> askHere(ClusterFolder folder, ClusterConfig cluster) {
+        ExecutorService threads =
+                Executors.newFixedThreadPool(cluster.replicas().size(), task -> {
+                    Thread thread = new Thread(task, "status");
+                    thread.setDaemon(true);
+                    return thread;
+                });
+        try {
+            List<CompletableFuture<ReplicaRow>> answers = new ArrayList<>();
+            for (ClusterConfig.ReplicaInfo replica : cluster.replicas()) {
+                answers.add(CompletableFuture.supplyAsync(() -> ask(folder, replica.id()), threads));
+            }
+            return answers.stream().map(CompletableFuture::join).toList();
+        } finally {
+            threads.shutdown();
+        }
+    }
+
+    public static ReplicaRow ask(ClusterFolder folder, int id) {
+        ReplicaFolder own = ReplicaFolder.of(folder.path(), id);
+        if (!Files.exists(own.admin())) {
+            return new ReplicaRow(id, null, "it does not run on this machine");
+        }
+        try {
+            AdminEndpoint.Address address = AdminEndpoint.locate(own.admin());
+            ReplicaStatus status = Loopback.get(address.port(), "/status", PATIENCE, ReplicaStatus.class);
+            return status.id() == id && status.pid() == address.pid()
+                    ? new ReplicaRow(id, status, "")
+                    : new ReplicaRow(id, null, "it does not run any more");
+        } catch (IOException e) {
+            return new ReplicaRow(id, null, "it does not answer: " + e.getMessage());
+        }
+    }
+}

@@ -1,0 +1,351 @@
+package io.pbft.cli.demo;
+
+import com.google.errorprone.annotations.FormatMethod;
+import io.pbft.cli.cluster.ReplicaRow;
+import io.pbft.cli.run.ReplicaProcess;
+import io.pbft.cli.support.CliException;
+import io.pbft.cli.support.Exit;
+import io.pbft.client.ClientConfig;
+import io.pbft.client.Receipt;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Ed25519;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.replica.server.ReplicaStatus;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.Optional;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.Consumer;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
+import java.util.function.ToLongFunction;
+
+/** The story of the demonstration: load, a killed backup, a killed primary, and what had to hold all the while. */
+final class Demo {
+    /** Longer than the stall timeout, so that one slow operation does not fail a run that is making progress. */
+    private static final Duration OPERATION_DEADLINE = Duration.ofMinutes(5);
+
+    /** A replica that needs more CPU time than this to start is spinning, not starting. */
+    private static final long STARTUP_CPU_SECONDS_MAX = 30;
+
+    private static final long POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
+
+    private static final long STAGE_NANOS_MAX = TimeUnit.SECONDS.toNanos(6);
+    private static final long STAGE_OPERATIONS_MIN = 50;
+
+    private final DemoCluster cluster;
+    private final int clients;
+    private final int workersPerClient;
+    private final long operations;
+    private final Timeouts timeouts;
+    private final Consumer<String> progress;
+    private final long begun = System.nanoTime();
+    private final List<DemoReport.Check> checks = new ArrayList<>();
+
+    /**
+     * Limits on waiting. Exceeding one ends the run with {@link Exit#UNREACHABLE}, because no check has failed.
+     *
+     * @param stall the longest time that a step may make no progress
+     * @param total an optional limit for the whole run
+     */
+    record Timeouts(Duration stall, Optional<Duration> total) {}
+
+    Demo(
+            DemoCluster cluster,
+            int clients,
+            int workersPerClient,
+            long operations,
+            Timeouts timeouts,
+            Consumer<String> progress) {
+        this.cluster = cluster;
+        this.clients = clients;
+        this.workersPerClient = workersPerClient;
+        this.operations = operations;
+        this.timeouts = timeouts;
+        this.progress = progress;
+    }
+
+    DemoReport run() throws InterruptedException {
+        ClusterConfig config = cluster.config();
+        say(
+                "a new cluster of %d replicas, of which %d may fail in any way, in %s",
+                config.replicas().size(),
+                config.quorum().faulty(),
+                cluster.folder().path());
+        config.replicas().forEach(replica -> cluster.start(replica.id()));
+        awaitAllReplicas();
+        say("%d replica processes are up", config.replicas().size());
+        try (DemoWorkload load = new DemoWorkload(identities(), workersPerClient)) {
+            return run(load);
+        }
+    }
+
+    private DemoReport run(DemoWorkload load) throws InterruptedException {
+        load.start();
+        long loadBegun = System.nanoTime();
+        say("%d clients with %d operations outstanding each begin", clients, workersPerClient);
+        awaitAnswered(load, operations / 6);
+        DemoReport.Kill backup = kill(load, "a backup", (primary(awaitAllReplicas()) + 2) % 4);
+        awaitAnswered(load, load.answered() + operations / 6);
+        DemoReport.Kill primary = kill(load, "the primary", primary(awaitAllReplicas()));
+        awaitAnswered(load, Math.max(operations, load.answered() + operations / 6));
+        double seconds = (System.nanoTime() - loadBegun) / 1e9;
+        load.stop();
+        say("%,d operations are done; comparing", load.answered());
+        check("answered", "every operation was answered", load.unanswered());
+        check("results", "every result is the one that the model predicts", load.mistakes());
+        boolean usable = !load.hasFailed();
+        check("counter", "the shared counter counted every increment once", usable ? load.checkCounter() : skipped());
+        check("state", "the service holds exactly what was written", usable ? load.checkState() : skipped());
+        if (usable) {
+            checkReceipt(load.receipt());
+        }
+        DemoReport.Agreement agreement = agree();
+        return new DemoReport(
+                cluster.config().replicas().size(),
+                cluster.config().quorum().faulty(),
+                clients,
+                DemoReport.Load.of(load.answered(), seconds, load.latencyMicros()),
+                backup,
+                primary,
+                agreement,
+                checks);
+    }
+
+    private List<ClientConfig> identities() {
+        List<ClientConfig> identities = new ArrayList<>();
+        for (int i = 0; i < clients; i++) {
+            identities.add(ClientConfig.of(
+                            cluster.config(), i, cluster.folder().client(i).resolve("key.pem"))
+                    .withDeadline(OPERATION_DEADLINE));
+        }
+        return identities;
+    }
+
+    /** Kills a replica, goes on for a while without it, restarts it, and waits until it has caught up. */
+    private DemoReport.Kill kill(DemoWorkload load, String what, int id) {
+        long viewBefore = view(awaitAllReplicas());
+        long after = load.answered();
+        load.pauses().reset();
+        cluster.kill(id);
+        say("%,d operations; killed replica %d, %s (SIGKILL)", after, id, what);
+        awaitAnswered(load, after + operations / 6);
+        double pause = load.pauses().longestMillis();
+        say(
+                "%,d operations without it; the longest wait of the clients was %.0f ms; restarting it",
+                load.answered() - after, pause);
+        long goal = furthest(awaitReplicas(cluster.config().quorum().quorum()));
+        long restarted = System.nanoTime();
+        long pid = cluster.start(id).pid();
+        await(
+                "replica " + id + " to catch up",
+                () -> {
+                    requireNoFailure(load);
+                    return ReplicaRow.ask(cluster.folder(), id);
+                },
+                row -> row.works() && row.answer().pid() == pid && row.answer().lastExecuted() >= goal,
+                this::progressOf);
+        long catchUpMillis = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - restarted);
+        say("replica %d is back: start and catching up took %.1f s", id, catchUpMillis / 1e3);
+        return new DemoReport.Kill(id, after, viewBefore, view(awaitAllReplicas()), pause, catchUpMillis);
+    }
+
+    private void checkReceipt(Receipt receipt) {
+        Receipt.Verdict verdict = receipt.verify(cluster.config(), new Ed25519());
+        check(
+                "receipt",
+                "a receipt is valid, checked with cluster.json alone",
+                optional(verdict.valid(), verdict.reason()));
+        Receipt forged = new Receipt(
+                receipt.clusterId(), receipt.leaf(), receipt.operation(), Bytes.utf8("forged"), receipt.trees());
+        check(
+                "forgery",
+                "the same receipt with another result is not valid",
+                optional(!forged.verify(cluster.config(), new Ed25519()).valid(), "a forged receipt was believed"));
+    }
+
+    /** In a system at rest all replicas come to the same state, those that were away too. */
+    private DemoReport.Agreement agree() {
+        List<ReplicaRow> rows;
+        try {
+            rows = await("all replicas to agree", cluster::ask, Demo::agrees, this::progressOf);
+        } catch (CliException e) {
+            rows = cluster.ask();
+            // Only replicas that respond and have stopped converging show a disagreement.
+            if (isPastTotalTimeout() || !rows.stream().allMatch(ReplicaRow::works)) {
+                throw e;
+            }
+        }
+        boolean all = agrees(rows);
+        List<String> standings = new ArrayList<>();
+        for (ReplicaRow row : rows) {
+            ReplicaStatus status = row.status();
+            standings.add("replica " + row.id()
+                    + (status == null
+                            ? ": " + row.problem()
+                            : " at " + status.lastExecuted() + " with root " + status.stateRoot()));
+        }
+        check("agreement", "all replicas ended in the same state", all ? List.of() : standings);
+        String root = rows.stream()
+                .filter(ReplicaRow::works)
+                .findFirst()
+                .map(row -> row.answer().stateRoot())
+                .orElse("");
+        return new DemoReport.Agreement(view(rows), furthest(rows), root, all);
+    }
+
+    private static boolean agrees(List<ReplicaRow> rows) {
+        if (!rows.stream().allMatch(ReplicaRow::works)) {
+            return false;
+        }
+        ReplicaStatus first = rows.get(0).answer();
+        return rows.stream()
+                .map(ReplicaRow::answer)
+                .allMatch(status -> status.lastExecuted() == first.lastExecuted()
+                        && status.stateRoot().equals(first.stateRoot()));
+    }
+
+    private static int primary(List<ReplicaRow> rows) {
+        long view = view(rows);
+        return (int) (view % rows.size());
+    }
+
+    /** The view that most of those at work are in: a quorum of them is in one view while the service runs. */
+    private static long view(List<ReplicaRow> rows) {
+        List<Long> views = new ArrayList<>();
+        rows.stream()
+                .filter(ReplicaRow::works)
+                .forEach(row -> views.add(row.answer().view()));
+        views.sort(null);
+        return views.isEmpty() ? 0 : views.get(views.size() / 2);
+    }
+
+    private static long furthest(List<ReplicaRow> rows) {
+        return rows.stream()
+                .filter(ReplicaRow::works)
+                .mapToLong(row -> row.answer().lastExecuted())
+                .max()
+                .orElse(0);
+    }
+
+    private static Optional<String> optional(boolean holds, String problem) {
+        return holds ? Optional.empty() : Optional.of(problem);
+    }
+
+    private static Optional<String> skipped() {
+        return Optional.of("not checked, as the load failed");
+    }
+
+    private void check(String name, String sentence, Optional<String> problem) {
+        check(name, sentence, problem.stream().toList());
+    }
+
+    private void check(String name, String sentence, List<String> problems) {
+        checks.add(new DemoReport.Check(name, sentence, problems.isEmpty(), String.join("; ", problems)));
+    }
+
+    /** A stage of the load. On a slow machine it ends early to keep the run short. */
+    private void awaitAnswered(DemoWorkload load, long count) {
+        long first = load.answered();
+        long begunNanos = System.nanoTime();
+        await(
+                count + " answered operations",
+                () -> {
+                    requireNoFailure(load);
+                    return load.answered();
+                },
+                answered -> answered >= count
+                        || (System.nanoTime() - begunNanos > STAGE_NANOS_MAX
+                                && answered >= first + STAGE_OPERATIONS_MIN),
+                Long::longValue);
+    }
+
+    private static void requireNoFailure(DemoWorkload load) {
+        if (!load.mistakes().isEmpty()) {
+            throw CliException.failed("The service returned incorrect results: " + String.join("; ", load.mistakes()));
+        }
+        if (!load.unanswered().isEmpty()) {
+            throw CliException.unreachable("Operations received no reply: " + String.join("; ", load.unanswered()));
+        }
+    }
+
+    private List<ReplicaRow> awaitAllReplicas() {
+        return awaitReplicas(cluster.config().replicas().size());
+    }
+
+    private List<ReplicaRow> awaitReplicas(int count) {
+        return await(
+                count + " replicas to respond",
+                cluster::ask,
+                rows -> rows.stream().filter(ReplicaRow::works).count() >= count,
+                rows -> rows.stream()
+                        .mapToLong(row -> startupProgress(row.id()))
+                        .sum());
+    }
+
+    private long progressOf(List<ReplicaRow> rows) {
+        return rows.stream().mapToLong(this::progressOf).sum();
+    }
+
+    /** Returns a counter that grows while the replica starts, fetches the state or executes operations. */
+    private long progressOf(ReplicaRow row) {
+        ReplicaStatus status = row.status();
+        if (status == null) {
+            return startupProgress(row.id());
+        }
+        // The demo's state is far smaller than the weight of one sequence number.
+        long received = status.transfer() == null ? 0 : status.transfer().bytesReceived();
+        return STARTUP_CPU_SECONDS_MAX + 1 + (status.lastExecuted() << 24) + received;
+    }
+
+    /** CPU time is the only sign of progress that a process gives before it opens its admin endpoint. */
+    private long startupProgress(int id) {
+        return Math.min(STARTUP_CPU_SECONDS_MAX, cluster.process(id).cpuTime().toSeconds());
+    }
+
+    /** Polls until an observation is {@code done} and returns it. Waits for as long as {@code counter} grows. */
+    private <T> T await(String what, Supplier<T> poll, Predicate<T> done, ToLongFunction<T> counter) {
+        StallDetector detector = new StallDetector(timeouts.stall(), System::nanoTime);
+        while (true) {
+            T observed = poll.get();
+            if (done.test(observed)) {
+                return observed;
+            }
+            if (detector.isStalled(counter.applyAsLong(observed))) {
+                throw CliException.unreachable("The demo made no progress for "
+                        + timeouts.stall().toSeconds() + " s while waiting for " + what
+                        + ". Check the replica logs above and the load on this machine, then run it again.");
+            }
+            if (isPastTotalTimeout()) {
+                throw CliException.unreachable("The demo exceeded --time-limit while waiting for " + what + ".");
+            }
+            for (ClusterConfig.ReplicaInfo replica : cluster.config().replicas()) {
+                requireNotRefused(replica.id());
+            }
+            LockSupport.parkNanos(POLL_NANOS);
+        }
+    }
+
+    private boolean isPastTotalTimeout() {
+        return timeouts.total()
+                .filter(total -> System.nanoTime() - begun > total.toNanos())
+                .isPresent();
+    }
+
+    /** A replica that could not even start has said why. */
+    private void requireNotRefused(int id) {
+        Integer code = cluster.process(id).ended().getNow(null);
+        if (code != null && code <= Exit.UNREACHABLE) {
+            throw CliException.failed("replica " + id + " " + ReplicaProcess.describeExit(code));
+        }
+    }
+
+    @FormatMethod
+    private void say(String format, Object... values) {
+        double seconds = (System.nanoTime() - begun) / 1e9;
+        progress.accept(String.format(Locale.ROOT, "%5.1f s  ", seconds) + String.format(Locale.ROOT, format, values));
+    }
+}

@@ -1,0 +1,93 @@
+package io.pbft.cli.demo;
+
+import io.pbft.cli.support.Exit;
+import io.pbft.cli.support.Json;
+import io.pbft.crypto.NativeProvider;
+import io.pbft.protocol.Limits;
+import java.io.PrintWriter;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.concurrent.Callable;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Spec;
+
+/** {@code pbft demo}. */
+@Command(
+        name = "demo",
+        description = {
+            "Shows a cluster that goes on working while its machines die.",
+            "Starts 4 replica processes, puts them under load, kills a backup and then the primary with SIGKILL,"
+                    + " restarts them, and compares every result with a model. Removes its files afterwards.",
+            "Runs for as long as it makes progress. Exits with 1 if a check failed, or with 3 if it made no progress"
+                    + " for two minutes."
+        },
+        footer = {
+            "Examples:",
+            "  pbft demo",
+            "  pbft demo --json",
+            "  pbft demo --dir keep-this     keeps the cluster's files"
+        })
+public final class DemoCommand implements Callable<Integer> {
+    /** Twice the longest default view-change timeout. */
+    private static final Duration STALL_TIMEOUT = Duration.ofMinutes(2);
+
+    @Spec
+    private CommandSpec spec;
+
+    @Option(names = "--json", description = "Print one JSON document.")
+    private boolean json;
+
+    @Option(
+            names = "--dir",
+            paramLabel = "D",
+            description = "Make the cluster there, and keep it, instead of a temporary directory.")
+    private @Nullable Path dir;
+
+    @Option(names = "--operations", hidden = true, defaultValue = "6000")
+    private long operations;
+
+    @Option(names = "--clients", hidden = true, defaultValue = "8")
+    private int clients;
+
+    @Option(names = "--outstanding", hidden = true, defaultValue = "4")
+    private int outstanding;
+
+    @Option(names = "--time-limit", hidden = true)
+    private Optional<Long> secondsMax = Optional.empty();
+
+    @Override
+    public Integer call() throws InterruptedException {
+        NativeProvider.register();
+        PrintWriter err = spec.commandLine().getErr();
+        Demo.Timeouts timeouts = new Demo.Timeouts(STALL_TIMEOUT, secondsMax.map(Duration::ofSeconds));
+        DemoReport report;
+        try (DemoCluster cluster = dir == null
+                ? DemoCluster.temporary(Limits.REPLICAS_MIN, clients, DemoCluster.SHORT_LIVED)
+                : DemoCluster.in(dir, clients, DemoCluster.SHORT_LIVED)) {
+            try {
+                report = new Demo(cluster, clients, outstanding, operations, timeouts, line -> {
+                            err.println(line);
+                            err.flush();
+                        })
+                        .run();
+            } catch (RuntimeException e) {
+                cluster.lastLines().forEach(err::println);
+                throw e;
+            }
+            if (!report.passed()) {
+                cluster.lastLines().forEach(err::println);
+            }
+        }
+        PrintWriter out = spec.commandLine().getOut();
+        if (json) {
+            Json.print(out, report.toJson());
+        } else {
+            report.print(out);
+        }
+        return report.passed() ? Exit.OK : Exit.DOES_NOT_HOLD;
+    }
+}

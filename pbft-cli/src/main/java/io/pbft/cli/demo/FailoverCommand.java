@@ -1,0 +1,197 @@
+package io.pbft.cli.demo;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.pbft.cli.support.CliException;
+import io.pbft.cli.support.Exit;
+import io.pbft.cli.support.Json;
+import io.pbft.crypto.NativeProvider;
+import io.pbft.protocol.Limits;
+import io.pbft.protocol.Quorum;
+import java.io.PrintWriter;
+import java.util.List;
+import java.util.Locale;
+import java.util.concurrent.Callable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Spec;
+
+/** {@code pbft failover}. */
+@Command(
+        name = "failover",
+        description = {
+            "Measures how long clients wait when a primary dies, replicas are restarted, or the cluster changes.",
+            "It starts a cluster of its own, puts it under steady load, and kills the primary with SIGKILL again and"
+                    + " again.",
+            "With --changes it lives: the cluster grows from 4 replicas to 7, one is replaced, one gets a new key,"
+                    + " parameters change, and it shrinks again.",
+            "With --restarts each replica is stopped in order and started again, one after another, as for an upgrade.",
+            "Both exit with 1 if an operation was lost or executed twice."
+        },
+        footer = {
+            "Examples:",
+            "  pbft failover",
+            "  pbft failover --replicas 7 --at-once 2 --kills 5",
+            "  pbft failover --changes",
+            "  pbft failover --restarts 2",
+            "  pbft failover --json"
+        })
+public final class FailoverCommand implements Callable<Integer> {
+    @Spec
+    private CommandSpec spec;
+
+    @Option(
+            names = "--replicas",
+            paramLabel = "N",
+            defaultValue = "4",
+            description = "Replicas of the cluster (${DEFAULT-VALUE}).")
+    private int replicas;
+
+    @Option(
+            names = "--clients",
+            paramLabel = "C",
+            defaultValue = "50",
+            description = "Clients with one operation outstanding each (${DEFAULT-VALUE}).")
+    private int clients;
+
+    @Option(names = "--kills", paramLabel = "K", defaultValue = "20", description = "How often (${DEFAULT-VALUE}).")
+    private int kills;
+
+    @Option(
+            names = "--at-once",
+            paramLabel = "F",
+            defaultValue = "1",
+            description = "Successive primaries to kill together, at most f (${DEFAULT-VALUE}).")
+    private int atOnce;
+
+    @Option(
+            names = "--seconds",
+            paramLabel = "S",
+            defaultValue = "3",
+            description = "Seconds of load before and after each kill that are measured (${DEFAULT-VALUE}).")
+    private int seconds;
+
+    @Option(names = "--changes", description = "Change the cluster, and kill nobody.")
+    private boolean changes;
+
+    @Option(
+            names = "--restarts",
+            paramLabel = "R",
+            description = "Restart all replicas R times over, one after another, and kill nobody.")
+    private int restarts;
+
+    @Option(names = "--json", description = "Print one JSON document.")
+    private boolean json;
+
+    @Override
+    public Integer call() throws InterruptedException {
+        NativeProvider.register();
+        if (replicas < Limits.REPLICAS_MIN || replicas > Limits.REPLICAS_MAX) {
+            throw CliException.usage("--replicas: expected " + Limits.REPLICAS_MIN + " to " + Limits.REPLICAS_MAX
+                    + ", found " + replicas);
+        }
+        int faulty = new Quorum(replicas).faulty();
+        if (atOnce < 1 || atOnce > faulty) {
+            throw CliException.usage(
+                    "--at-once: of " + replicas + " replicas 1 to " + faulty + " may fail at a time, found " + atOnce);
+        }
+        if (clients < 1 || kills < 1 || seconds < 1) {
+            throw CliException.usage("--clients, --kills and --seconds: expected at least 1");
+        }
+        if (restarts < 0 || (restarts > 0 && changes)) {
+            throw CliException.usage("--restarts: expected at least 1, and not together with --changes");
+        }
+        if (restarts > 0) {
+            return restart();
+        }
+        return changes ? change() : kill();
+    }
+
+    private void say(String line) {
+        PrintWriter err = spec.commandLine().getErr();
+        err.println(line);
+        err.flush();
+    }
+
+    private int change() throws InterruptedException {
+        List<ReconfigurationBenchmark.Step> done;
+        try (DemoCluster cluster = DemoCluster.temporary(replicas, clients, List.of())) {
+            try {
+                done = new ReconfigurationBenchmark(cluster, seconds, this::say).run(clients, 1);
+            } catch (RuntimeException e) {
+                cluster.lastLines().forEach(this::say);
+                throw e;
+            }
+        }
+        PrintWriter out = spec.commandLine().getOut();
+        if (json) {
+            Json.print(out, ReconfigurationBenchmark.document(done));
+        } else {
+            out.println(String.format(
+                    Locale.ROOT,
+                    "%d changes; no answer for at most %.0f ms; no operation was lost or executed twice",
+                    done.size(),
+                    done.stream()
+                            .mapToDouble(ReconfigurationBenchmark.Step::pauseMillis)
+                            .max()
+                            .orElse(0)));
+        }
+        out.flush();
+        return Exit.OK;
+    }
+
+    private int restart() throws InterruptedException {
+        List<RollingRestart.Restart> done;
+        try (DemoCluster cluster = DemoCluster.temporary(replicas, clients, List.of())) {
+            try {
+                done = new RollingRestart(cluster, seconds, this::say).run(clients, restarts);
+            } catch (RuntimeException e) {
+                cluster.lastLines().forEach(this::say);
+                throw e;
+            }
+        }
+        PrintWriter out = spec.commandLine().getOut();
+        if (json) {
+            Json.print(out, RollingRestart.document(done));
+        } else {
+            out.println(String.format(
+                    Locale.ROOT,
+                    "%d restarts; no operation took longer than %.0f ms, and none was lost or executed twice",
+                    done.size(),
+                    RollingRestart.slowestMillis(done)));
+        }
+        out.flush();
+        return Exit.OK;
+    }
+
+    private int kill() throws InterruptedException {
+        List<Failover.Kill> done;
+        try (DemoCluster cluster = DemoCluster.temporary(replicas, clients, List.of());
+                Failover failover = new Failover(cluster, seconds, this::say)) {
+            try {
+                done = failover.run(clients, kills, atOnce);
+            } catch (RuntimeException e) {
+                cluster.lastLines().forEach(this::say);
+                throw e;
+            }
+        }
+        ObjectNode document = Failover.document(done);
+        PrintWriter out = spec.commandLine().getOut();
+        if (json) {
+            Json.print(out, document);
+        } else {
+            JsonNode pauses = document.get("pauseMillis");
+            out.println(String.format(
+                    Locale.ROOT,
+                    "%d kills; no answer for: least %.0f ms, median %.0f ms, 90 %% within %.0f ms, most %.0f ms",
+                    done.size(),
+                    pauses.get("min").asDouble(),
+                    pauses.get("median").asDouble(),
+                    pauses.get("p90").asDouble(),
+                    pauses.get("max").asDouble()));
+        }
+        out.flush();
+        return Exit.OK;
+    }
+}

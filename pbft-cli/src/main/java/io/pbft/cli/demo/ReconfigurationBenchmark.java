@@ -1,0 +1,165 @@
+package io.pbft.cli.demo;
+
+import com.fasterxml.jackson.databind.node.ArrayNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.pbft.cli.Main;
+import io.pbft.cli.cluster.ReplicaRow;
+import io.pbft.cli.support.CliException;
+import io.pbft.cli.support.Exit;
+import io.pbft.cli.support.Json;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.replica.server.ReplicaStatus;
+import io.pbft.replica.server.net.FreePorts;
+import java.io.PrintWriter;
+import java.io.StringWriter;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.Optional;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
+
+/**
+ * Changes a cluster under load in all ways there are, with the commands that an operator types: it grows from 4 replicas to 7,
+ * one is replaced, one gets a new key, parameters change, and it shrinks again. Measures for each how long nobody got an
+ * answer, and checks that no operation was lost or executed twice.
+ */
+final class ReconfigurationBenchmark {
+    private static final int GROWN = 7;
+
+    /** One command, and the longest time without an answer from its start until its replicas have caught up. */
+    record Step(String command, double pauseMillis, double seconds) {}
+
+    private final DemoCluster cluster;
+    private final int secondsBetween;
+    private final Consumer<String> progress;
+    private final List<Step> steps = new ArrayList<>();
+
+    ReconfigurationBenchmark(DemoCluster cluster, int secondsBetween, Consumer<String> progress) {
+        this.cluster = cluster;
+        this.secondsBetween = secondsBetween;
+        this.progress = progress;
+    }
+
+    /** @throws CliException when an operation failed, was lost or was executed twice, or a command did not do its work */
+    List<Step> run(int clients, int workersPerClient) throws InterruptedException {
+        ClusterConfig first = cluster.config();
+        first.replicas().forEach(replica -> cluster.start(replica.id()));
+        await("all replicas to be up", () -> cluster.ask().stream().allMatch(ReplicaRow::serves));
+        Trial.run(cluster, clients, workersPerClient, 3 * secondsBetween, this::changeAll, progress);
+        return steps;
+    }
+
+    private void changeAll(DemoWorkload load) throws InterruptedException {
+        List<Integer> joined = new ArrayList<>();
+        while (members().replicas().size() < GROWN) {
+            joined.add(bring(load, "member", "add", "--host", "127.0.0.1", "--port", port()));
+        }
+        int replaced = joined.remove(0);
+        joined.add(bring(load, "member", "replace", Integer.toString(replaced), "--port", port()));
+        cluster.kill(replaced);
+        change(load, "key", "rotate", "replica-1");
+        change(load, "params", "set", "checkpointInterval=32", "window=128");
+        for (int leaving : joined) {
+            change(load, "member", "remove", Integer.toString(leaving));
+            cluster.kill(leaving);
+        }
+    }
+
+    private static String port() {
+        return Integer.toString(FreePorts.on("127.0.0.1", 1).get(0));
+    }
+
+    private ClusterConfig members() {
+        return cluster.folder().read();
+    }
+
+    /** A command that prints the number of a new replica, which is then started. */
+    private int bring(DemoWorkload load, String... command) throws InterruptedException {
+        return step(load, true, command);
+    }
+
+    private void change(DemoWorkload load, String... command) throws InterruptedException {
+        step(load, false, command);
+    }
+
+    private int step(DemoWorkload load, boolean joins, String... command) throws InterruptedException {
+        load.pauses().reset();
+        long begun = System.nanoTime();
+        String printed = type(command);
+        int made = joins ? Integer.parseInt(printed.strip()) : -1;
+        if (joins) {
+            cluster.start(made);
+            await("replica " + made + " to join", () -> {
+                Trial.requireSound(load);
+                return members().replica(made).isPresent();
+            });
+        }
+        ClusterConfig now = members();
+        await("all replicas to be in era " + now.era().number(), () -> {
+            Trial.requireSound(load);
+            return ReplicaRow.askHere(cluster.folder(), now).stream().allMatch(row -> isIn(row, now));
+        });
+        double seconds = (System.nanoTime() - begun) / 1e9;
+        TimeUnit.SECONDS.sleep(secondsBetween);
+        Step done = new Step(String.join(" ", command), load.pauses().longestMillis(), seconds);
+        steps.add(done);
+        progress.accept(String.format(
+                Locale.ROOT,
+                "%-55s no answer for %5.0f ms; all replicas had it after %.1f s",
+                done.command(),
+                done.pauseMillis(),
+                done.seconds()));
+        return made;
+    }
+
+    private static boolean isIn(ReplicaRow row, ClusterConfig now) {
+        return row.serves()
+                && row.answer().era() == now.era().number()
+                && row.answer().state().equals("NORMAL");
+    }
+
+    /** @return what the command printed */
+    private String type(String... command) {
+        StringWriter out = new StringWriter();
+        StringWriter err = new StringWriter();
+        List<String> words = new ArrayList<>(List.of(command));
+        words.addAll(List.of("--dir", cluster.folder().path().toString()));
+        int code = Main.run(new PrintWriter(out, true), new PrintWriter(err, true), words.toArray(new String[0]));
+        if (code != Exit.OK) {
+            throw CliException.failed("pbft " + String.join(" ", command) + " ended with " + code + ": "
+                    + err.toString().strip());
+        }
+        return out.toString();
+    }
+
+    private void await(String what, BooleanSupplier condition) {
+        Trial.await(what, condition, () -> standings().toString());
+    }
+
+    private List<String> standings() {
+        return ReplicaRow.askHere(cluster.folder(), members()).stream()
+                .map(row -> "replica " + row.id() + " "
+                        + Optional.ofNullable(row.status())
+                                .map(ReconfigurationBenchmark::standing)
+                                .orElse(row.problem()))
+                .toList();
+    }
+
+    private static String standing(ReplicaStatus status) {
+        return status.state() + " in era " + status.era() + " at " + status.lastExecuted();
+    }
+
+    static ObjectNode document(List<Step> steps) {
+        ObjectNode document = Json.object();
+        ArrayNode rows = document.putArray("changes");
+        for (Step step : steps) {
+            rows.addObject()
+                    .put("command", step.command())
+                    .put("pauseMillis", step.pauseMillis())
+                    .put("seconds", step.seconds());
+        }
+        return document;
+    }
+}

@@ -1,0 +1,129 @@
+package io.pbft.cli.demo;
+
+import com.fasterxml.jackson.databind.node.ArrayNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.pbft.cli.cluster.Loopback;
+import io.pbft.cli.cluster.ReplicaRow;
+import io.pbft.cli.run.ReplicaProcess;
+import io.pbft.cli.support.Json;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.replica.server.ReplicaFolder;
+import io.pbft.replica.server.admin.AdminEndpoint;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+
+/**
+ * Restarts all replicas under load as an operator does for an upgrade: SIGTERM, a new process, and the next one when
+ * {@code /health/ready} says so. Measures what that costs clients, and checks that no operation was lost or executed twice.
+ */
+final class RollingRestart {
+    private static final Duration PATIENCE = Duration.ofSeconds(2);
+
+    /**
+     * What one restart cost, from the signal until a while after the replica was ready again.
+     *
+     * @param slowestMillis the longest that one operation took
+     * @param pauseMillis the longest time in which no client had an answer to a write
+     */
+    record Restart(int replica, boolean primary, double slowestMillis, double pauseMillis, double seconds) {}
+
+    private final DemoCluster cluster;
+    private final int secondsBetween;
+    private final Consumer<String> progress;
+
+    RollingRestart(DemoCluster cluster, int secondsBetween, Consumer<String> progress) {
+        this.cluster = cluster;
+        this.secondsBetween = secondsBetween;
+        this.progress = progress;
+    }
+
+    /** @throws io.pbft.cli.support.CliException when an operation failed, was lost or was executed twice, or a replica did not come back */
+    List<Restart> run(int clients, int rounds) throws InterruptedException {
+        ClusterConfig config = cluster.config();
+        config.replicas().forEach(replica -> cluster.start(replica.id()));
+        config.replicas().forEach(replica -> awaitReady(replica.id()));
+        List<Restart> done = new ArrayList<>();
+        Trial.run(
+                cluster,
+                clients,
+                1,
+                3 * secondsBetween,
+                load -> {
+                    for (int round = 0; round < rounds; round++) {
+                        for (ClusterConfig.ReplicaInfo replica : config.replicas()) {
+                            done.add(restart(load, replica.id()));
+                        }
+                    }
+                },
+                progress);
+        return done;
+    }
+
+    private Restart restart(DemoWorkload load, int id) throws InterruptedException {
+        boolean primary = ReplicaRow.ask(cluster.folder(), id).answer().role().equals("primary");
+        load.latencyMicros().reset();
+        load.pauses().reset();
+        long begun = System.nanoTime();
+        ReplicaProcess.stopAll(List.of(cluster.process(id)), PATIENCE.multipliedBy(10));
+        cluster.start(id);
+        awaitReady(id);
+        double seconds = (System.nanoTime() - begun) / 1e9;
+        TimeUnit.SECONDS.sleep(secondsBetween);
+        Trial.requireSound(load);
+        Restart done = new Restart(
+                id,
+                primary,
+                load.latencyMicros().getMaxValue() / 1e3,
+                load.pauses().longestMillis(),
+                seconds);
+        progress.accept(String.format(
+                Locale.ROOT,
+                "replica %d, %s: ready after %.1f s; the slowest operation took %.0f ms; no answer for %.0f ms",
+                id,
+                primary ? "the primary" : "a backup",
+                done.seconds(),
+                done.slowestMillis(),
+                done.pauseMillis()));
+        return done;
+    }
+
+    private void awaitReady(int id) {
+        Trial.await("replica " + id + " to be ready", () -> isReady(id), () -> String.join("; ", cluster.lastLines()));
+    }
+
+    private boolean isReady(int id) {
+        try {
+            int port = AdminEndpoint.locate(
+                            ReplicaFolder.of(cluster.folder().path(), id).admin())
+                    .port();
+            return Loopback.isWell(port, "/health/ready", PATIENCE);
+        } catch (IOException e) {
+            // It has not come that far.
+            return false;
+        }
+    }
+
+    static double slowestMillis(List<Restart> restarts) {
+        return restarts.stream().mapToDouble(Restart::slowestMillis).max().orElse(0);
+    }
+
+    static ObjectNode document(List<Restart> restarts) {
+        ObjectNode document = Json.object();
+        document.put("slowestMillis", slowestMillis(restarts));
+        ArrayNode rows = document.putArray("restarts");
+        for (Restart restart : restarts) {
+            rows.addObject()
+                    .put("replica", restart.replica())
+                    .put("primary", restart.primary())
+                    .put("slowestMillis", restart.slowestMillis())
+                    .put("pauseMillis", restart.pauseMillis())
+                    .put("seconds", restart.seconds());
+        }
+        return document;
+    }
+}

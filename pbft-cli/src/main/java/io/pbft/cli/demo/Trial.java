@@ -1,0 +1,81 @@
+package io.pbft.cli.demo;
+
+import io.pbft.cli.support.CliException;
+import io.pbft.client.ClientConfig;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+
+/** A cluster that something happens to while it serves: its load, and what is asked of its answers. */
+final class Trial {
+    private static final Duration OPERATION_DEADLINE = Duration.ofSeconds(60);
+    private static final long POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
+    private static final long STEP_SECONDS_MAX = 120;
+
+    /** What happens meanwhile. */
+    interface Events {
+        void happen(DemoWorkload load) throws InterruptedException;
+    }
+
+    private Trial() {}
+
+    /**
+     * Puts the cluster under load, warms it up for {@code warmUpSeconds}, and lets {@code events} happen.
+     *
+     * @throws CliException when an operation failed, was lost or was executed twice
+     */
+    static void run(
+            DemoCluster cluster,
+            int clients,
+            int workersPerClient,
+            int warmUpSeconds,
+            Events events,
+            Consumer<String> progress)
+            throws InterruptedException {
+        List<ClientConfig> identities = new ArrayList<>();
+        for (int i = 0; i < clients; i++) {
+            identities.add(ClientConfig.of(
+                            cluster.config(), i, cluster.folder().client(i).resolve("key.pem"))
+                    .withDeadline(OPERATION_DEADLINE));
+        }
+        try (DemoWorkload load = new DemoWorkload(identities, workersPerClient)) {
+            load.start();
+            progress.accept(clients * workersPerClient + " operations outstanding; warming up");
+            TimeUnit.SECONDS.sleep(warmUpSeconds);
+            events.happen(load);
+            load.stop();
+            requireSound(load);
+            require(load.checkCounter().stream().toList());
+            require(load.checkState().stream().toList());
+            progress.accept(load.answered() + " operations, each executed once");
+        }
+    }
+
+    /** @throws CliException when an operation was not answered, or not as it should be */
+    static void requireSound(DemoWorkload load) {
+        require(load.unanswered());
+        require(load.mistakes());
+    }
+
+    private static void require(List<String> problems) {
+        if (!problems.isEmpty()) {
+            throw CliException.failed(String.join("; ", problems));
+        }
+    }
+
+    /** @param standings where the replicas stand, for the message of who waited in vain */
+    static void await(String what, BooleanSupplier condition, Supplier<String> standings) {
+        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(STEP_SECONDS_MAX);
+        while (!condition.getAsBoolean()) {
+            if (System.nanoTime() - deadline > 0) {
+                throw CliException.unreachable("timed out waiting for " + what + ": " + standings.get());
+            }
+            LockSupport.parkNanos(POLL_NANOS);
+        }
+    }
+}

@@ -1,0 +1,217 @@
+package io.pbft.cli.diagnose;
+
+import com.fasterxml.jackson.databind.node.ArrayNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.pbft.checkpoint.StorageFailure;
+import io.pbft.cli.cluster.ClusterDirOption;
+import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.cli.cluster.ClusterSight;
+import io.pbft.cli.support.Exit;
+import io.pbft.cli.support.Json;
+import io.pbft.crypto.KeyFiles;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.ConfigException;
+import io.pbft.replica.server.ReplicaFolder;
+import io.pbft.replica.server.disk.FolderInspection;
+import io.pbft.replica.server.doctor.ClusterPicture;
+import io.pbft.replica.server.doctor.Diagnosis;
+import io.pbft.replica.server.doctor.Finding;
+import io.pbft.replica.server.status.ProbeResult;
+import java.io.IOException;
+import java.io.PrintWriter;
+import java.nio.file.Files;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.Callable;
+import java.util.stream.Collectors;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Spec;
+
+/** {@code pbft doctor}. */
+@Command(
+        name = "doctor",
+        description = {
+            "Says what blocks the cluster's progress or soon will, how it knows, and what to do.",
+            "Exit code 0: nothing is wrong; 1: something is; 3: no replica answers."
+        },
+        footer = {
+            "Examples:",
+            "  pbft doctor --dir D",
+            "  pbft doctor --dir D --json",
+            "",
+            "It asks all replicas over the network, with a key in D, and changes nothing in the cluster. It checks the"
+                    + " folders of stopped replicas that are on this machine."
+        })
+public final class DoctorCommand implements Callable<Integer> {
+    @Spec
+    private CommandSpec spec;
+
+    @Mixin
+    private ClusterDirOption dir;
+
+    @Option(names = "--json", description = "Print one JSON document.")
+    private boolean json;
+
+    @Override
+    public Integer call() {
+        ClusterFolder folder = dir.folder();
+        ClusterConfig cluster = folder.read();
+        ClusterPicture picture = look(folder, cluster);
+        long era = cluster.era().number();
+        if (picture.replicas().stream().anyMatch(seen -> seen.isOfLaterEra(era))) {
+            cluster = ClusterSight.follow(folder, cluster);
+            picture = ClusterSight.of(folder, cluster);
+        }
+        List<Finding> findings = new ArrayList<>(picture.findings());
+        List<Integer> amnesiac = new ArrayList<>();
+        for (ProbeResult seen : picture.replicas()) {
+            if (seen.news() == null && !seen.silent()) {
+                Diagnosis.room(seen.id(), freeBytes(ReplicaFolder.of(folder.path(), seen.id())))
+                        .ifPresent(findings::add);
+                findings.addAll(folderOf(folder, cluster, seen.id(), amnesiac));
+            }
+        }
+        if (!amnesiac.isEmpty()) {
+            findings.add(promisesLost(folder, cluster, amnesiac));
+        }
+        PrintWriter out = spec.commandLine().getOut();
+        if (json) {
+            Json.print(out, document(picture, findings));
+        } else {
+            print(out, folder, picture, findings);
+        }
+        out.flush();
+        if (picture.replicas().stream().allMatch(seen -> seen.news() == null)) {
+            return Exit.UNREACHABLE;
+        }
+        return findings.isEmpty() ? Exit.OK : Exit.DOES_NOT_HOLD;
+    }
+
+    private static ClusterPicture look(ClusterFolder folder, ClusterConfig cluster) {
+        return ClusterSight.look(folder, cluster)
+                .or(() -> stoppedHere(folder, cluster))
+                .orElseThrow(() -> ClusterSight.nobodyAsks(folder));
+    }
+
+    /** On the machine of a replica that does not run nobody can ask the others, and that one is what matters there. */
+    private static Optional<ClusterPicture> stoppedHere(ClusterFolder folder, ClusterConfig cluster) {
+        List<ProbeResult> here = cluster.replicas().stream()
+                .filter(replica -> Files.isDirectory(
+                        ReplicaFolder.of(folder.path(), replica.id()).path()))
+                .map(replica -> ProbeResult.none(replica.id(), replica.address(), "it does not run"))
+                .toList();
+        List<Finding> findings = here.stream()
+                .map(seen -> new Finding(
+                        false,
+                        Finding.Kind.REPLICA_UNREACHABLE.about(seen.id()),
+                        "It does not run on this machine.",
+                        "Look at the last lines of its log; start it with: pbft replica --dir D --id " + seen.id()))
+                .toList();
+        String headline =
+                "It is unknown whether the cluster serves: there is no client's key here to ask the others with.";
+        return here.isEmpty() ? Optional.empty() : Optional.of(new ClusterPicture(-1, headline, findings, here));
+    }
+
+    /** One that forgot what it had promised learns it from the others. Of more than f nobody can tell any more. */
+    private static Finding promisesLost(ClusterFolder folder, ClusterConfig cluster, List<Integer> replicas) {
+        if (replicas.size() > cluster.quorum().faulty()) {
+            return new Finding(
+                    true,
+                    Finding.Kind.TOO_MANY_JOURNALS_LOST.about(),
+                    "The journals of replicas " + replicas + " are gone or damaged, and the cluster bears "
+                            + cluster.quorum().faulty() + ".",
+                    "Start none of them with --rejoin: what was answered could be undone. Put their journals back if"
+                            + " you have the folders; otherwise make a new cluster from a backup: pbft restore");
+        }
+        return new Finding(
+                false,
+                Finding.Kind.JOURNAL_LOST.about(replicas),
+                "Their journals are gone or damaged.",
+                "While all others work, start them once, one after the other: "
+                        + replicas.stream()
+                                .map(id -> "pbft replica --dir " + folder.path() + " --id " + id + " --rejoin")
+                                .collect(Collectors.joining("; ")));
+    }
+
+    private static long freeBytes(ReplicaFolder own) {
+        try {
+            return Files.getFileStore(own.path()).getUsableSpace();
+        } catch (IOException e) {
+            // It is on another machine, or not to be read here.
+            return -1;
+        }
+    }
+
+    /**
+     * Why a replica of this machine may not start.
+     *
+     * @param amnesiac takes it up where its promises are lost
+     */
+    private static List<Finding> folderOf(ClusterFolder folder, ClusterConfig cluster, int id, List<Integer> amnesiac) {
+        ReplicaFolder own = ReplicaFolder.of(folder.path(), id);
+        if (!Files.isDirectory(own.path())) {
+            return List.of();
+        }
+        try {
+            FolderInspection.requireKey(cluster, id, own);
+            FolderInspection found = FolderInspection.of(cluster, id, own);
+            if (found.damages().isEmpty()) {
+                return List.of();
+            }
+            if (found.promisesLost()) {
+                amnesiac.add(id);
+            }
+            return List.of(new Finding(
+                    false,
+                    Finding.Kind.DATA_CORRUPT.about(id),
+                    String.join("; ", found.damages()) + ".",
+                    found.promisesLost()
+                            ? "Check the disk's health; what to do about its promises is said below."
+                            : "Start it as usual: it gets what is damaged from the others."));
+        } catch (StorageFailure | ConfigException | KeyFiles.KeyFileException e) {
+            if (String.valueOf(e.getMessage()).contains("in use")) {
+                // Its process lives: what is wrong with it was said.
+                return List.of();
+            }
+            return List.of(new Finding(
+                    false,
+                    Finding.Kind.DATA_DIRECTORY_UNUSABLE.about(id),
+                    e.getMessage() + ".",
+                    "Correct what it names, then try again."));
+        }
+    }
+
+    private static ObjectNode document(ClusterPicture picture, List<Finding> findings) {
+        ObjectNode document = Json.object();
+        document.put("ok", findings.isEmpty());
+        document.put("headline", picture.headline());
+        ArrayNode list = document.putArray("findings");
+        for (Finding finding : findings) {
+            list.addObject()
+                    .put("code", finding.code())
+                    .put("blocks", finding.blocks())
+                    .put("what", finding.what())
+                    .put("how", finding.how())
+                    .put("todo", finding.todo());
+        }
+        return document;
+    }
+
+    private static void print(PrintWriter out, ClusterFolder folder, ClusterPicture picture, List<Finding> findings) {
+        out.println(picture.headline());
+        for (Finding finding : findings) {
+            out.println();
+            out.println(
+                    (finding.blocks() ? "BLOCKED  " : "ATTENTION  ") + finding.what() + " [" + finding.code() + "]");
+            out.println("  known from " + finding.how());
+            out.println("  to do      " + finding.todo().replace("--dir D", "--dir " + folder.path()));
+        }
+        if (findings.isEmpty()) {
+            out.println("Nothing is wrong.");
+        }
+    }
+}

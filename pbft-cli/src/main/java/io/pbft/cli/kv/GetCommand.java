@@ -1,0 +1,93 @@
+package io.pbft.cli.kv;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.pbft.cli.support.CliException;
+import io.pbft.cli.support.Exit;
+import io.pbft.cli.support.ReadOption;
+import io.pbft.cli.text.Screen;
+import io.pbft.client.ReadMode;
+import io.pbft.crypto.Bytes;
+import io.pbft.protocol.kv.KvOperation;
+import io.pbft.protocol.kv.KvResult;
+import java.io.IOException;
+import java.io.PrintWriter;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Optional;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** {@code pbft get}. */
+@Command(
+        name = "get",
+        description = {"Prints the value of a key and a newline.", "Exits with 1 if there is none."},
+        footer = {
+            "Examples:",
+            "  pbft get --dir D greeting",
+            "  pbft get --dir D greeting --read ordered --receipt get.receipt --json",
+            "  pbft get --dir D picture --file picture.png",
+            "",
+            "On a terminal, control characters in a value are shown escaped."
+        })
+public final class GetCommand extends KvCommand {
+    @Mixin
+    private ReadOption read;
+
+    @Parameters(index = "0", paramLabel = "KEY", description = "Up to 4096 bytes.")
+    private String key;
+
+    @Option(
+            names = "--file",
+            paramLabel = "FILE",
+            description = "Write the value to FILE, byte for byte, instead of printing it.")
+    private Optional<Path> file = Optional.empty();
+
+    @Override
+    KvOperation operation() {
+        file.ifPresent(path -> requireWritable("--file", path));
+        return new KvOperation.Get(data().read("KEY", key));
+    }
+
+    @Override
+    ReadMode mode(boolean withReceipt) {
+        return read.mode(withReceipt);
+    }
+
+    @Override
+    int show(KvResult result, PrintWriter out, ObjectNode document) {
+        if (!(result instanceof KvResult.Value found)) {
+            throw unexpected(result);
+        }
+        Bytes name = data().read("KEY", key);
+        data().put(document, "key", name);
+        document.put("found", found.value().isPresent());
+        if (found.value().isEmpty()) {
+            document.putNull("value");
+            spec().commandLine().getErr().println("pbft: there is no key " + data().show(name));
+            return Exit.DOES_NOT_HOLD;
+        }
+        Bytes value = found.value().get();
+        if (file.isPresent()) {
+            write(file.get(), value);
+            document.put("file", file.get().toString());
+            return Exit.OK;
+        }
+        data().put(document, "value", value);
+        String words = data().encoding().write(value);
+        out.println(Screen.isTerminal() ? Screen.text(words) : words);
+        return Exit.OK;
+    }
+
+    private static void write(Path file, Bytes value) {
+        try {
+            Files.write(file, value.toByteArray());
+        } catch (IOException e) {
+            throw CliException.usage(
+                    "--file: the value cannot be written to " + file + ": " + e
+                            + "; the folder must be writable and its disk must have room",
+                    e);
+        }
+    }
+}

@@ -1,0 +1,89 @@
+package io.pbft.cli.kv;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.pbft.cli.support.Exit;
+import io.pbft.crypto.Bytes;
+import io.pbft.protocol.kv.KvOperation;
+import io.pbft.protocol.kv.KvResult;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.PrintWriter;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.ParameterException;
+import picocli.CommandLine.Parameters;
+
+/** {@code pbft put}. */
+@Command(
+        name = "put",
+        description = "Sets a key to a value.",
+        footer = {
+            "Examples:",
+            "  pbft put --dir D greeting 'hello world'",
+            "  pbft put --dir D greeting hello --receipt put.receipt",
+            "  pbft put --dir D picture --file picture.png",
+            "  date | pbft put --dir D now -",
+            "  pbft put --dir D --encoding hex 00ff 0d0a",
+            "  pbft put --dir D -- --key-with-dashes value"
+        })
+public final class PutCommand extends KvCommand {
+    @Parameters(index = "0", paramLabel = "KEY", description = "Up to 4096 bytes.")
+    private String key;
+
+    @Parameters(
+            index = "1",
+            arity = "0..1",
+            paramLabel = "VALUE",
+            description = "Up to 253952 bytes, may be empty; -: the bytes of standard input.")
+    private @Nullable String value;
+
+    @Option(names = "--file", paramLabel = "FILE", description = "Take the value from FILE, byte for byte.")
+    private Optional<Path> file = Optional.empty();
+
+    @Override
+    KvOperation operation() {
+        if (value == null && file.isEmpty()) {
+            throw new ParameterException(
+                    spec().commandLine(),
+                    "Missing required parameter: 'VALUE'; give it, or --file FILE, or - for input");
+        }
+        if (value != null && file.isPresent()) {
+            throw new ParameterException(
+                    spec().commandLine(), "expected VALUE or --file, found both; nothing was sent");
+        }
+        Bytes name = data().read("KEY", key);
+        return new KvOperation.Put(name, value());
+    }
+
+    private Bytes value() {
+        if (value != null && !value.equals("-")) {
+            return data().read("VALUE", value);
+        }
+        try (InputStream in = file.isPresent() ? Files.newInputStream(file.get()) : System.in) {
+            // One byte more than fits tells that it does not.
+            Bytes content = Bytes.wrap(in.readNBytes(KvOperation.VALUE_BYTES_MAX + 1));
+            if (content.size() > KvOperation.VALUE_BYTES_MAX) {
+                throw new IllegalArgumentException(file.map(Path::toString).orElse("standard input")
+                        + ": value of more than " + KvOperation.VALUE_BYTES_MAX + " bytes: expected at most as many");
+            }
+            return content;
+        } catch (IOException e) {
+            throw new IllegalArgumentException(
+                    file.map(path -> "--file: " + path).orElse("standard input") + " cannot be read: " + e, e);
+        }
+    }
+
+    @Override
+    int show(KvResult result, PrintWriter out, ObjectNode document) {
+        if (!(result instanceof KvResult.Done)) {
+            throw unexpected(result);
+        }
+        data().put(document, "key", data().read("KEY", key));
+        out.println("ok");
+        return Exit.OK;
+    }
+}

@@ -1,0 +1,113 @@
+package io.pbft.cli.kv;
+
+import com.fasterxml.jackson.databind.node.ArrayNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.pbft.cli.support.Exit;
+import io.pbft.cli.support.ReadOption;
+import io.pbft.cli.text.Encoding;
+import io.pbft.cli.text.Screen;
+import io.pbft.client.ReadMode;
+import io.pbft.crypto.Bytes;
+import io.pbft.protocol.kv.KvOperation;
+import io.pbft.protocol.kv.KvResult;
+import java.io.PrintWriter;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.ParameterException;
+import picocli.CommandLine.Parameters;
+
+/** {@code pbft scan}. */
+@Command(
+        name = "scan",
+        description = "Prints the keys that begin with a prefix, with their values.",
+        footer = {
+            "Examples:",
+            "  pbft scan --dir D",
+            "  pbft scan --dir D user/ --limit 100",
+            "  pbft scan --dir D user/ --limit 100 --after user/zoe",
+            "",
+            "One scan sees one state. If there are more keys, standard error says so.",
+            "Control characters and bytes that are not text are shown as \\n, \\t, \\x00;",
+            "--encoding and --json show every byte."
+        })
+public final class ScanCommand extends KvCommand {
+    @Mixin
+    private ReadOption read;
+
+    @Parameters(
+            index = "0",
+            paramLabel = "PREFIX",
+            arity = "0..1",
+            defaultValue = "",
+            description = "Text; every key by default.")
+    private String prefix;
+
+    @Option(
+            names = "--limit",
+            paramLabel = "N",
+            defaultValue = "1000",
+            description = "Keys at most, up to 1000 (${DEFAULT-VALUE}).")
+    private int limit;
+
+    @Option(names = "--after", paramLabel = "KEY", description = "Only keys that sort after this one.")
+    private @Nullable String after;
+
+    @Option(names = "--after-hex", paramLabel = "HEX", description = "The same, for any key: in hexadecimal.")
+    private @Nullable String afterHex;
+
+    @Override
+    KvOperation.Scan operation() {
+        if (after != null && afterHex != null) {
+            throw new ParameterException(spec().commandLine(), "expected --after or --after-hex, found both");
+        }
+        Optional<Bytes> last = afterHex == null
+                ? Optional.ofNullable(after).map(word -> data().read("--after", word))
+                : Optional.of(Encoding.HEX.read(afterHex));
+        return new KvOperation.Scan(data().read("PREFIX", prefix), last, limit);
+    }
+
+    @Override
+    ReadMode mode(boolean withReceipt) {
+        return read.mode(withReceipt);
+    }
+
+    @Override
+    int show(KvResult result, PrintWriter out, ObjectNode document) {
+        if (!(result instanceof KvResult.Entries found)) {
+            throw unexpected(result);
+        }
+        ArrayNode entries = document.putArray("entries");
+        for (KvResult.Entry entry : found.entries()) {
+            ObjectNode row = entries.addObject();
+            data().put(row, "key", entry.key());
+            data().put(row, "value", entry.value());
+            out.println(line(entry.key()) + "\t" + line(entry.value()));
+        }
+        document.put("more", found.more());
+        if (found.more() && !found.entries().isEmpty()) {
+            Bytes last = found.entries().get(found.entries().size() - 1).key();
+            spec().commandLine().getErr().println("pbft: there are more; go on with " + optionFor(last));
+        }
+        if (found.entries().isEmpty() && !found.more()) {
+            KvOperation.Scan asked = operation();
+            String behind =
+                    asked.after().map(key -> " behind " + data().show(key)).orElse("");
+            spec().commandLine().getErr().println(noKeys(asked.prefix(), data()::show) + behind);
+        }
+        return Exit.OK;
+    }
+
+    private String line(Bytes bytes) {
+        return Screen.line(data().encoding().write(bytes));
+    }
+
+    /** The option that goes on behind {@code last}, as a shell takes it. */
+    private String optionFor(Bytes last) {
+        String words = data().encoding().write(last);
+        boolean plain = !words.startsWith("-") && words.equals(Screen.line(words));
+        return plain ? "--after '" + words.replace("'", "'\\''") + "'" : "--after-hex " + last.toHex();
+    }
+}

@@ -1,0 +1,226 @@
+package io.pbft.cli.kv;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.pbft.cli.support.CliException;
+import io.pbft.cli.support.EndSignal;
+import io.pbft.cli.support.Exit;
+import io.pbft.cli.support.Json;
+import io.pbft.cli.text.Screen;
+import io.pbft.client.EventsEndedException;
+import io.pbft.client.Follower;
+import io.pbft.client.PbftClient;
+import io.pbft.client.PbftException;
+import io.pbft.client.kv.KvClient;
+import io.pbft.crypto.Bytes;
+import io.pbft.protocol.Place;
+import io.pbft.protocol.kv.KvEvent;
+import java.io.PrintWriter;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.function.Supplier;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Spec;
+
+/** {@code pbft watch}. */
+@Command(
+        name = "watch",
+        description = {
+            "Prints what happens to the keys that begin with a prefix, as it happens, until it is stopped.",
+            "Each change comes once, in order, and only if enough replicas agree on it: its place, what was done,"
+                    + " the key and the value, with tabs between them."
+        },
+        footer = {
+            "Examples:",
+            "  pbft watch --dir D",
+            "  pbft watch --dir D user/ --after 17.0     begins behind that change",
+            "  pbft watch --dir D --after 0 --limit 10   the first ten changes",
+            "",
+            "To go on later, give --after the place in front of the last line that you dealt with: nothing is"
+                    + " missed, and nothing comes twice.",
+            "The command exits with 1 if those changes are no longer retained, if the place is from before a restore,"
+                    + " or if the client is revoked."
+        })
+public final class WatchCommand implements Callable<Integer> {
+    @Spec
+    private CommandSpec spec;
+
+    @Mixin
+    private ClientOptions options;
+
+    @Mixin
+    private DataOptions data;
+
+    @Parameters(
+            index = "0",
+            paramLabel = "PREFIX",
+            arity = "0..1",
+            defaultValue = "",
+            description = "Text; every key by default.")
+    private String prefix;
+
+    @Option(
+            names = "--after",
+            paramLabel = "PLACE",
+            defaultValue = "now",
+            description = "Only changes behind this place; 0 for all that are kept (${DEFAULT-VALUE}).")
+    private String after;
+
+    @Option(names = "--limit", paramLabel = "N", description = "End after so many changes.")
+    private Optional<Long> limit = Optional.empty();
+
+    @Override
+    public Integer call() throws Exception {
+        if (options.receipt().isPresent()) {
+            throw CliException.usage(
+                    "--receipt: a change that is watched has none; that of the command that made it has");
+        }
+        if (limit.orElse(1L) < 1) {
+            throw CliException.usage("--limit: expected a number from 1 on, found " + limit.get());
+        }
+        Bytes watched = usage("", () -> data.read("PREFIX", prefix));
+        Place from = usage("--after: ", () -> Place.parse(after));
+        CompletableFuture<Integer> end = new CompletableFuture<>();
+        return EndSignal.during(() -> watch(watched, from, end), () -> end.complete(Exit.OK));
+    }
+
+    private static <T> T usage(String option, Supplier<T> reading) {
+        try {
+            return reading.get();
+        } catch (IllegalArgumentException e) {
+            throw CliException.usage(option + e.getMessage(), e);
+        }
+    }
+
+    private int watch(Bytes watched, Place from, CompletableFuture<Integer> end) throws InterruptedException {
+        try (PbftClient client = PbftClient.connect(options.config())) {
+            Printer printer = new Printer(new KvClient(client), watched, from, end);
+            printer.follow(from);
+            CompletableFuture<Place> begun = printer.begun;
+            CompletableFuture.anyOf(begun, end).get(options.timeout().toMillis(), TimeUnit.MILLISECONDS);
+            if (!end.isDone()) {
+                String keys = watched.isEmpty() ? "" : " keys that begin with " + data.show(watched);
+                spec.commandLine()
+                        .getErr()
+                        .println("pbft: watching" + keys + ", behind " + begun.join() + "; Ctrl-C ends it");
+            }
+            return end.get();
+        } catch (TimeoutException e) {
+            throw CliException.unreachable(
+                    "no answer that enough replicas agree on within "
+                            + options.timeout().toMillis() / 1000.0 + " s. See: pbft status --dir "
+                            + options.directory(),
+                    e);
+        } catch (ExecutionException e) {
+            throw failure(e, from);
+        }
+    }
+
+    private static RuntimeException failure(ExecutionException e, Place from) {
+        if (e.getCause() instanceof EventsEndedException ended) {
+            return switch (ended.reason()) {
+                case GONE -> CliException.failed(gone(ended, from));
+                case NOT_KEPT -> CliException.usage(String.valueOf(ended.getMessage()));
+                case NOT_ALLOWED -> CliException.failed(String.valueOf(ended.getMessage()));
+            };
+        }
+        return e.getCause() instanceof RuntimeException why ? why : new IllegalStateException("the watch failed", e);
+    }
+
+    private static String gone(EventsEndedException ended, Place from) {
+        boolean aheadOfCluster = !from.equals(Place.NOW) && ended.place().compareTo(from) < 0;
+        if (aheadOfCluster) {
+            return String.valueOf(ended.getMessage());
+        }
+        return "Cannot continue the watch: changes up to " + ended.place() + " are no longer retained, or the cluster"
+                + " was restored from a backup. Read the current keys with pbft scan, then continue with --after "
+                + ended.place();
+    }
+
+    private final class Printer implements Follower<KvEvent> {
+        private final PrintWriter out = spec.commandLine().getOut();
+        private final CompletableFuture<Integer> end;
+        private final KvClient client;
+        private final Bytes watched;
+
+        /** Whether the watch starts at the oldest retained change, wherever that is. */
+        private final boolean fromOldest;
+
+        private final CompletableFuture<Place> begun = new CompletableFuture<>();
+        private long printed;
+
+        Printer(KvClient client, Bytes watched, Place from, CompletableFuture<Integer> end) {
+            this.client = client;
+            this.watched = watched;
+            this.fromOldest = from.equals(Place.START);
+            this.end = end;
+        }
+
+        void follow(Place from) {
+            // If the subscription fails, onEnd reports the cause.
+            var unused = client.watch(watched, from, this).sync().thenAccept(begun::complete);
+        }
+
+        @Override
+        public void onEvents(List<KvEvent> events) {
+            for (KvEvent event : events) {
+                if (end.isDone()) {
+                    return;
+                }
+                print(event);
+                printed++;
+                if (limit.isPresent() && printed == limit.get()) {
+                    out.flush();
+                    end.complete(Exit.OK);
+                }
+            }
+            // This also flushes. Main turns the error into an exit code, unless the reader merely closed the pipe.
+            if (out.checkError()) {
+                end.complete(Exit.OK);
+            }
+        }
+
+        private void print(KvEvent event) {
+            Optional<Bytes> value = event.value();
+            if (!options.json()) {
+                String done = value.isPresent() ? "put" : "delete";
+                String last = value.map(bytes -> "\t" + line(bytes)).orElse("");
+                out.println(event.place() + "\t" + done + "\t" + line(event.key()) + last);
+                return;
+            }
+            ObjectNode document = Json.object();
+            document.put("place", event.place().toString());
+            document.put("timeMillis", event.timeMillis());
+            document.put("client", event.client());
+            data.put(document, "key", event.key());
+            document.put("deleted", value.isEmpty());
+            value.ifPresent(bytes -> data.put(document, "value", bytes));
+            Json.print(out, document);
+        }
+
+        @Override
+        public void onEnd(PbftException why) {
+            if (fromOldest
+                    && printed == 0
+                    && !begun.isDone()
+                    && why instanceof EventsEndedException ended
+                    && ended.reason() == EventsEndedException.Reason.GONE) {
+                follow(ended.place());
+            } else {
+                end.completeExceptionally(why);
+            }
+        }
+    }
+
+    private String line(Bytes bytes) {
+        return Screen.line(data.encoding().write(bytes));
+    }
+}

@@ -1,0 +1,188 @@
+package io.pbft.cli.probe;
+
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Ed25519;
+import io.pbft.crypto.PublicKey;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.NodeId;
+import io.pbft.protocol.proof.EraProofChain;
+import io.pbft.protocol.wire.MalformedMessage;
+import io.pbft.replica.server.status.Inquiry;
+import io.pbft.replica.server.status.ProbeResult;
+import io.pbft.transport.FrameHandler;
+import io.pbft.transport.Inbound;
+import io.pbft.transport.Incident;
+import io.pbft.transport.Lane;
+import io.pbft.transport.Transport;
+import io.pbft.transport.TransportConfig;
+import io.pbft.transport.TransportStats;
+import io.pbft.transport.TransportThreads;
+import java.io.IOException;
+import java.net.ConnectException;
+import java.net.InetSocketAddress;
+import java.net.Socket;
+import java.net.SocketTimeoutException;
+import java.net.UnknownHostException;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ArrayBlockingQueue;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+
+/** One question to one replica, over a connection of its own: what goes wrong with that is this replica's. Thread-safe. */
+final class ReplicaQuestion implements FrameHandler, AutoCloseable {
+    private static final int CONNECT_MILLIS = 1_000;
+
+    /** Whoever answers does so within this. Of the others some can be told to be down without more waiting. */
+    private static final long USUAL_NANOS = TimeUnit.SECONDS.toNanos(1);
+
+    /** Nothing changes about these within a moment. */
+    private static final Set<String> FINAL = Set.of(ProbeResult.NOBODY_LISTENS, ProbeResult.NO_SUCH_HOST);
+
+    private final ClusterConfig.ReplicaInfo replica;
+    private final Transport transport;
+    private final CompletableFuture<ProbeResult> answer = new CompletableFuture<>();
+
+    /** The answer that was not read yet. Whoever sends more than it was asked for is not heard. */
+    private final BlockingQueue<EraProofChain.Answer> chain = new ArrayBlockingQueue<>(1);
+
+    private final ClusterConfig known;
+    private volatile boolean connected;
+    private volatile long askedNanos;
+
+    ReplicaQuestion(ClusterConfig cluster, ClientKey client, int id, TransportThreads threads) {
+        this.replica = cluster.replica(id).orElseThrow();
+        this.known = cluster;
+        NodeId self = NodeId.client(client.id());
+        NodeId peer = NodeId.replica(id);
+        Map<NodeId, PublicKey> keys = Map.of(self, cluster.key(self), peer, replica.publicKey());
+        Map<NodeId, InetSocketAddress> address =
+                Map.of(peer, InetSocketAddress.createUnresolved(replica.host(), replica.port()));
+        this.transport = new Transport(TransportConfig.client(self, client.privateKey(), address, keys), this, threads);
+    }
+
+    void ask() {
+        transport.start();
+    }
+
+    /** The answer, or why there is none by {@code deadlineNanos}. */
+    ProbeResult await(long deadlineNanos) {
+        try {
+            long left = deadlineNanos - System.nanoTime();
+            return answer.get(Math.max(1, Math.min(left, USUAL_NANOS)), TimeUnit.NANOSECONDS);
+        } catch (TimeoutException e) {
+            String problem = connected ? "" : problem();
+            if (System.nanoTime() < deadlineNanos && !FINAL.contains(problem)) {
+                return await(deadlineNanos);
+            }
+            return connected
+                    ? ProbeResult.silent(replica.id(), replica.address())
+                    : ProbeResult.none(replica.id(), replica.address(), problem);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            return ProbeResult.none(replica.id(), replica.address(), "interrupted");
+        } catch (ExecutionException e) {
+            throw new IllegalStateException("nothing fails this future", e);
+        }
+    }
+
+    /** The cluster as far as this replica proves by {@code deadlineNanos} that it has changed, one answer after the other. */
+    ClusterConfig follow(long deadlineNanos) {
+        ProbeResult seen = await(deadlineNanos);
+        ClusterConfig newest = known;
+        ClusterConfig from = known;
+        boolean more = seen.isOfLaterEra(known.era().number());
+        while (more) {
+            EraProofChain.Reached reached = EraProofChain.follow(from, nextAnswer(deadlineNanos), new Ed25519());
+            if (reached.proven().era().number() > newest.era().number()) {
+                newest = reached.proven();
+            }
+            more = reached.isBehind(from) && seen.isOfLaterEra(newest.era().number());
+            from = reached.next();
+            if (more) {
+                transport.send(NodeId.replica(replica.id()), Lane.BULK, EraProofChain.question(from));
+            }
+        }
+        return newest;
+    }
+
+    private EraProofChain.Answer nextAnswer(long deadlineNanos) {
+        try {
+            long left = deadlineNanos - System.nanoTime();
+            EraProofChain.Answer next = left <= 0 ? null : chain.poll(left, TimeUnit.NANOSECONDS);
+            return next == null ? EraProofChain.Answer.NONE : next;
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            return EraProofChain.Answer.NONE;
+        }
+    }
+
+    @Override
+    public void onPeer(NodeId peer, boolean up) {
+        if (up) {
+            connected = true;
+            askedNanos = System.nanoTime();
+            transport.send(peer, Lane.BULK, Inquiry.question(askedNanos));
+        }
+    }
+
+    @Override
+    public void onFrame(Inbound from, Bytes frame) {
+        long now = System.nanoTime();
+        if (EraProofChain.isAnswer(frame)) {
+            try {
+                chain.offer(EraProofChain.readAnswer(frame));
+            } catch (MalformedMessage e) {
+                chain.offer(EraProofChain.Answer.NONE);
+            }
+            return;
+        }
+        Inquiry.readAnswer(frame).filter(read -> read.nonce() == askedNanos).ifPresent(read -> {
+            long roundTrip = TimeUnit.NANOSECONDS.toMillis(now - askedNanos);
+            long ahead = read.news().timeMillis() - (System.currentTimeMillis() - roundTrip / 2);
+            ProbeResult seen = ProbeResult.of(replica.id(), replica.address(), read.news(), ahead, roundTrip);
+            if (seen.isOfLaterEra(known.era().number())) {
+                transport.send(from.peer(), Lane.BULK, EraProofChain.question(known));
+            }
+            answer.complete(seen);
+        });
+    }
+
+    private String problem() {
+        TransportStats stats = transport.stats();
+        if (stats.count(Incident.REFUSED_KEY) > 0) {
+            return ProbeResult.OTHER_KEY;
+        }
+        if (stats.count(Incident.CLOSED_BEFORE_ACCEPTED) > 0) {
+            return ProbeResult.STRANGER;
+        }
+        if (stats.count(Incident.HANDSHAKE_FAILED) > 0) {
+            return ProbeResult.NO_REPLICA;
+        }
+        return dial();
+    }
+
+    /** The transport only counts; one more try says why. */
+    private String dial() {
+        try (Socket socket = new Socket()) {
+            socket.connect(new InetSocketAddress(replica.host(), replica.port()), CONNECT_MILLIS);
+            return ProbeResult.HELD_UP;
+        } catch (UnknownHostException e) {
+            return ProbeResult.NO_SUCH_HOST;
+        } catch (SocketTimeoutException e) {
+            return ProbeResult.NO_MACHINE;
+        } catch (ConnectException e) {
+            return ProbeResult.NOBODY_LISTENS;
+        } catch (IOException e) {
+            return "the connection fails: " + e.getMessage();
+        }
+    }
+
+    @Override
+    public void close() {
+        transport.close();
+    }
+}

@@ -1,0 +1,280 @@
+package io.pbft.cli.run;
+
+import io.pbft.cli.cluster.ClusterDirOption;
+import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.cli.cluster.ReplicaPack;
+import io.pbft.cli.sim.SimCommand;
+import io.pbft.cli.support.CliException;
+import io.pbft.cli.support.EndSignal;
+import io.pbft.cli.support.Exit;
+import io.pbft.cli.support.HostPort;
+import io.pbft.cli.support.Log;
+import io.pbft.crypto.NativeProvider;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.ConfigException;
+import io.pbft.replica.StateMachine;
+import io.pbft.replica.kv.KvStateMachine;
+import io.pbft.replica.server.Corruption;
+import io.pbft.replica.server.ReplicaFolder;
+import io.pbft.replica.server.ReplicaServer;
+import io.pbft.replica.server.ServerOptions;
+import io.pbft.replica.service.Services;
+import io.pbft.simulator.BehaviourSpec;
+import io.pbft.simulator.byzantine.LiveLiar;
+import io.pbft.simulator.model.Recording;
+import io.pbft.transport.TransportException;
+import io.pbft.zookeeper.tree.TreeMachine;
+import io.pbft.zookeeper.tree.TreeRequest;
+import java.io.IOException;
+import java.io.InputStream;
+import java.net.InetSocketAddress;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.ParameterException;
+import picocli.CommandLine.Spec;
+
+/** {@code pbft replica}: one replica of the key-value service, until it is told to end. */
+@Command(
+        name = "replica",
+        description = {"Runs one replica in the foreground.", "SIGTERM or Ctrl-C stops it in an orderly way."},
+        footer = {
+            "Examples:",
+            "  pbft replica --dir my-cluster --id 2",
+            "  pbft replica --dir my-cluster --id 2 --rejoin     after its disk was lost",
+            "  pbft replica --dir /var/lib/pbft --pack replica-2.pack \\",
+            "      --listen 0.0.0.0 --admin 0.0.0.0:9700",
+            "",
+            "It logs to standard error; PBFT_LOG=debug shows more, PBFT_LOG=warn less."
+        })
+public final class ReplicaCommand implements Callable<Integer> {
+    private static final Logger LOG = LoggerFactory.getLogger(ReplicaCommand.class);
+    private static final long CLOSE_SECONDS_MAX = 10;
+    private static final int SCRUB_HOURS_MAX = 8_760;
+
+    @Spec
+    private CommandSpec spec;
+
+    @Mixin
+    private ClusterDirOption dir;
+
+    @Option(names = "--id", paramLabel = "I", description = "Which replica, counted from 0; not needed with --pack.")
+    private @Nullable Integer chosenId;
+
+    @Option(
+            names = "--pack",
+            paramLabel = "FILE",
+            description = "A file from pbft pack; the first start unpacks it into directory D.")
+    private Optional<Path> pack = Optional.empty();
+
+    @Option(
+            names = "--listen",
+            paramLabel = "HOST[:PORT]",
+            description = "Listen at this address instead of the one in cluster.json.")
+    private Optional<String> listen = Optional.empty();
+
+    @Option(
+            names = "--admin",
+            paramLabel = "HOST:PORT",
+            description = "Serve /ui, /health/ready, /health/live, /metrics, /status and /cluster there too.")
+    private Optional<String> admin = Optional.empty();
+
+    @Option(
+            names = "--rejoin",
+            description = "Start after its disk or journal was lost: it learns from the others what happened, and votes"
+                    + " only where it cannot have voted before.")
+    private boolean rejoin;
+
+    @Option(
+            names = "--scrub-hours",
+            paramLabel = "H",
+            description = "Scan the whole disk for damage every H hours (24); 0: only at the start.")
+    private double scrubHours = ServerOptions.SCRUB.toHours();
+
+    @Option(
+            names = "--log-format",
+            paramLabel = "text|json",
+            description = "The form of the log; each event is one line in both (text).")
+    private Log.Format logFormat = Log.Format.TEXT;
+
+    @Option(
+            names = "--byzantine",
+            paramLabel = "BEHAVIOUR",
+            description = "For tests: it lies, in the ways of 'pbft sim' except twin; several between commas.")
+    private Optional<String> byzantine = Optional.empty();
+
+    @Option(names = "--byzantine-seed", paramLabel = "S", description = "The seed of the lies' random choices (0).")
+    private long byzantineSeed;
+
+    @Option(names = "--i-know-this-is-a-test", description = "Without this, --byzantine is refused.")
+    private boolean test;
+
+    @Option(
+            names = "--trace",
+            paramLabel = "FILE",
+            description = "Write each step of the protocol to FILE, for 'pbft trace'; appends to a file that exists.")
+    private Optional<Path> trace = Optional.empty();
+
+    @Option(
+            names = "--supervised",
+            description =
+                    "Exit with 3 instead of 2 if an address cannot be resolved or bound, so that a service manager"
+                            + " can retry such failures and stop on configuration errors.")
+    private boolean supervised;
+
+    @Option(names = "--end-with-input", hidden = true, description = "Stop at the end of standard input.")
+    private boolean endWithInput;
+
+    @Override
+    public Integer call() throws Exception {
+        NativeProvider.register();
+        HeapKeeper.start();
+        ClusterFolder folder = dir.folder();
+        // Once it is laid out, its file may be gone.
+        Integer packed = pack.filter(file -> Files.exists(file) || !folder.hasConfig())
+                .map(file -> ReplicaPack.take(file, folder))
+                .orElse(null);
+        Integer named = packed == null ? chosenId : packed;
+        if (named == null) {
+            throw new ParameterException(spec.commandLine(), "Missing required option: '--id=I'");
+        }
+        if (chosenId != null && !named.equals(chosenId)) {
+            throw CliException.usage("--id: the pack is of replica " + named + ", not " + chosenId);
+        }
+        int id = named;
+        ClusterConfig cluster = folder.read();
+        int port = cluster.replica(id)
+                .map(ClusterConfig.ReplicaInfo::port)
+                .or(() -> ReplicaFolder.of(folder.path(), id).joinsAt().map(InetSocketAddress::getPort))
+                .orElseThrow(() -> CliException.usage("--id: there is no replica " + id + " in " + folder.configFile()
+                        + "; expected " + ClusterFolder.numbers(cluster)));
+        Optional<Corruption> corruption = trace.isPresent() ? Optional.of(recording(trace.get())) : corruption();
+        CompletableFuture<Integer> end = new CompletableFuture<>();
+        CompletableFuture<Void> closed = new CompletableFuture<>();
+        ServerOptions options = ServerOptions.DEFAULT
+                .withOwnProcess(true)
+                .withRejoin(rejoin)
+                .withScrub(scrub())
+                .withOnHalt(cause -> end.complete(cause instanceof ConfigException ? Exit.USAGE : Exit.DOES_NOT_HOLD));
+        options = listen.map(text -> HostPort.parse("--listen", text, port))
+                .map(options::withListen)
+                .orElse(options);
+        options = admin.map(text -> HostPort.parse("--admin", text, 0))
+                .map(options::withAdmin)
+                .orElse(options);
+        if (byzantine.isPresent()) {
+            LOG.warn("replica {} is Byzantine on purpose: {}", id, byzantine.get());
+        }
+        if (corruption.isPresent()) {
+            options = options.withCorruption(corruption.get());
+        }
+        ServerOptions chosen = options;
+        if (endWithInput) {
+            watchInput(end, closed);
+        }
+        try {
+            return EndSignal.during(
+                    () -> {
+                        try (ReplicaServer server =
+                                ReplicaServer.start(cluster, id, folder.replica(id), services(), chosen)) {
+                            LOG.debug("replica {} has its endpoint on port {}", id, server.adminPort());
+                            return end.join();
+                        }
+                    },
+                    () -> end.complete(Exit.OK));
+        } catch (TransportException | ConfigException e) {
+            throw supervised && isListenFailure(e) ? CliException.unreachable(String.valueOf(e.getMessage()), e) : e;
+        } finally {
+            closed.complete(null);
+        }
+    }
+
+    private static boolean isListenFailure(RuntimeException e) {
+        return e instanceof TransportException
+                || (e instanceof ConfigException config && config.file().equals("--admin"));
+    }
+
+    /** The key-value service, and beside it the tree for programs that speak ZooKeeper's protocol. */
+    public static StateMachine services() {
+        return Services.of(new KvStateMachine()).with(TreeRequest.SERVICE, new TreeMachine());
+    }
+
+    public Log.Format logFormat() {
+        return logFormat;
+    }
+
+    private Duration scrub() {
+        if (!(scrubHours >= 0 && scrubHours <= SCRUB_HOURS_MAX)) {
+            throw CliException.usage("--scrub-hours: expected 0 to " + SCRUB_HOURS_MAX + ", found " + scrubHours);
+        }
+        return Duration.ofMillis(Math.round(scrubHours * Duration.ofHours(1).toMillis()));
+    }
+
+    private Corruption recording(Path file) {
+        if (byzantine.isPresent()) {
+            throw CliException.usage("--trace: a replica that lies has no trace; leave out --trace or --byzantine");
+        }
+        Path folder = file.toAbsolutePath().getParent();
+        if (Files.isDirectory(file) || folder == null || !Files.isWritable(Files.exists(file) ? file : folder)) {
+            throw CliException.usage("--trace: cannot write to " + file + "; name a file in a folder that is there");
+        }
+        return new Recording(file);
+    }
+
+    /** @throws CliException when the behaviours cannot be, or nobody said that this is a test */
+    private Optional<Corruption> corruption() {
+        if (byzantine.isEmpty()) {
+            return Optional.empty();
+        }
+        if (!test) {
+            throw CliException.usage(
+                    "--byzantine: a cluster tolerates at most f replicas that lie; if this is a test, add"
+                            + " --i-know-this-is-a-test");
+        }
+        List<BehaviourSpec> specs = SimCommand.options(
+                words -> BehaviourSpec.ofReplica("--byzantine", words.get(0)), List.of(byzantine.get()));
+        try {
+            return Optional.of(new LiveLiar(
+                    specs, byzantineSeed, () -> Runtime.getRuntime().halt(Exit.DOES_NOT_HOLD)));
+        } catch (IllegalArgumentException e) {
+            throw CliException.usage("--byzantine: " + e.getMessage(), e);
+        }
+    }
+
+    /** Whoever started this process holds the other end of its standard input and is gone when that closes. */
+    private void watchInput(CompletableFuture<Integer> end, CompletableFuture<Void> closed) {
+        Thread watch = new Thread(
+                () -> {
+                    try (InputStream in = System.in) {
+                        while (in.read() >= 0) {
+                            // Nothing is ever said there.
+                        }
+                    } catch (IOException e) {
+                        LOG.debug("standard input failed", e);
+                    }
+                    end.complete(Exit.OK);
+                    try {
+                        closed.get(CLOSE_SECONDS_MAX, TimeUnit.SECONDS);
+                    } catch (InterruptedException | ExecutionException | TimeoutException e) {
+                        Runtime.getRuntime().halt(Exit.UNREACHABLE);
+                    }
+                },
+                "parent-watch");
+        watch.setDaemon(true);
+        watch.start();
+    }
+}

@@ -1,0 +1,228 @@
+package io.pbft.cli.run;
+
+import io.pbft.cli.cluster.ClusterDirOption;
+import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.cli.cluster.InitCommand;
+import io.pbft.cli.cluster.ReplicaRow;
+import io.pbft.cli.support.CliException;
+import io.pbft.cli.support.EndSignal;
+import io.pbft.cli.support.Exit;
+import io.pbft.cli.support.Failures;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.Limits;
+import io.pbft.protocol.Quorum;
+import io.pbft.replica.server.ReplicaFolder;
+import java.io.PrintWriter;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.Callable;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Spec;
+
+/** {@code pbft up}: all replicas of a cluster on this machine, each in its own process, and their output in one. */
+@Command(
+        name = "up",
+        description = {
+            "Runs all replicas of a cluster on this machine.",
+            "It makes the cluster first if there is none.",
+            "Each is a process of its own; Ctrl-C stops all of them. It continues while a quorum is running,"
+                    + " including replicas that you restarted with 'pbft replica'."
+        },
+        footer = {
+            "Examples:",
+            "  pbft up --dir my-cluster",
+            "  pbft up --dir my-cluster --replicas 7 --clients 2 --base-port 9000",
+            "",
+            "In another terminal:",
+            "  pbft put --dir my-cluster greeting hello",
+            "  pbft status --dir my-cluster"
+        })
+public final class UpCommand implements Callable<Integer> {
+    private static final Duration STOP_PATIENCE = Duration.ofSeconds(10);
+    private static final long POLL_MILLIS = 250;
+    private static final long WATCH_MILLIS = 1_000;
+
+    @Spec
+    private CommandSpec spec;
+
+    @Mixin
+    private ClusterDirOption dir;
+
+    @Option(names = "--replicas", paramLabel = "N", description = "Of a new cluster: replicas, at least 4 (4).")
+    private @Nullable Integer replicas;
+
+    @Option(names = "--clients", paramLabel = "N", description = "Of a new cluster: clients (1).")
+    private @Nullable Integer clients;
+
+    @Option(names = "--base-port", paramLabel = "PORT", description = "Of a new cluster: the port of replica 0 (7000).")
+    private @Nullable Integer basePort;
+
+    /** What the command's thread waits for: a replica that ended, or, with none, the signal to end. */
+    private record News(@Nullable ReplicaProcess ended) {}
+
+    private final BlockingQueue<News> news = new LinkedBlockingQueue<>();
+
+    @Override
+    public Integer call() throws Exception {
+        ClusterFolder folder = dir.folder();
+        ClusterConfig cluster = cluster(folder);
+        List<ReplicaProcess> running = new ArrayList<>();
+        return EndSignal.during(
+                () -> {
+                    try {
+                        for (int replica : replicas(folder, cluster)) {
+                            running.add(start(folder, replica));
+                        }
+                        return run(folder, cluster, running);
+                    } finally {
+                        ReplicaProcess.stopAll(running, STOP_PATIENCE);
+                    }
+                },
+                () -> news.add(new News(null)));
+    }
+
+    /** The members, and those who are to join. */
+    private static List<Integer> replicas(ClusterFolder folder, ClusterConfig cluster) {
+        return IntStream.range(0, Limits.REPLICAS_MAX)
+                .filter(id -> cluster.replica(id).isPresent()
+                        || ReplicaFolder.of(folder.path(), id).joinsAt().isPresent())
+                .boxed()
+                .toList();
+    }
+
+    private ClusterConfig cluster(ClusterFolder folder) {
+        if (!folder.hasConfig()) {
+            int count = replicas == null ? 4 : replicas;
+            ClusterConfig made = folder.create(ClusterFolder.Plan.of(
+                    count, clients == null ? 1 : clients, "127.0.0.1", basePort == null ? 7_000 : basePort));
+            say("made a cluster of " + InitCommand.describe(made.quorum()) + " in " + folder.path());
+            return made;
+        }
+        ClusterConfig cluster = folder.read();
+        differs("--replicas", replicas, cluster.replicas().size(), folder);
+        differs("--clients", clients, cluster.clients().size(), folder);
+        differs("--base-port", basePort, cluster.replicas().get(0).port(), folder);
+        return cluster;
+    }
+
+    private static void differs(String option, @Nullable Integer wanted, int found, ClusterFolder folder) {
+        if (wanted != null && wanted != found) {
+            throw CliException.usage(option + ": the cluster in " + folder.path() + " has " + found + ", not " + wanted
+                    + "; leave the option out, or name another directory");
+        }
+    }
+
+    private ReplicaProcess start(ClusterFolder folder, int id) {
+        return ReplicaProcess.start(
+                folder.path(),
+                id,
+                List.of(),
+                line -> say("replica " + id + " | " + line),
+                ended -> news.add(new News(ended)));
+    }
+
+    private int run(ClusterFolder folder, ClusterConfig cluster, List<ReplicaProcess> running)
+            throws InterruptedException {
+        boolean ready = false;
+        Set<Integer> external = Set.of();
+        while (true) {
+            News next = news.poll(ready ? WATCH_MILLIS : POLL_MILLIS, TimeUnit.MILLISECONDS);
+            Set<Integer> before = external;
+            if (next == null) {
+                ready = ready || isReady(folder, cluster, running);
+                external = externalReplicas(folder, running);
+                for (int id : before) {
+                    if (!external.contains(id)) {
+                        reportExit(folder, cluster, running, id, "has stopped");
+                    }
+                }
+                continue;
+            }
+            ReplicaProcess gone = next.ended();
+            if (gone == null) {
+                say("stopping " + Failures.count(running.size(), "replica"));
+                return Exit.OK;
+            }
+            int code = gone.ended().join();
+            running.remove(gone);
+            if (!ready && code == Exit.USAGE) {
+                throw CliException.usage(
+                        "replica " + gone.id() + " cannot start, see its lines above; the others are stopped");
+            }
+            reportExit(folder, cluster, running, gone.id(), ReplicaProcess.describeExit(code));
+            external = new TreeSet<>(before);
+            external.addAll(externalReplicas(folder, running));
+        }
+    }
+
+    /** Returns the running replicas of this directory that this command did not start. */
+    private static Set<Integer> externalReplicas(ClusterFolder folder, List<ReplicaProcess> children) {
+        Set<Integer> external = new TreeSet<>();
+        for (int id = 0; id < Limits.REPLICAS_MAX; id++) {
+            if (!isChild(children, id) && LocalReplicas.isRunning(folder.path(), id)) {
+                external.add(id);
+            }
+        }
+        return external;
+    }
+
+    private static boolean isChild(List<ReplicaProcess> children, int id) {
+        return children.stream().anyMatch(child -> child.id() == id);
+    }
+
+    /** Reports that a replica has exited, and fails if the current members that still run are fewer than a quorum. */
+    private void reportExit(
+            ClusterFolder folder, ClusterConfig initial, List<ReplicaProcess> children, int id, String how) {
+        ClusterConfig cluster = LocalReplicas.newestConfig(folder.path(), initial);
+        if (cluster.replica(id).isEmpty()) {
+            say("replica " + id + " " + how + "; it is not a member of the cluster");
+            return;
+        }
+        Quorum quorum = cluster.quorum();
+        long alive = cluster.replicas().stream()
+                .map(ClusterConfig.ReplicaInfo::id)
+                .filter(member -> isChild(children, member) || LocalReplicas.isRunning(folder.path(), member))
+                .count();
+        String report = "replica " + id + " " + how + "; " + alive + " of " + quorum.replicas()
+                + " live, and a quorum is " + quorum.quorum();
+        if (alive < quorum.quorum()) {
+            throw CliException.unreachable(report + ". Stopping the replicas that this command started.");
+        }
+        say(report + ". Start it again with: pbft replica --dir " + folder.path() + " --id " + id);
+    }
+
+    private boolean isReady(ClusterFolder folder, ClusterConfig cluster, List<ReplicaProcess> running) {
+        List<ReplicaRow> rows = ReplicaRow.askHere(folder, cluster);
+        for (ReplicaProcess replica : running) {
+            ReplicaRow row = rows.stream()
+                    .filter(each -> each.id() == replica.id())
+                    .findFirst()
+                    .orElseGet(() -> ReplicaRow.ask(folder, replica.id()));
+            if (!row.works() || row.answer().pid() != replica.pid()) {
+                return false;
+            }
+        }
+        say(Failures.count(running.size(), "replica") + " are up. Try: pbft put --dir " + folder.path()
+                + " greeting hello");
+        return true;
+    }
+
+    private void say(String line) {
+        PrintWriter err = spec.commandLine().getErr();
+        synchronized (err) {
+            err.println(line);
+            err.flush();
+        }
+    }
+}

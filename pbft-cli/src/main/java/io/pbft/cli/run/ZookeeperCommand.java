@@ -1,0 +1,116 @@
+package io.pbft.cli.run;
+
+import io.pbft.cli.cluster.ClusterDirOption;
+import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.cli.support.CliException;
+import io.pbft.cli.support.EndSignal;
+import io.pbft.cli.support.Exit;
+import io.pbft.cli.support.Failures;
+import io.pbft.cli.support.HostPort;
+import io.pbft.client.ClientConfig;
+import io.pbft.crypto.NativeProvider;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.NodeId;
+import io.pbft.protocol.wire.Addresses;
+import io.pbft.zookeeper.ZookeeperFrontEnd;
+import java.io.IOException;
+import java.io.PrintWriter;
+import java.net.InetSocketAddress;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Spec;
+
+/** {@code pbft zookeeper}: serves programs that speak ZooKeeper's protocol, until it is told to end. */
+@Command(
+        name = "zookeeper",
+        description = {
+            "Serves programs that speak ZooKeeper's protocol, from the cluster.",
+            "It tells programs only what f + 1 replicas agree on. The programs trust it, so run it on their machine."
+        },
+        footer = {
+            "Examples:",
+            "  pbft zookeeper --dir my-cluster",
+            "  pbft zookeeper --dir my-cluster --client 3 --listen 127.0.0.1:2182",
+            "",
+            "Then: zkCli.sh -server 127.0.0.1:2181"
+        })
+public final class ZookeeperCommand implements Callable<Integer> {
+    private static final int PORT = 2_181;
+
+    @Spec
+    private CommandSpec spec;
+
+    @Mixin
+    private ClusterDirOption dir;
+
+    @Option(
+            names = "--client",
+            paramLabel = "J",
+            defaultValue = "0",
+            description = "As which client of the cluster (${DEFAULT-VALUE}); one that may do everything.")
+    private int client;
+
+    @Option(
+            names = "--listen",
+            paramLabel = "HOST:PORT",
+            defaultValue = "127.0.0.1:2181",
+            description = "Where programs connect (${DEFAULT-VALUE}). Nothing that is said there is encrypted.")
+    private String listen;
+
+    @Override
+    public Integer call() throws Exception {
+        NativeProvider.register();
+        InetSocketAddress asked = HostPort.parse("--listen", listen, PORT);
+        InetSocketAddress address = new InetSocketAddress(asked.getHostString(), asked.getPort());
+        if (address.isUnresolved()) {
+            throw CliException.usage("--listen: this machine does not know the host " + asked.getHostString());
+        }
+        ClientConfig config = config();
+        CompletableFuture<Integer> end = new CompletableFuture<>();
+        return EndSignal.during(
+                () -> {
+                    try (ZookeeperFrontEnd frontEnd = start(config, address)) {
+                        PrintWriter out = spec.commandLine().getOut();
+                        out.println("programs that speak ZooKeeper's protocol connect to "
+                                + Addresses.format(
+                                        asked.getHostString(),
+                                        frontEnd.address().getPort()));
+                        out.flush();
+                        var unused = frontEnd.ended()
+                                .whenComplete((done, why) -> end.complete(why == null ? Exit.OK : failed(why)));
+                        return end.join();
+                    }
+                },
+                () -> end.complete(Exit.OK));
+    }
+
+    private int failed(Throwable why) {
+        spec.commandLine().getErr().println("pbft: " + why.getMessage());
+        return Exit.DOES_NOT_HOLD;
+    }
+
+    private ClientConfig config() {
+        ClusterFolder folder = dir.folder();
+        ClusterConfig cluster = folder.read();
+        if (!cluster.has(NodeId.client(client))) {
+            throw CliException.usage("--client: there is no client " + client + " in " + folder.configFile()
+                    + ", which knows " + Failures.count(cluster.clients().size(), "client") + ", counted from 0");
+        }
+        return ClientConfig.of(cluster, client, folder.client(client).resolve("key.pem"));
+    }
+
+    private static ZookeeperFrontEnd start(ClientConfig config, InetSocketAddress address) {
+        try {
+            return ZookeeperFrontEnd.start(config, address);
+        } catch (IOException e) {
+            throw CliException.usage(
+                    "--listen: cannot listen on " + Addresses.format(address) + ": " + e.getMessage()
+                            + "; where another program serves there, choose another port",
+                    e);
+        }
+    }
+}

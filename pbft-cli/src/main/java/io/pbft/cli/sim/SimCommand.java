@@ -1,0 +1,202 @@
+package io.pbft.cli.sim;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.pbft.cli.support.CliException;
+import io.pbft.cli.support.Exit;
+import io.pbft.cli.support.Json;
+import io.pbft.simulator.OptionError;
+import io.pbft.simulator.SimOptions;
+import io.pbft.simulator.SimResult;
+import io.pbft.simulator.Simulation;
+import io.pbft.simulator.check.Findings;
+import io.pbft.simulator.minimize.Minimized;
+import io.pbft.simulator.minimize.Minimizer;
+import io.pbft.simulator.report.HtmlReport;
+import java.io.IOException;
+import java.io.PrintWriter;
+import java.nio.file.Files;
+import java.nio.file.InvalidPathException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Locale;
+import java.util.Optional;
+import java.util.concurrent.Callable;
+import java.util.function.Function;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Spec;
+
+/** {@code pbft sim}: one simulated run. Its options are the simulator's own, and so are its complaints about them. */
+@Command(
+        name = "sim",
+        description = {
+            "Runs a whole cluster in virtual time, with faults.",
+            "The same seed and options give the same run, byte for byte, on every machine. Exits with 1 if a check"
+                    + " failed."
+        },
+        customSynopsis = {"pbft sim [OPTIONS]", "pbft sim campaign --seeds A..B [--shard K/M] [OPTIONS]"},
+        subcommands = {SimCampaignCommand.class, SimScaleCommand.class},
+        footer = {
+            "Times are milliseconds, or have a unit: 300us, 1.5s. Replicas and clients",
+            "count from 0. docs/how-to/simulate.md explains every option.",
+            "",
+            "What runs:",
+            "  --seed S                              equal options and seed, equal run",
+            "  --replicas N --clients C --ops M      operations of all clients together",
+            "  --workload kv|append|counter|bulk     what clients do",
+            "  --think T --read-share P              pauses, and the share of reads",
+            "  --spread B                            requests of B bytes go to all replicas",
+            "  --parameters FIELD=NUMBER[,...]       such as window=32",
+            "  --crypto fast|real --codec            real signatures; real encoding",
+            "Who lies:",
+            "  --byzantine I=BEHAVIOUR[:ARG][@T1..T2][,...]",
+            "  --byzantine-client J=BEHAVIOUR[,...]",
+            "Network:",
+            "  --latency MIN..MAX --topology lan|wan5",
+            "  --drop P --duplicate P --reorder P --tail P --flip P",
+            "  --drop-type TYPE=P                    one type of message is lost more often",
+            "  --partition T1..T2:{0,1}|{2,3} --cut T1..T2:A>B",
+            "  --gst T                               from then on the network is stable",
+            "Replicas and clients:",
+            "  --crash I@T --stop I@T --restart I@T --pause I@T1..T2",
+            "  --restart-client J@T                  another process with the same key",
+            "  --configure T=FIELD=NUMBER[,...]      while all replicas are stopped",
+            "Who may do what:",
+            "  --administrators N                    half of them agree to each change",
+            "  --administrators-after SEQ            up to there the cluster has none",
+            "  --add-client J@T --revoke-client J@T --change-rights J@T",
+            "  --rotate-client J@T --rotate-administrator K@T     another key",
+            "  --activate-version V@T                2 or 3, of the application",
+            "  --replace-replica I@T --rotate-replica I@T",
+            "  --change-parameters T=FIELD=NUMBER[,...]           while they run",
+            "Disks:",
+            "  --lose-disk I@T --corrupt-disk I@T --misdirect-disk I@T",
+            "  --fail-disk I@T1..T2 --slow-disk I@T1..T2 --disk-latency MIN..MAX",
+            "Clocks:",
+            "  --clock-skew I=MS --clock-drift PPM",
+            "  --step-clock I@T=STEP --step-client-clock J@T=STEP     such as -1500ms",
+            "Output:",
+            "  --json --trace FILE.jsonl",
+            "  --report FILE.html                    the run as a picture, for a browser",
+            "  --minimize                            look for a smaller run that fails",
+            "  --without ID,... --only ID,...        random faults to leave out, or to keep",
+            "",
+            "Behaviours of a replica:",
+            "  as primary   silent, equivocate, wrong-digest, delay=MS, censor=CLIENT,",
+            "               reorder, withhold-bodies, sequence-jump, bad-time, stale-view,",
+            "               old-requests, own-keys, beyond-border",
+            "  always       mute, crash, lie-reply, lie-read, lie-events, forge-signature,",
+            "               bad-checkpoint, bad-state-chunk, conflicting-view-change,",
+            "               view-change-spam, bad-new-view, replay, flood, selective=IDS,",
+            "               random, twin, collude (all that have it lie together)",
+            "  if spread    false-outlines",
+            "  to clients   other-cluster, false-view, refuse, flood-clients",
+            "Behaviours of a client:",
+            "               forge, replay, partial-send, conflicting-requests, number-jump,",
+            "               flood, hoard (large results that it never acknowledges),",
+            "               greedy (sends without waiting), partial-spread",
+            "",
+            "Examples:",
+            "  pbft sim --seed 7",
+            "  pbft sim --seed 7 --byzantine 0=equivocate --drop 0.05 --crash 1@500",
+            "  pbft sim --byzantine 0=twin --byzantine 1=twin   more than f: may break"
+        })
+public final class SimCommand implements Callable<Integer> {
+    @Spec
+    private CommandSpec spec;
+
+    @Override
+    public Integer call() {
+        SimOptions options = options(SimOptions::parse, spec.commandLine().getUnmatchedArguments());
+        SimResult result = Simulation.run(options);
+        options.output().trace().ifPresent(file -> write("--trace", file, result.trace()));
+        boolean failed = result.verdict() != SimResult.Verdict.OK;
+        boolean smaller =
+                options.output().minimize() || options.output().report().isPresent();
+        // A picture of a failed run shows the smallest one first: a few messages can be read, some thousands cannot.
+        Optional<Minimized> smallest =
+                failed && smaller ? Optional.of(Minimizer.minimize(result, this::tell)) : Optional.empty();
+        options.output().report().ifPresent(file -> write("--report", file, page(result, smallest)));
+        PrintWriter out = spec.commandLine().getOut();
+        if (options.output().json()) {
+            ObjectNode json = result.toJson();
+            smallest.ifPresent(found -> {
+                ObjectNode minimized = json.putObject("minimized");
+                minimized.put("runs", found.runs());
+                minimized.put("exhausted", found.exhausted());
+                minimized.set("result", found.result().toJson());
+            });
+            Json.print(out, json);
+        } else {
+            print(result, out);
+            smallest.ifPresent(found -> {
+                out.println();
+                out.println("The smallest run found that fails in the same way, after " + found.runs() + " runs"
+                        + (found.exhausted() ? ", the most that are tried:" : ":"));
+                print(found.result(), out);
+            });
+        }
+        out.flush();
+        return result.verdict() == SimResult.Verdict.OK ? Exit.OK : Exit.DOES_NOT_HOLD;
+    }
+
+    private static String page(SimResult result, Optional<Minimized> smallest) {
+        return smallest.map(found -> HtmlReport.render(result, Simulation.run(found.options(), true)))
+                .orElseGet(() -> HtmlReport.render(result));
+    }
+
+    private void tell(Minimized found) {
+        PrintWriter err = spec.commandLine().getErr();
+        SimOptions options = found.options();
+        err.println(found.runs() + " runs: still " + found.check().label() + " with "
+                + options.toArguments().size() / 2
+                + " options, " + options.ops() + " operations, "
+                + found.result().plan().size() + " random faults");
+        err.flush();
+    }
+
+    /** Reads the simulator's options. */
+    public static <T> T options(Function<List<String>, T> parser, List<String> words) {
+        try {
+            return parser.apply(words);
+        } catch (OptionError e) {
+            throw CliException.usage(String.valueOf(e.getMessage()), e);
+        } catch (IllegalArgumentException e) {
+            throw CliException.usage("these options do not go together: " + e.getMessage(), e);
+        }
+    }
+
+    private static void write(String option, String file, String content) {
+        try {
+            Files.writeString(Path.of(file), content);
+        } catch (IOException | InvalidPathException e) {
+            throw CliException.usage(option + ": cannot write " + file + ": " + e, e);
+        }
+    }
+
+    private static void print(SimResult result, PrintWriter out) {
+        if (result.tooManyFaulty()) {
+            out.println("More than f = " + result.options().quorum().faulty()
+                    + " replicas are faulty: nothing is promised, and safety may break.");
+        }
+        out.println(String.format(
+                Locale.ROOT,
+                "%s: %d of %d operations answered, %d views, %d messages, %.1f s of virtual time in %.1f s",
+                result.verdict().label(),
+                result.answered(),
+                result.options().ops(),
+                result.views(),
+                result.messages(),
+                result.virtualMillis() / 1e3,
+                result.wallMillis() / 1e3));
+        for (Findings.Violation violation : result.violations()) {
+            out.println(String.format(
+                    Locale.ROOT,
+                    "  %s at %.1f ms: %s",
+                    violation.check().label(),
+                    violation.atMicros() / 1e3,
+                    violation.text()));
+        }
+        out.println("Again with: " + result.command());
+    }
+}

@@ -1,0 +1,58 @@
+package io.pbft.cli.sim;
+
+import io.pbft.cli.support.CliException;
+import io.pbft.cli.support.Exit;
+import io.pbft.simulator.model.Merge;
+import io.pbft.simulator.model.TraceFile;
+import java.io.IOException;
+import java.io.PrintWriter;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.concurrent.Callable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Spec;
+
+/** {@code pbft trace}: whether what replicas did is what the model of the protocol allows. */
+@Command(
+        name = "trace",
+        description = {
+            "Checks what replicas did against the model of the protocol.",
+            "Each replica writes its trace with 'pbft replica --trace FILE'. A replica without one counts as a liar."
+                    + " Exits with 1 if the model does not allow a step, and names the first such step of each replica."
+        },
+        footer = {"Example:", "  pbft trace trace-0 trace-1 trace-2 trace-3"})
+public final class TraceCommand implements Callable<Integer> {
+    @Spec
+    private CommandSpec spec;
+
+    @Parameters(arity = "1..*", paramLabel = "FILE", description = "The traces of one cluster, one for each replica.")
+    private List<Path> files;
+
+    @Override
+    public Integer call() {
+        Merge.Result result = check();
+        PrintWriter out = spec.commandLine().getOut();
+        if (result.holds()) {
+            out.println("the model allows all " + result.steps() + " steps");
+        } else {
+            out.println("the model allows " + result.steps() + " steps, and then not:");
+            result.broken().ifPresent(out::println);
+            result.refused().forEach(out::println);
+        }
+        out.flush();
+        return result.holds() ? Exit.OK : Exit.DOES_NOT_HOLD;
+    }
+
+    private Merge.Result check() {
+        try {
+            return TraceFile.check(files);
+        } catch (NoSuchFileException e) {
+            throw CliException.usage("there is no trace " + e.getFile() + "; start a replica with --trace FILE", e);
+        } catch (IOException | TraceFile.TraceException e) {
+            throw CliException.usage(String.valueOf(e.getMessage()), e);
+        }
+    }
+}

@@ -1,0 +1,49 @@
+package io.pbft.cli.support;
+
+import org.jspecify.annotations.Nullable;
+
+/** Ends a command: a sentence for the user, who is told nothing else, and the exit code. */
+public final class CliException extends RuntimeException {
+    private static final long serialVersionUID = 1L;
+
+    private final int exitCode;
+
+    private CliException(int exitCode, String message, @Nullable Throwable cause) {
+        super(message, cause);
+        this.exitCode = exitCode;
+    }
+
+    /** Wrong usage or configuration. */
+    public static CliException usage(String message) {
+        return new CliException(Exit.USAGE, message, null);
+    }
+
+    public static CliException usage(String message, Throwable cause) {
+        return new CliException(Exit.USAGE, message, cause);
+    }
+
+    /** @throws CliException where an option's value is out of range */
+    public static void checkRange(String option, int value, int min, int max) {
+        if (value < min || value > max) {
+            throw usage(option + ": expected " + min + " to " + max + ", found " + value);
+        }
+    }
+
+    /** The thing asked about does not hold. */
+    public static CliException failed(String message) {
+        return new CliException(Exit.DOES_NOT_HOLD, message, null);
+    }
+
+    /** Not reachable, or the outcome is unknown. */
+    public static CliException unreachable(String message) {
+        return new CliException(Exit.UNREACHABLE, message, null);
+    }
+
+    public static CliException unreachable(String message, Throwable cause) {
+        return new CliException(Exit.UNREACHABLE, message, cause);
+    }
+
+    public int exitCode() {
+        return exitCode;
+    }
+}

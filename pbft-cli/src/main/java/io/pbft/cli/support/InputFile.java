@@ -1,0 +1,51 @@
+package io.pbft.cli.support;
+
+import io.pbft.crypto.Bytes;
+import java.io.BufferedInputStream;
+import java.io.FileInputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+
+/** A file argument that a command reads once from start to end: a regular file, a pipe, or "-" for standard input. */
+public record InputFile(Path path) {
+    private static final int BUFFER_BYTES = 1 << 20;
+
+    boolean isStandardInput() {
+        return path.toString().equals("-");
+    }
+
+    public boolean isRegularFile() {
+        return !isStandardInput() && Files.isRegularFile(path);
+    }
+
+    public BufferedInputStream open() throws IOException {
+        if (isStandardInput()) {
+            return new BufferedInputStream(System.in, BUFFER_BYTES);
+        }
+        if (Files.notExists(path)) {
+            throw CliException.usage("there is no file " + path);
+        }
+        // The stream of Files.newInputStream seeks in available(), which fails on a pipe.
+        InputStream in = isRegularFile() ? Files.newInputStream(path) : new FileInputStream(path.toFile());
+        return new BufferedInputStream(in, BUFFER_BYTES);
+    }
+
+    /** Returns up to {@code count} bytes without consuming them. */
+    public static Bytes peek(BufferedInputStream in, int count) throws IOException {
+        in.mark(count);
+        byte[] start = in.readNBytes(count);
+        in.reset();
+        return Bytes.wrap(start);
+    }
+
+    public CliException unreadable(IOException cause) {
+        return CliException.usage("cannot read " + this + ": " + Failures.reason(cause), cause);
+    }
+
+    @Override
+    public String toString() {
+        return isStandardInput() ? "standard input" : path.toString();
+    }
+}

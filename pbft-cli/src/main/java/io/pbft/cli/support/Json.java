@@ -1,0 +1,78 @@
+package io.pbft.cli.support;
+
+import com.fasterxml.jackson.core.JsonProcessingException;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.pbft.cli.text.Screen;
+import io.pbft.crypto.Bytes;
+import java.io.PrintWriter;
+import java.nio.ByteBuffer;
+import java.nio.charset.CharacterCodingException;
+import java.nio.charset.StandardCharsets;
+import java.util.Optional;
+
+/** The documents of {@code --json}. */
+public final class Json {
+    private static final ObjectMapper MAPPER = new ObjectMapper();
+
+    private Json() {}
+
+    public static ObjectNode object() {
+        return MAPPER.createObjectNode();
+    }
+
+    /** A document that this process has written. */
+    public static ObjectNode parse(String document) {
+        try {
+            return (ObjectNode) MAPPER.readTree(document);
+        } catch (JsonProcessingException e) {
+            throw new IllegalStateException("what was just written cannot be read", e);
+        }
+    }
+
+    public static void print(PrintWriter out, ObjectNode document) {
+        try {
+            out.println(escapeDelete(MAPPER.writeValueAsString(document)));
+            out.flush();
+        } catch (JsonProcessingException e) {
+            throw new IllegalStateException("a tree of plain values was not written", e);
+        }
+    }
+
+    /** Escapes DEL, which Jackson writes as is and which a terminal would be shown in a form that is not JSON. */
+    public static String escapeDelete(String json) {
+        return json.replace("\177", "\\u007f");
+    }
+
+    /** {@code bytes} as text under {@code name} where they are text, otherwise in hexadecimal under {@code nameHex}. */
+    public static void put(ObjectNode object, String name, Bytes bytes) {
+        Optional<String> text = text(bytes);
+        if (text.isPresent()) {
+            object.put(name, text.get());
+        } else {
+            object.put(name + "Hex", bytes.toHex());
+        }
+    }
+
+    /** The text whose UTF-8 encoding {@code bytes} are, if they are one. */
+    public static Optional<String> text(Bytes bytes) {
+        try {
+            return Optional.of(StandardCharsets.UTF_8
+                    .newDecoder()
+                    .decode(ByteBuffer.wrap(bytes.toByteArray()))
+                    .toString());
+        } catch (CharacterCodingException e) {
+            return Optional.empty();
+        }
+    }
+
+    /** Formats bytes for people: like {@link #quote}, but on one line and with control characters escaped. */
+    public static String show(Bytes bytes) {
+        return Screen.line(quote(bytes));
+    }
+
+    /** Returns the bytes as quoted text, or in hexadecimal if they are not UTF-8. */
+    public static String quote(Bytes bytes) {
+        return text(bytes).map(text -> '"' + text + '"').orElse("0x" + bytes.toHex());
+    }
+}

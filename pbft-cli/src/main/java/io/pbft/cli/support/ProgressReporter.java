@@ -1,0 +1,40 @@
+package io.pbft.cli.support;
+
+import io.pbft.replica.PlainText;
+import io.pbft.replica.server.disk.BackupFile;
+import java.io.PrintWriter;
+import java.util.Locale;
+import java.util.concurrent.TimeUnit;
+
+/** Says now and then how much of a state has passed, from the third second on. NOT thread-safe. */
+public final class ProgressReporter implements BackupFile.Progress {
+    private static final long FIRST_NANOS = TimeUnit.SECONDS.toNanos(3);
+    private static final long NEXT_NANOS = TimeUnit.SECONDS.toNanos(2);
+
+    private final PrintWriter err;
+    private final String doing;
+    private final long entries;
+    private long dueNanos = System.nanoTime() + FIRST_NANOS;
+
+    /**
+     * @param doing such as "written"
+     * @param entries how many there will be; 0: nobody knows
+     */
+    public ProgressReporter(PrintWriter err, String doing, long entries) {
+        this.err = err;
+        this.doing = doing;
+        this.entries = entries;
+    }
+
+    @Override
+    public void passed(long count, long bytes) {
+        if (count % 256 == 0 && System.nanoTime() - dueNanos >= 0) {
+            dueNanos = System.nanoTime() + NEXT_NANOS;
+            String of = entries == 0 ? "" : String.format(Locale.ROOT, " of %,d", entries);
+            String share = entries == 0 ? "" : " (" + 100 * count / entries + " %)";
+            err.println(String.format(
+                    Locale.ROOT, "%s: %,d%s entries%s, %s", doing, count, of, share, PlainText.megabytes(bytes)));
+            err.flush();
+        }
+    }
+}

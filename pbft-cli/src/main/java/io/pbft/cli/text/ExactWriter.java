@@ -1,0 +1,46 @@
+package io.pbft.cli.text;
+
+import java.io.IOException;
+import java.io.OutputStream;
+import java.io.Writer;
+
+/** Writes {@link Words}: text in UTF-8, and bytes that are no text as they are. NOT thread-safe. */
+public final class ExactWriter extends Writer {
+    private final OutputStream out;
+
+    /** The first half of a character whose other half comes with the next call; 0: none. */
+    private char half;
+
+    private boolean escapes;
+
+    public ExactWriter(OutputStream out) {
+        this.out = out;
+    }
+
+    /** Escapes control characters from now on, except for line breaks and tabs. See {@link Screen#text}. */
+    public void escapeControlCharacters() {
+        escapes = true;
+    }
+
+    @Override
+    public void write(char[] characters, int from, int length) throws IOException {
+        String words = (half == 0 ? "" : String.valueOf(half)) + new String(characters, from, length);
+        half = 0;
+        int end = words.length();
+        if (end > 0 && Character.isHighSurrogate(words.charAt(end - 1))) {
+            half = words.charAt(--end);
+        }
+        String complete = words.substring(0, end);
+        out.write(Words.bytes(escapes ? Screen.text(complete) : complete).toByteArray());
+    }
+
+    @Override
+    public void flush() throws IOException {
+        out.flush();
+    }
+
+    @Override
+    public void close() throws IOException {
+        out.close();
+    }
+}

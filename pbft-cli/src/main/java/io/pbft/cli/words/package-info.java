@@ -1,2 +1,0 @@
-/** What people type and read, byte for byte: words of the command line, whatever the locale, and data that is no text. */
-package io.pbft.cli.words;

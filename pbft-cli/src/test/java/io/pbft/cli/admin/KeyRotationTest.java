@@ -1,0 +1,151 @@
+package io.pbft.cli.admin;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.pbft.cli.admin.AdminSession.Configuration;
+import io.pbft.cli.support.CliException;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.crypto.Ed25519;
+import io.pbft.crypto.KeyFiles;
+import io.pbft.crypto.PublicKey;
+import io.pbft.protocol.Administrators;
+import io.pbft.protocol.Rights;
+import io.pbft.protocol.membership.AdminResult;
+import io.pbft.protocol.membership.AdminResult.Verdict;
+import io.pbft.protocol.membership.Registration;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Rotations that are cut short and given again, with a primary that orders the changes when it likes. */
+class KeyRotationTest {
+    private static final int ADMIN = Administrators.FIRST_ID;
+
+    @TempDir
+    Path directory;
+
+    private Path file;
+    private Path next;
+    private Cluster cluster;
+
+    @BeforeEach
+    void makeKey() {
+        file = directory.resolve("key.pem");
+        next = directory.resolve(AdminSession.NEXT_KEY);
+        KeyFiles.writePrivate(file, Digest.of(Bytes.utf8("first")).toBytes());
+        cluster = new Cluster(publicKey(file));
+    }
+
+    private static PublicKey publicKey(Path file) {
+        return new Ed25519().signer(KeyFiles.readPrivate(file)).publicKey();
+    }
+
+    /** What replicas do with the changes of one registration, and a primary that keeps some. */
+    private static final class Cluster implements KeyRotation.Replicas {
+        private final List<Registration> kept = new ArrayList<>();
+        private Registration registered;
+        private PublicKey inFile;
+        private boolean keeps;
+        private Verdict refusal = Verdict.DONE;
+
+        Cluster(PublicKey key) {
+            registered = new Registration(ADMIN, key, "", Rights.ALL, true, 0);
+            inFile = key;
+        }
+
+        @Override
+        public Configuration configuration() {
+            return new Configuration(registered.number(), 1, List.of(registered));
+        }
+
+        @Override
+        public AdminResult.Made make(Registration wanted) {
+            if (keeps) {
+                kept.add(wanted);
+                throw CliException.unreachable("no answer", new IllegalStateException("kept"));
+            }
+            if (refusal != Verdict.DONE) {
+                return new AdminResult.Made(refusal, registered.number());
+            }
+            kept.forEach(this::execute);
+            kept.clear();
+            return new AdminResult.Made(execute(wanted), registered.number());
+        }
+
+        private Verdict execute(Registration wanted) {
+            if (wanted.number() != registered.number()) {
+                return Verdict.OUTDATED;
+            }
+            registered = new Registration(ADMIN, wanted.key(), "", Rights.ALL, true, registered.number() + 1);
+            return Verdict.DONE;
+        }
+
+        @Override
+        public CliException refused(Verdict verdict, Configuration now) {
+            return CliException.failed(verdict.toString());
+        }
+
+        @Override
+        public void updateFile(Configuration now) {
+            inFile = now.registered().get(0).key();
+        }
+
+        @Override
+        public void close() {}
+    }
+
+    private long rotate() {
+        Configuration now = cluster.configuration();
+        return new KeyRotation(file, () -> cluster)
+                .rotate(cluster, now, now.find(ADMIN).orElseThrow());
+    }
+
+    private void cutShort() {
+        cluster.keeps = true;
+        assertThatThrownBy(this::rotate).isInstanceOf(CliException.class).hasMessageContaining("no answer");
+        cluster.keeps = false;
+    }
+
+    @Test
+    void theKeyOfAChangeThatWasHeldBackIsNotLost() {
+        cutShort();
+        PublicKey sent = publicKey(next);
+        assertThat(rotate()).isEqualTo(1);
+        assertThat(cluster.registered.key()).isEqualTo(sent).isEqualTo(publicKey(file));
+        assertThat(cluster.inFile).isEqualTo(sent);
+        assertThat(next).doesNotExist();
+    }
+
+    @Test
+    void aRefusedAttemptKeepsTheKeyOfTheOneBefore() {
+        cutShort();
+        PublicKey sent = publicKey(next);
+        for (Verdict verdict : List.of(Verdict.NOT_APPROVED, Verdict.TOO_LATE, Verdict.KEY_IN_USE)) {
+            cluster.refusal = verdict;
+            assertThatThrownBy(this::rotate).isInstanceOf(CliException.class);
+            assertThat(publicKey(next)).as(verdict.toString()).isEqualTo(sent);
+        }
+    }
+
+    @Test
+    void whoeverWasOvertakenByAnotherKeyIsTold() {
+        Configuration old = cluster.configuration();
+        cluster.execute(new Registration(
+                ADMIN,
+                new Ed25519().signer(Digest.of(Bytes.utf8("another")).toBytes()).publicKey(),
+                "",
+                Rights.ALL,
+                true,
+                0));
+        PublicKey before = publicKey(file);
+        assertThatThrownBy(() -> new KeyRotation(file, () -> cluster)
+                        .rotate(cluster, old, old.find(ADMIN).orElseThrow()))
+                .hasMessageContaining("OUTDATED");
+        assertThat(publicKey(file)).isEqualTo(before);
+    }
+}

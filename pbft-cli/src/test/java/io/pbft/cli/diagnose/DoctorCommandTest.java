@@ -1,0 +1,71 @@
+package io.pbft.cli.diagnose;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import io.pbft.cli.CommandRun;
+import io.pbft.cli.support.Exit;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** What {@code pbft doctor} says on the machine of a stopped replica, which has no client's key. */
+class DoctorCommandTest {
+    @TempDir
+    private Path folder;
+
+    private Path dir;
+
+    @BeforeEach
+    void copyOneReplica() throws IOException {
+        Path made = folder.resolve("made");
+        dir = folder.resolve("host");
+        assertThat(CommandRun.of("init", "--dir", made).exit()).isZero();
+        copy(made, "cluster.json");
+        copy(made, "replica-1");
+        copy(made, "replica-1/key.pem");
+        copy(made, "replica-1/never-started");
+    }
+
+    private void copy(Path from, String name) throws IOException {
+        Files.createDirectories(dir);
+        Files.copy(from.resolve(name), dir.resolve(name), StandardCopyOption.COPY_ATTRIBUTES);
+    }
+
+    @Test
+    void itsOwnReplicaIsToBeStarted() {
+        CommandRun run = CommandRun.of("doctor", "--dir", dir);
+        assertThat(run.exit()).isEqualTo(Exit.UNREACHABLE);
+        assertThat(run.out())
+                .contains(
+                        "It is unknown whether the cluster serves",
+                        "Replica 1 does not answer. [REPLICA_UNREACHABLE]",
+                        "pbft replica --dir " + dir + " --id 1")
+                .doesNotContain("Replica 0", "folder of replica 1");
+    }
+
+    @Test
+    void jsonFindingsHaveACodeAndTheReleasedFields() throws IOException {
+        JsonNode finding = new ObjectMapper()
+                .readTree(CommandRun.of("doctor", "--dir", dir, "--json").out())
+                .at("/findings/0");
+        assertThat(finding.get("code").asText()).isEqualTo("REPLICA_UNREACHABLE");
+        assertThat(finding.fieldNames()).toIterable().contains("blocks", "what", "how", "todo");
+    }
+
+    @Test
+    void theKeyOfAnotherReplicaIsNamed() throws IOException {
+        Files.copy(
+                folder.resolve("made/replica-2/key.pem"),
+                dir.resolve("replica-1/key.pem"),
+                StandardCopyOption.REPLACE_EXISTING,
+                StandardCopyOption.COPY_ATTRIBUTES);
+        assertThat(CommandRun.of("doctor", "--dir", dir).out())
+                .contains("The folder of replica 1 cannot be checked.", "not the private key of replica 1");
+    }
+}

@@ -1,0 +1,75 @@
+package io.pbft.cli.text;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.pbft.crypto.Bytes;
+import java.io.ByteArrayOutputStream;
+import java.io.PrintWriter;
+import java.util.Random;
+import org.junit.jupiter.api.Test;
+
+class WordsTest {
+    @Test
+    void everyByteComesBack() {
+        Random random = new Random(7);
+        for (int i = 0; i < 20_000; i++) {
+            byte[] some = new byte[random.nextInt(12)];
+            for (int k = 0; k < some.length; k++) {
+                // Leading and following bytes of UTF-8 more often than chance has them.
+                some[k] = (byte) (random.nextBoolean() ? 0x80 + random.nextInt(0x80) : random.nextInt(0x80));
+            }
+            Bytes bytes = Bytes.wrap(some);
+            assertThat(Words.bytes(Words.of(bytes))).isEqualTo(bytes);
+        }
+    }
+
+    @Test
+    void textIsItself() {
+        String text = "größe \uD83D\uDE00 日本";
+        assertThat(Words.of(Bytes.utf8(text))).isEqualTo(text);
+        assertThat(Words.bytes(text)).isEqualTo(Bytes.utf8(text));
+    }
+
+    @Test
+    void whatIsWrittenIsExact() {
+        Bytes bytes = Bytes.fromHex("67f6ff00c3b6f09f98800a");
+        for (int part : new int[] {1, 2, 100}) {
+            ByteArrayOutputStream out = new ByteArrayOutputStream();
+            PrintWriter writer = new PrintWriter(new ExactWriter(out));
+            String words = Words.of(bytes);
+            for (int i = 0; i < words.length(); i += part) {
+                writer.print(words.substring(i, Math.min(words.length(), i + part)));
+            }
+            writer.flush();
+            assertThat(Bytes.wrap(out.toByteArray())).isEqualTo(bytes);
+        }
+    }
+
+    @Test
+    void onlyHelpAndVersionAreShortOptions() {
+        String[] words =
+                Typed.withoutClusters(new String[] {"-h", "-V", "-hello", "-5", "-.5", "--dir", "-", "-Version"});
+        assertThat(words).startsWith("-h", "-V").contains("-5", "-.5", "--dir", "-");
+        assertThat(words[2]).doesNotStartWith("-");
+        assertThat(Words.shown(words[2])).isEqualTo("-hello");
+        assertThat(Words.bytes(words[7])).isEqualTo(Bytes.utf8("-Version"));
+    }
+
+    @Test
+    void aTerminalIsShownNoControls() {
+        assertThat(Screen.line("a\tb\n\u001b[2J\u202e\u0085")).isEqualTo("a\\tb\\n\\x1b[2J\\u202e\\u0085");
+        assertThat(Screen.text("a\tb\n\u0007")).isEqualTo("a\tb\n\\x07");
+        assertThat(Screen.line(Words.of(Bytes.fromHex("fe41")))).isEqualTo("\\xfeA");
+        assertThat(Screen.line("größe \\ 😀")).isEqualTo("größe \\ 😀");
+    }
+
+    @Test
+    void encodingsTakeBackWhatTheyWrite() {
+        Bytes bytes = Bytes.fromHex("00fffe2d0a");
+        for (Encoding encoding : Encoding.values()) {
+            assertThat(encoding.read(encoding.write(bytes))).isEqualTo(bytes);
+        }
+        assertThat(Encoding.HEX.read("0x00FF")).isEqualTo(Bytes.fromHex("00ff"));
+        assertThat(Encoding.BASE64.read("_-8=")).isEqualTo(Bytes.fromHex("ffef"));
+    }
+}

@@ -1,0 +1,124 @@
+package io.pbft.replica.core.checkpoint;
+
+import io.pbft.replica.core.state.DivergenceRecovery;
+import io.pbft.replica.core.state.ReplicaState;
+import java.util.Arrays;
+import java.util.Collections;
+import java.util.TreeMap;
+
+/**
+ * Decides when the primary orders null requests to reach a checkpoint that a replica waits for (rule: quiet system).
+ * For example, a replica that lost its disk votes again only from a stable checkpoint beyond every sequence number that
+ * it may have voted on, and a replica that crashed cannot vote in its reserved range ({@link io.pbft.replica.core.Reservation}). Light
+ * traffic would take minutes to get there. The primary therefore pads the log if nothing was executed for
+ * {@link #QUIET_INTERVALS} status intervals, or if the replica has waited for {@link #WAIT_INTERVALS}. Not thread-safe.
+ *
+ * <p>Padding cannot affect safety, because a primary may propose a null request at any time. It cannot starve clients,
+ * because a pending batch is proposed first. A Byzantine replica can pretend to wait, so each replica has a credit that
+ * covers the longest honest wait, two windows and a checkpoint interval, and regains one null request per status
+ * interval.
+ */
+public final class IdleCheckpointTrigger {
+    /** Status intervals without execution after which a system is quiet. */
+    public static final int QUIET_INTERVALS = 3;
+
+    /** Status intervals that client traffic gets to reach an awaited checkpoint before the primary pads the log. */
+    public static final int WAIT_INTERVALS = 10;
+
+    private final ReplicaState state;
+    private final long creditMax;
+    private final int intervalTicks;
+
+    /** The checkpoint that each replica says to wait for; 0 for none. */
+    private final long[] awaited;
+
+    /** Consecutive status intervals for which each replica has waited for a checkpoint that is not stable yet. */
+    private final long[] waitedIntervals;
+
+    private final long[] credit;
+
+    /** Who wanted which number behind the usual end of the window, of the window that begins at {@link #grantedAt}. */
+    private final TreeMap<Long, Integer> granted = new TreeMap<>();
+
+    private long grantedAt;
+
+    public IdleCheckpointTrigger(ReplicaState state) {
+        this.state = state;
+        this.creditMax = 2L * state.parameters.window() + state.parameters.checkpointInterval();
+        this.intervalTicks = state.ticks(state.parameters.statusIntervalMillis());
+        this.awaited = new long[state.members.end()];
+        this.waitedIntervals = new long[state.members.end()];
+        this.credit = new long[state.members.end()];
+        Arrays.fill(credit, creditMax);
+    }
+
+    /** {@code replica} says that it waits for a stable checkpoint at {@code seq} or beyond; 0: for none. */
+    public void awaits(int replica, long seq) {
+        awaited[replica] = seq;
+    }
+
+    public void tick() {
+        if (state.tick % intervalTicks == 0) {
+            for (int replica = 0; replica < credit.length; replica++) {
+                credit[replica] = Math.min(creditMax, credit[replica] + 1);
+                waitedIntervals[replica] = awaited[replica] > state.stable.seq() ? waitedIntervals[replica] + 1 : 0;
+            }
+        }
+    }
+
+    /** Whether a null request is to be ordered at {@code seq}; it is taken off the credit of the one who waits. */
+    public boolean isDue(long seq) {
+        boolean quiet = state.tick - state.progressTick >= (long) QUIET_INTERVALS * intervalTicks;
+        for (int replica = 0; replica < credit.length; replica++) {
+            // While states differ no checkpoint becomes stable, so the rest of the window is reserved for clients.
+            boolean overdue = waitedIntervals[replica] >= WAIT_INTERVALS && !state.statesDiffer;
+            if (!quiet && !overdue) {
+                continue;
+            }
+            // Nobody honest waits for more than its credit is worth.
+            boolean waits = awaited[replica] - seq <= creditMax && seq <= state.config.checkpointFrom(awaited[replica]);
+            if (waits && credit[replica] > 0) {
+                credit[replica]--;
+                return true;
+            }
+        }
+        return false;
+    }
+
+    /**
+     * Whether a null request is to be ordered at {@code seq}, behind the usual end of the window: one wants to find out there
+     * whether all have one state again ({@link DivergenceRecovery}).
+     */
+    public boolean isTry(long seq) {
+        return seq > DivergenceRecovery.usualEnd(state) && isWanted(seq) && isGranted(seq);
+    }
+
+    private boolean isWanted(long seq) {
+        return Arrays.stream(awaited).anyMatch(wanted -> wanted == seq);
+    }
+
+    /**
+     * Whether {@code seq} may be used up to find out whether all have one state again. Each replica has its share of these
+     * numbers, and all others keep count of it: neither a liar nor a primary, nor all views of a long wait together, spend more.
+     */
+    public boolean isGranted(long seq) {
+        if (grantedAt != state.stable.seq()) {
+            grantedAt = state.stable.seq();
+            granted.clear();
+        }
+        if (granted.containsKey(seq)) {
+            return true;
+        }
+        if (seq >= state.border()) {
+            return false;
+        }
+        int share = Math.max(1, state.parameters.checkpointInterval() / state.quorum.replicas());
+        for (int replica = 0; replica < awaited.length; replica++) {
+            if (awaited[replica] == seq && Collections.frequency(granted.values(), replica) < share) {
+                granted.put(seq, replica);
+                return true;
+            }
+        }
+        return false;
+    }
+}

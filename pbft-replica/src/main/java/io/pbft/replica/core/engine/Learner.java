@@ -1,0 +1,163 @@
+package io.pbft.replica.core.engine;
+
+import io.pbft.crypto.Digest;
+import io.pbft.protocol.Link;
+import io.pbft.protocol.membership.AdminOperation;
+import io.pbft.protocol.membership.Learners;
+import io.pbft.protocol.message.CheckpointCertificate;
+import io.pbft.protocol.message.Message;
+import io.pbft.protocol.message.StableProof;
+import io.pbft.protocol.message.Status;
+import io.pbft.protocol.message.client.Request;
+import io.pbft.replica.core.Config;
+import io.pbft.replica.core.Core;
+import io.pbft.replica.core.CoreEvent;
+import io.pbft.replica.core.Effect;
+import io.pbft.replica.core.Effects;
+import io.pbft.replica.core.Input;
+import io.pbft.replica.core.Recovered;
+import io.pbft.replica.core.ReplicaReport;
+import io.pbft.replica.core.execution.Execution;
+import java.util.List;
+import java.util.Optional;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A replica that is to join, in the era before it does: it copies the state of stable checkpoints, and says that it is ready once
+ * it is as near to the others as a member that lags. It promises nothing, and nobody counts on it. NOT thread-safe.
+ *
+ * <pre>
+ *   STATUS -> the others      STABLE-PROOF -> install it      within a window of it: REQUEST "ready"      LINK -> the next era
+ * </pre>
+ */
+public final class Learner implements Core {
+    /** After this long in vain it goes on with a later checkpoint: the others may not hold the one that it copies any more. */
+    private static final int PATIENCE_MILLIS = 10_000;
+
+    /** It says that it is ready in another session after so many times, as one that was heard too early does nothing. */
+    private static final int SAID_IN_A_SESSION = 8;
+
+    private static final int EPOCH_RANDOM_BITS = 20;
+
+    private final Config config;
+    private final int intervalTicks;
+    private final TreeMap<String, Long> ignored = new TreeMap<>();
+
+    private long tick;
+    private long stateSeq;
+    private Digest root;
+    private long agreedTimeMillis;
+
+    /** The last stable checkpoint that it was shown. */
+    private CheckpointCertificate newest = CheckpointCertificate.GENESIS;
+
+    private @Nullable CheckpointCertificate installing;
+    private long installTick;
+    private long said;
+
+    /** @param recovered what it has copied before it was started anew */
+    public Learner(Config config, Recovered recovered) {
+        this.config = config;
+        this.intervalTicks = Math.max(
+                1,
+                config.parameters().statusIntervalMillis() / config.parameters().tickMillis());
+        this.stateSeq = recovered.stateSeq();
+        this.root = recovered.stateRoot();
+        this.agreedTimeMillis = Execution.agreedTimeMillis(recovered.system());
+    }
+
+    @Override
+    public void step(Input input, Effects out) {
+        if (input instanceof Input.Tick) {
+            onTick(out);
+        } else if (input instanceof Input.Received received) {
+            onReceived(received.message().message(), out);
+        } else if (input instanceof Input.StateInstalled installed) {
+            onInstalled(installed, out);
+        }
+    }
+
+    private void onTick(Effects out) {
+        tick++;
+        if ((tick + config.self()) % intervalTicks != 0) {
+            return;
+        }
+        out.add(new Effect.Broadcast(new Status(config.era().firstView(), false, stateSeq, newest.seq(), true, 0)));
+        copy(out);
+        // Where the end of the era is known, nobody waits any more.
+        if (isReady() && newest.border().isEmpty()) {
+            long epoch = agreedTimeMillis << EPOCH_RANDOM_BITS | said++ / SAID_IN_A_SESSION;
+            out.add(new Effect.Ask(new Request(
+                    Learners.client(config.self()), epoch, 1, 1, -1, List.of(new AdminOperation.Ready().encode()))));
+        }
+    }
+
+    private void onReceived(Message message, Effects out) {
+        if (message instanceof StableProof proof) {
+            if (proof.certificate().seq() > newest.seq()) {
+                newest = proof.certificate();
+                copy(out);
+            }
+        } else if (message instanceof Link link
+                && link.plan().plan().era() == config.era().number() + 1) {
+            out.add(new Effect.Cross(link));
+        } else {
+            ignored.merge(message.type() + " to one that is to join", 1L, Long::sum);
+        }
+    }
+
+    /** Whether it lags no more than a member may. */
+    private boolean isReady() {
+        return newest.seq() > 0
+                && stateSeq > 0
+                && newest.seq() - stateSeq <= config.parameters().window();
+    }
+
+    private void copy(Effects out) {
+        CheckpointCertificate underWay = installing;
+        boolean waits = underWay != null
+                && (underWay.seq() == newest.seq()
+                        || (tick - installTick) * config.parameters().tickMillis() < PATIENCE_MILLIS);
+        if (waits || newest.seq() <= stateSeq || isReady()) {
+            return;
+        }
+        installing = newest;
+        installTick = tick;
+        note(out, CoreEvent.STATE_TRANSFER_STARTED, newest.seq(), newest.state());
+        out.add(new Effect.InstallState(newest));
+    }
+
+    private void onInstalled(Input.StateInstalled installed, Effects out) {
+        installing = null;
+        stateSeq = installed.seq();
+        root = installed.root();
+        agreedTimeMillis = Execution.agreedTimeMillis(installed.system());
+        note(out, CoreEvent.STATE_TRANSFER_FINISHED, stateSeq, root);
+        copy(out);
+    }
+
+    private void note(Effects out, CoreEvent event, long seq, Digest state) {
+        out.add(new Effect.Note(event, config.era().firstView(), seq, state.toString()));
+    }
+
+    @Override
+    public ReplicaReport report() {
+        return new ReplicaReport(
+                config.self(),
+                ReplicaReport.Status.JOINING,
+                config.era().firstView(),
+                false,
+                stateSeq,
+                stateSeq,
+                root,
+                0,
+                0,
+                0,
+                0,
+                0,
+                0,
+                new TreeMap<>(ignored),
+                Optional.empty());
+    }
+}

@@ -1,0 +1,107 @@
+package io.pbft.replica.core.engine;
+
+import io.pbft.crypto.Digest;
+import io.pbft.protocol.message.Batch;
+import io.pbft.protocol.message.BatchFetch;
+import io.pbft.protocol.message.Outline;
+import io.pbft.protocol.message.PrePrepare;
+import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.Signed;
+import io.pbft.replica.core.CoreEvent;
+import io.pbft.replica.core.Effect;
+import io.pbft.replica.core.Effects;
+import io.pbft.replica.core.ordering.Agreement;
+import io.pbft.replica.core.state.ReplicaState;
+import io.pbft.replica.core.state.Slot;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.TreeMap;
+
+/**
+ * How a backup comes from an {@link Outline} to its proposal: with the requests that it holds, or else with the batch that it
+ * asks the primary for. {@link Agreement} sees whole, verified proposals only, so nobody votes without the batch (rule: spread
+ * requests). NOT thread-safe.
+ */
+final class Outlines {
+    private final ReplicaState state;
+    private final Agreement agreement;
+
+    /** For each number the view of the last outline. One is completed: its few bytes may cost the digest of megabytes. */
+    private final TreeMap<Long, Long> taken = new TreeMap<>();
+
+    /** By number, those whose batches were asked for. */
+    private final TreeMap<Long, Signed<PrePrepare>> lacking = new TreeMap<>();
+
+    Outlines(ReplicaState state, Agreement agreement) {
+        this.state = state;
+        this.agreement = agreement;
+    }
+
+    void onOutline(Outline outline, Effects out) {
+        PrePrepare prePrepare = outline.prePrepare().statement();
+        if (!isOpen(prePrepare)) {
+            agreement.onShownPrePrepare(outline.prePrepare(), out);
+            return;
+        }
+        Long before = taken.put(prePrepare.seq(), prePrepare.view());
+        boolean isFirst = before == null || before != prePrepare.view();
+        Optional<Proposal> whole = isFirst ? outline.complete(state.held::request) : Optional.empty();
+        if (whole.isPresent()) {
+            out.add(new Effect.Verify(prePrepare.signer(), whole.get()));
+        } else {
+            lacking.put(prePrepare.seq(), outline.prePrepare());
+            ask(List.of(outline.prePrepare()), out);
+        }
+    }
+
+    private boolean isOpen(PrePrepare prePrepare) {
+        Slot slot = state.slots.get(prePrepare.seq());
+        return state.normal()
+                && prePrepare.view() == state.view()
+                && state.inWindow(prePrepare.seq())
+                && (slot == null || slot.acceptedIn(state.view()) == null);
+    }
+
+    /** The primary answers a few questions in a tick, and sends a large batch once in a request timeout. */
+    void tick(Effects out) {
+        taken.headMap(state.stable.seq(), true).clear();
+        if (!lacking.isEmpty()) {
+            lacking.values().removeIf(prePrepare -> !isOpen(prePrepare.statement()));
+            ask(lacking.values().stream().limit(CatchUp.REPEATED_SLOTS_MAX).toList(), out);
+        }
+    }
+
+    private void ask(List<Signed<PrePrepare>> prePrepares, Effects out) {
+        List<Digest> digests = new ArrayList<>();
+        for (Signed<PrePrepare> prePrepare : prePrepares) {
+            Batch batch = state.batch(prePrepare.statement().digest());
+            if (batch == null) {
+                digests.add(prePrepare.statement().digest());
+            } else {
+                onBatch(batch, out);
+            }
+        }
+        if (!digests.isEmpty()) {
+            out.add(new Effect.Send(ReplicaState.to(state.primary()), new BatchFetch(digests)));
+        }
+    }
+
+    /** Takes a verified batch; returns whether an outline waited for it. */
+    boolean onBatch(Batch batch, Effects out) {
+        boolean wanted = false;
+        for (Signed<PrePrepare> prePrepare : List.copyOf(lacking.values())) {
+            if (prePrepare.statement().digest().equals(batch.digest()) && isOpen(prePrepare.statement())) {
+                wanted = true;
+                lacking.remove(prePrepare.statement().seq());
+                state.note(
+                        out,
+                        CoreEvent.BATCH_FETCHED,
+                        prePrepare.statement().seq(),
+                        batch.digest().toString());
+                agreement.onProposal(new Proposal(prePrepare, batch), out);
+            }
+        }
+        return wanted;
+    }
+}

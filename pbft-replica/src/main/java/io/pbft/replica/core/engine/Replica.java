@@ -1,0 +1,413 @@
+package io.pbft.replica.core.engine;
+
+import io.pbft.crypto.Digest;
+import io.pbft.protocol.Administrators;
+import io.pbft.protocol.Era;
+import io.pbft.protocol.Link;
+import io.pbft.protocol.MessageType;
+import io.pbft.protocol.Rights;
+import io.pbft.protocol.Verified;
+import io.pbft.protocol.message.Batch;
+import io.pbft.protocol.message.BatchBody;
+import io.pbft.protocol.message.BatchFetch;
+import io.pbft.protocol.message.Checkpoint;
+import io.pbft.protocol.message.Commit;
+import io.pbft.protocol.message.Decision;
+import io.pbft.protocol.message.Held;
+import io.pbft.protocol.message.NewView;
+import io.pbft.protocol.message.Notice;
+import io.pbft.protocol.message.Outline;
+import io.pbft.protocol.message.PrePrepare;
+import io.pbft.protocol.message.Prepare;
+import io.pbft.protocol.message.PreparedCertificate;
+import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.StableProof;
+import io.pbft.protocol.message.Status;
+import io.pbft.protocol.message.ViewChange;
+import io.pbft.protocol.message.client.Follow;
+import io.pbft.protocol.message.client.ReadRequest;
+import io.pbft.protocol.message.client.Refusal;
+import io.pbft.protocol.message.client.ReplyFetch;
+import io.pbft.protocol.message.client.Request;
+import io.pbft.protocol.message.client.Spread;
+import io.pbft.replica.core.Concern;
+import io.pbft.replica.core.Config;
+import io.pbft.replica.core.Core;
+import io.pbft.replica.core.Effect;
+import io.pbft.replica.core.Effects;
+import io.pbft.replica.core.Input;
+import io.pbft.replica.core.InvariantViolation;
+import io.pbft.replica.core.Recovered;
+import io.pbft.replica.core.ReplicaReport;
+import io.pbft.replica.core.checkpoint.Checkpoints;
+import io.pbft.replica.core.checkpoint.IdleCheckpointTrigger;
+import io.pbft.replica.core.execution.EventSubscriptions;
+import io.pbft.replica.core.execution.Execution;
+import io.pbft.replica.core.monitor.Complaints;
+import io.pbft.replica.core.monitor.LoneVotes;
+import io.pbft.replica.core.monitor.PrimaryPace;
+import io.pbft.replica.core.monitor.PrimaryWatch;
+import io.pbft.replica.core.monitor.Turnaround;
+import io.pbft.replica.core.ordering.Agreement;
+import io.pbft.replica.core.ordering.RedundantRequestMeter;
+import io.pbft.replica.core.ordering.RequestForwarder;
+import io.pbft.replica.core.ordering.Spreading;
+import io.pbft.replica.core.state.Clocks;
+import io.pbft.replica.core.state.Peers;
+import io.pbft.replica.core.state.ReplicaState;
+import io.pbft.replica.core.state.Slot;
+import io.pbft.replica.core.viewchange.ViewChanger;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+
+/**
+ * The protocol of one replica: PBFT in its signed form (Castro and Liskov, OSDI'99; TOCS'02), as a function of its inputs.
+ * NOT thread-safe.
+ *
+ * <p>Each step takes one input: a handler checks it (what does not fit is ignored, with a reason that is counted), changes the
+ * state and emits effects. After it, whatever became possible is done: execution goes on, the primary proposes, reads are
+ * answered. The parts and what they own:
+ *
+ * <ul>
+ *   <li>{@link Agreement}: the normal case, PRE-PREPARE, PREPARE, COMMIT;
+ *   <li>{@link Spreading}, {@link Outlines}: requests that go from their clients to all replicas;
+ *   <li>{@link Execution}: running what committed, replies, reads, the client table;
+ *   <li>{@link Checkpoints}: checkpoints, the window, state transfer;
+ *   <li>{@link PrimaryWatch}: when a view is to be left;
+ *   <li>{@link ViewChanger}: VIEW-CHANGE, NEW-VIEW;
+ *   <li>{@link CatchUp}: status, decisions for those who lag, repetition of what is open;
+ *   <li>{@link PrimaryPace}, {@link Turnaround}, {@link Complaints}: whether the primary is slow to everybody;
+ *   <li>{@link IdleCheckpointTrigger}: null requests up to a checkpoint that somebody waits for;
+ *   <li>{@link EventSubscriptions}: clients that follow events, which {@link io.pbft.replica.core.replicated.EventLog} keeps.
+ * </ul>
+ */
+public final class Replica implements Core {
+    private final ReplicaState state;
+    private final Agreement agreement;
+    private final Execution execution;
+    private final Checkpoints checkpoints;
+    private final ViewChanger viewChanger;
+    private final CatchUp catchUp;
+    private final EventSubscriptions followers;
+    private final Clocks clocks;
+    private final LoneVotes loneVotes;
+    private final Complaints complaints;
+    private final RedundantRequestMeter vainRequests;
+    private final Spreading spreading;
+    private final Outlines outlines;
+    private final RequestForwarder passingOn;
+
+    /** What recovery has to say; it leaves with the first step. */
+    private final Effects pending = new Effects();
+
+    public Replica(Config config, Recovered recovered) {
+        state = new ReplicaState(config, recovered);
+        Peers peers = new Peers(state);
+        Turnaround turnaround = new Turnaround(state);
+        complaints = new Complaints(state, peers, turnaround);
+        PrimaryPace pace = new PrimaryPace(state, peers, turnaround);
+        PrimaryWatch watch = new PrimaryWatch(state, peers, pace, complaints);
+        IdleCheckpointTrigger padding = new IdleCheckpointTrigger(state);
+        clocks = new Clocks(state);
+        loneVotes = new LoneVotes(state, peers);
+        vainRequests = new RedundantRequestMeter(state);
+        passingOn = new RequestForwarder(state, pace);
+        agreement = new Agreement(state, clocks, pace, padding, passingOn);
+        spreading = new Spreading(state, this::onRequest);
+        outlines = new Outlines(state, agreement);
+        execution = new Execution(state);
+        followers = new EventSubscriptions(state);
+        checkpoints = new Checkpoints(state, execution);
+        viewChanger = new ViewChanger(state, agreement, checkpoints, watch, loneVotes, passingOn);
+        catchUp =
+                new CatchUp(state, peers, clocks, agreement, checkpoints, viewChanger, passingOn, complaints, padding);
+        recover(recovered);
+    }
+
+    /** Puts everything back to where the journal and the state say that it was: the same view, the same promises. */
+    private void recover(Recovered recovered) {
+        execution.restart(recovered.stateSeq(), recovered.stateRoot(), recovered.system());
+        viewChanger.recover(recovered, pending);
+        checkpoints.recover(recovered, pending);
+        agreement.numbersTaken(Math.max(state.stable.seq(), state.lastExecuted));
+        for (Proposal proposal : recovered.proposals()) {
+            long seq = proposal.prePrepare().statement().seq();
+            if (!state.inWindow(seq)) {
+                continue;
+            }
+            Slot slot = state.slot(seq);
+            Signed<PrePrepare> known = slot.accepted();
+            long view = proposal.prePrepare().statement().view();
+            if (known == null || known.statement().view() < view) {
+                slot.accept(proposal);
+            }
+            if (proposal.prePrepare().statement().replica() == state.self) {
+                slot.agreedView = Math.max(slot.agreedView, view);
+            }
+            if (view == state.view()) {
+                agreement.numbersTaken(seq);
+            }
+        }
+        for (PreparedCertificate certificate : recovered.prepared()) {
+            if (state.inWindow(certificate.seq())) {
+                state.slot(certificate.seq()).prepared(certificate);
+            }
+        }
+        for (Proposal proposal : recovered.proposals()) {
+            if (state.inWindow(proposal.prePrepare().statement().seq())) {
+                state.slot(proposal.prePrepare().statement().seq())
+                        .offer(proposal.prePrepare().statement().digest(), proposal.batch());
+            }
+        }
+        for (Signed<Prepare> vote : recovered.prepares()) {
+            if (state.inWindow(vote.statement().seq())) {
+                Slot slot = state.slot(vote.statement().seq());
+                slot.prepares.add(vote);
+                slot.agreedView = Math.max(slot.agreedView, vote.statement().view());
+            }
+        }
+        // A NEW-VIEW's checkpoint may have passed what was promised while the state is still the one before it: a fast
+        // read waits for the promise all the same. Of what the journal's own checkpoint passed, the promises are gone.
+        state.commitPromised = state.stable.seq();
+        for (Signed<Commit> vote : recovered.commits()) {
+            state.commitPromised =
+                    Math.max(state.commitPromised, vote.statement().seq());
+            if (state.inWindow(vote.statement().seq())) {
+                Slot slot = state.slot(vote.statement().seq());
+                slot.commits.add(vote);
+                slot.commitView = Math.max(slot.commitView, vote.statement().view());
+            }
+        }
+        if (state.normal()) {
+            state.slots.values().forEach(slot -> slot.viewBegan(state.view()));
+        }
+        state.logSize.recovered();
+        viewChanger.resign(agreement.lastTaken(), pending);
+    }
+
+    @Override
+    public void step(Input input, Effects out) {
+        for (Effect effect : pending.drain()) {
+            out.add(effect);
+        }
+        if (input instanceof Input.Received received) {
+            onReceived(received.message(), out);
+        } else if (input instanceof Input.Tick tick) {
+            onTick(tick, out);
+        } else if (input instanceof Input.Executed executed) {
+            execution.onExecuted(executed, out);
+        } else if (input instanceof Input.SnapshotTaken taken) {
+            checkpoints.onSnapshotTaken(taken, out);
+        } else if (input instanceof Input.StateInstalled installed) {
+            checkpoints.onStateInstalled(installed, out);
+        } else if (input instanceof Input.Connection connection) {
+            catchUp.onConnection(connection.replica(), connection.up(), out);
+        } else if (input instanceof Input.Absent absent) {
+            state.absent[absent.replica()] = true;
+            state.arrivals.awaits(absent.replica());
+        } else if (input instanceof Input.CheckpointAwaited asked) {
+            checkpoints.await(asked.seq());
+        } else if (input instanceof Input.Stopping) {
+            viewChanger.stopping(out);
+        }
+        settle(out);
+    }
+
+    /** Does whatever the input made possible. */
+    private void settle(Effects out) {
+        checkpoints.beginInstall(out);
+        // Reads first: they are answered from the state as it is after the last executed number, before the next one
+        // runs.
+        execution.answerReads(out);
+        followers.answer(out);
+        execution.runNext(out);
+        catchUp.afterStep(out);
+        rejoin(out);
+        agreement.numbersTaken(Math.max(state.stable.seq(), state.lastExecuted));
+        agreement.agreeToEarly(out);
+        agreement.propose(out);
+        InvariantViolation.check(
+                state.slots.isEmpty() || state.slots.firstKey() > state.stable.seq(),
+                "slots lie above the window's low end");
+        InvariantViolation.check(state.slots.size() <= state.parameters.window(), "the log fits the window");
+    }
+
+    private void onTick(Input.Tick tick, Effects out) {
+        state.tick++;
+        state.wallMillis = tick.wallMillis();
+        viewChanger.tick(out);
+        checkpoints.tick(out);
+        catchUp.tick(out);
+        followers.tick();
+        spreading.tick(out);
+        outlines.tick(out);
+        passingOn.tick(out);
+    }
+
+    private void onReceived(Verified<?> message, Effects out) {
+        int from = message.from().index();
+        MessageType type = message.type();
+        if (message.from().isReplica() && !state.members.has(from)) {
+            onLearner(message, out);
+            return;
+        }
+        long era = Era.of(message.message());
+        if (era != Era.ANY && era != state.config.era().number()) {
+            catchUp.onOtherEra(from, era, out);
+            return;
+        }
+        if (message.from().isReplica() && state.config.era().number() > 0) {
+            state.arrivals.comes(from, state.tick);
+        }
+        switch (type) {
+            case REQUEST -> onRequest(message, out);
+            case PROPOSAL -> agreement.onProposal(message.message(Proposal.class), out);
+            case SPREAD -> onSpread(message, out);
+            case HELD -> spreading.onHeld(from, message.message(Held.class).request(), out);
+            case OUTLINE -> outlines.onOutline(message.message(Outline.class), out);
+            case NOTICE -> passingOn.onNotice(from, message.message(Notice.class), out);
+            case PREPARE -> agreement.onPrepare(message.signed(Prepare.class), out);
+            case COMMIT -> agreement.onCommit(message.signed(Commit.class), out);
+            case CHECKPOINT -> checkpoints.onCheckpoint(message.signed(Checkpoint.class), out);
+            case VIEW_CHANGE -> viewChanger.onViewChange(message.signed(ViewChange.class), out);
+            case NEW_VIEW -> viewChanger.onNewView(message.signed(NewView.class), out);
+            case STATUS -> catchUp.onStatus(from, message.message(Status.class), out);
+            case DECISION -> catchUp.onDecision(from, message.message(Decision.class), out);
+            case STABLE_PROOF ->
+                catchUp.onStableProof(from, message.message(StableProof.class).certificate(), out);
+            case BATCH_FETCH -> catchUp.onBatchFetch(from, message.message(BatchFetch.class), out);
+            case BATCH_BODY -> onBatch(message.message(BatchBody.class).batch(), out);
+            case READ_REQUEST -> execution.onRead(message.from(), message.message(ReadRequest.class), out);
+            case REPLY_FETCH -> {
+                ReplyFetch fetch = message.message(ReplyFetch.class);
+                execution.onReplyFetch(message.from(), fetch.epoch(), fetch.number(), out);
+            }
+            case FOLLOW -> followers.onFollow(message.from(), message.message(Follow.class));
+            case PRE_PREPARE -> agreement.onShownPrePrepare(message.signed(PrePrepare.class), out);
+            case LINK -> checkpoints.onLink(message.message(Link.class), out);
+            case REPLY_ROOT, REPLY, READ_REPLY, REFUSAL, STATE_FETCH, STATE_NODES, EVENTS ->
+                state.ignore(type + " is not for the core");
+        }
+    }
+
+    /** From a replica that is to join: the verifier lets nothing else through, nor anybody else who is no member. */
+    private void onLearner(Verified<?> message, Effects out) {
+        if (message.type() == MessageType.STATUS) {
+            catchUp.onLearner(message.from().index(), message.message(Status.class), out);
+        } else if (message.type() == MessageType.REQUEST) {
+            onRequest(message, out);
+        } else {
+            state.ignore(message.type() + " of no member");
+        }
+    }
+
+    private void onBatch(Batch batch, Effects out) {
+        if (!outlines.onBatch(batch, out)) {
+            catchUp.onBatchBody(batch, out);
+        }
+    }
+
+    private void onSpread(Verified<?> message, Effects out) {
+        Request request = request(message).statement();
+        if (state.isPastVersion1() && !state.clients.settled(request) && state.held.add(message)) {
+            spreading.holds(request.digest(), out);
+        } else if (state.isPrimary()) {
+            onRequest(message, out);
+        } else {
+            state.ignore("SPREAD that is not held");
+            vainRequests.add(request.client());
+        }
+    }
+
+    private static Signed<Request> request(Verified<?> message) {
+        return message.message() instanceof Spread spread ? spread.request() : message.signed(Request.class);
+    }
+
+    private void onRequest(Verified<?> message, Effects out) {
+        if (!isNew(message, out) && message.from().isClient()) {
+            vainRequests.add(message.from().index());
+        }
+    }
+
+    /** Takes a request; returns whether it waits from now on. */
+    private boolean isNew(Verified<?> message, Effects out) {
+        Signed<Request> request = request(message);
+        if (!state.registry.isCurrent(request.statement().client(), message.key())) {
+            state.ignore("REQUEST under a key that its client does not have now");
+        } else if (request.statement().client() >= Administrators.FIRST_ID
+                && !state.registry.hears(state.lastExecuted)) {
+            state.ignore("REQUEST of an administrator before there are any");
+        } else if (state.clients.expired(request.statement())) {
+            agreement.refuse(message.from(), request.statement(), Refusal.Reason.SESSION_EXPIRED, out);
+        } else if (state.clients.settled(request.statement())) {
+            execution.answerAgain(request.statement(), out);
+        } else {
+            return agreement.onRequest(message.from(), request, out);
+        }
+        return false;
+    }
+
+    /** A replica that lost its disk votes again beyond everything that it could have voted for. */
+    private void rejoin(Effects out) {
+        if (state.status() != ReplicaReport.Status.REJOINING) {
+            return;
+        }
+        if (state.rejoinBound < 0) {
+            state.rejoinBound = catchUp.rejoinBound();
+        }
+        // Who crossed into an era without the state of its beginning needs just that.
+        boolean lacksState = !state.lostDisk && state.installing != null;
+        if (state.rejoinBound >= 0
+                && !lacksState
+                && state.stable.seq() >= state.rejoinBound
+                && state.lastExecuted >= state.rejoinBound) {
+            viewChanger.voteAgain(out);
+            checkpoints.vouchForOpen(out);
+        }
+    }
+
+    @Override
+    public List<Signed<Request>> waiting() {
+        return state.queue.all();
+    }
+
+    @Override
+    public int waitingOf(int client) {
+        return state.queue.broughtBy(client) + vainRequests.of(client);
+    }
+
+    @Override
+    public Optional<Rights> mayRead(int client) {
+        return execution.mayRead(client);
+    }
+
+    @Override
+    public ReplicaReport report() {
+        Map.Entry<Long, Digest> root = execution.roots.lastEntry();
+        List<Concern> concerns = new ArrayList<>(loneVotes.concerns());
+        concerns.addAll(clocks.concerns());
+        concerns.addAll(complaints.concerns());
+        concerns.addAll(checkpoints.concerns());
+        concerns.addAll(state.registry.plans().concerns());
+        return new ReplicaReport(
+                state.self,
+                state.status(),
+                state.view(),
+                state.isPrimary(),
+                state.lastExecuted,
+                state.stable.seq(),
+                root == null ? Digest.ZERO : root.getValue(),
+                execution.executedOperations(),
+                state.slots.size(),
+                state.queue.size(),
+                state.clients.answers(),
+                state.clients.resultBytes(),
+                state.viewChanges,
+                state.ignored(),
+                viewChanger.timer(),
+                concerns);
+    }
+}

@@ -1,0 +1,619 @@
+package io.pbft.replica.core.replicated;
+
+import io.pbft.checkpoint.StateView;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.PublicKey;
+import io.pbft.protocol.Administrators;
+import io.pbft.protocol.Limits;
+import io.pbft.protocol.Rights;
+import io.pbft.protocol.membership.AdminOperation;
+import io.pbft.protocol.membership.AdminResult;
+import io.pbft.protocol.membership.Change;
+import io.pbft.protocol.membership.Learners;
+import io.pbft.protocol.membership.Plan;
+import io.pbft.protocol.membership.Registration;
+import io.pbft.protocol.membership.Succession;
+import io.pbft.protocol.membership.TimerCancellation;
+import io.pbft.protocol.message.Batch;
+import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.client.Request;
+import io.pbft.protocol.wire.MalformedMessage;
+import io.pbft.protocol.wire.WireReader;
+import io.pbft.protocol.wire.WireWriter;
+import io.pbft.replica.core.Config;
+import io.pbft.replica.core.GenesisRegistry;
+import io.pbft.replica.core.InvariantViolation;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The clients and administrators, their keys and rights: a part of the replicated state, which only execution changes.
+ * So all replicas execute a sequence number for the same clients, whenever they reach it.
+ *
+ * <p><b>Who may refuse what.</b> Replicas stand at different numbers, so none refuses a proposal for what its registry says.
+ * A batch names the key of each request's client, the signature is verified by that, and whether it is the client's key is
+ * decided here, when the batch is executed: where it is not, the request is passed over as if it had never been ordered. A
+ * change holds from the next batch on.
+ *
+ * <p>A cluster without administrators has none of this: its clients are those of {@code cluster.json}.
+ *
+ * <p><b>How a running cluster of version 1 gets there.</b> Each replica starts anew with {@link GenesisRegistry} that hold
+ * {@link GenesisRegistry#NOT_YET}, one after the other, and does as before. Then an administrator's {@code Begin} is executed at some
+ * s, and registrations hold after s + L, L being the window. Whoever proposes or accepts a number above that knows a stable
+ * checkpoint from s on, so it has executed s or installed its state: nobody takes such a batch for one without keys.
+ *
+ * <pre>
+ *   'C' | id (4)       -> a {@link Registration}
+ *   'B' | id (4)       -> the same as the cluster began with it, where it was changed since
+ *   'N'                -> the configuration's number (8) | how many administrators sign a change (4)
+ *   'H' | number (8)   -> the change, or the plan, that made the configuration with this number, with its signatures
+ *   'A'                -> the number after which all this holds (8), where an administrator's {@code Begin} was executed
+ *   'P', 'W'           -> {@link ReconfigurationState}
+ * </pre>
+ *
+ * <p>NOT thread-safe.
+ */
+public final class Registry {
+    private static final byte REGISTRATION = 'C';
+    private static final byte FOUNDER = 'B';
+    private static final byte NUMBER = 'N';
+    private static final byte HISTORY = 'H';
+    private static final byte AFTER = 'A';
+
+    /** Of the configuration that a cluster begins with. */
+    public static final long FIRST_NUMBER = 1;
+
+    private final GenesisRegistry founders;
+    private final ReconfigurationState plans;
+    private final TreeMap<Integer, Registration> byId = new TreeMap<>();
+    private final TreeMap<Bytes, Integer> byKey = new TreeMap<>();
+
+    /** As the cluster began with them: those that were changed since. */
+    private final TreeMap<Integer, Registration> first = new TreeMap<>();
+
+    private final TreeMap<Long, Bytes> history = new TreeMap<>();
+
+    /** For each node that was changed, the numbers of the configurations that this made. */
+    private final TreeMap<Integer, TreeSet<Long>> changesOf = new TreeMap<>();
+
+    private long number;
+    private int clients;
+
+    /** All this holds after this number. */
+    private long after;
+
+    /** Since the last checkpoint. */
+    private final TreeSet<Integer> changed = new TreeSet<>();
+
+    private final TreeSet<Long> made = new TreeSet<>();
+
+    private boolean begun;
+    private boolean noticed;
+    private final int window;
+
+    public Registry(Config config) {
+        this.founders = config.founders();
+        this.after = founders.after();
+        this.window = config.parameters().window();
+        this.plans = new ReconfigurationState(config);
+        begin();
+    }
+
+    /** Which replicas there are to be. */
+    public ReconfigurationState plans() {
+        return plans;
+    }
+
+    /** What the cluster began with: it stands in the first checkpoint, and nowhere before. */
+    private void begin() {
+        number = FIRST_NUMBER;
+        founders.registered().forEach(this::put);
+        changed.addAll(byId.keySet());
+    }
+
+    private void put(Registration next) {
+        Registration before = byId.put(next.id(), next);
+        if (before != null) {
+            byKey.remove(before.key().encoded());
+            clients -= isServedClient(before) ? 1 : 0;
+        }
+        // Also of one that is not served any more: its key may be the reason, and comes back under no other number.
+        byKey.put(next.key().encoded(), next.id());
+        clients += isServedClient(next) ? 1 : 0;
+    }
+
+    private static boolean isServedClient(Registration one) {
+        return one.active() && !one.isAdministrator();
+    }
+
+    /** Whether the state says who the clients are. */
+    public boolean exists() {
+        return founders.exist();
+    }
+
+    /** Whether it says who the clients are when {@code seq} is executed. */
+    public boolean isInForce(long seq) {
+        return exists() && seq > after;
+    }
+
+    /** The number after which it is in force, as long as that is to come; 0: there is nothing to wait for. */
+    public long awaited(long lastExecuted) {
+        return lastExecuted < after && after != GenesisRegistry.NOT_YET ? after : 0;
+    }
+
+    /** Whether it came into force here since the last question, by an administrator's {@code Begin}. */
+    public boolean hasBegun(long lastExecuted) {
+        boolean has = !noticed && founders.after() == GenesisRegistry.NOT_YET && isInForce(lastExecuted + 1);
+        noticed |= has;
+        return has;
+    }
+
+    /** Whether administrators may ask for something in the batch behind this one: that it begin, if nothing else. */
+    public boolean hears(long lastExecuted) {
+        return isInForce(lastExecuted + 1) || (exists() && after == GenesisRegistry.NOT_YET);
+    }
+
+    /** Clients that are served now. */
+    public int clients() {
+        return clients;
+    }
+
+    /** Whether a node may ask for anything, by whatever key. */
+    public boolean serves(int id) {
+        return !exists() || key(id) != null;
+    }
+
+    /** Whether a client was registered and has been revoked. A revocation cannot be undone. */
+    public boolean isRevoked(int id) {
+        Registration found = byId.get(id);
+        return found != null && !found.active();
+    }
+
+    /** The key of a node that is served, or null. */
+    @Nullable
+    PublicKey key(int id) {
+        if (Learners.has(id)) {
+            return learners().get(id);
+        }
+        Registration found = byId.get(id);
+        return found == null || !found.active() ? null : found.key();
+    }
+
+    /** Whether what was verified with {@code key} is still its client's. */
+    public boolean isCurrent(int id, @Nullable PublicKey key) {
+        return !exists() || (key != null && key.equals(key(id)));
+    }
+
+    public Rights rights(int id) {
+        Registration found = byId.get(id);
+        return found == null ? Rights.ALL : found.rights();
+    }
+
+    /** All that are served, for those who verify and connect. */
+    public Map<Integer, PublicKey> keys() {
+        TreeMap<Integer, PublicKey> keys = new TreeMap<>();
+        byId.values().stream().filter(Registration::active).forEach(one -> keys.put(one.id(), one.key()));
+        keys.putAll(learners());
+        return keys;
+    }
+
+    /** Replicas that are to join, by the numbers with which they ask. */
+    public Map<Integer, PublicKey> learners() {
+        TreeMap<Integer, PublicKey> keys = new TreeMap<>();
+        plans.learners().forEach(replica -> keys.put(Learners.client(replica.id()), replica.publicKey()));
+        return keys;
+    }
+
+    /** How the administrators came to their keys, in order; nothing where they have those that the cluster began with. */
+    public List<Succession> successions() {
+        TreeMap<Long, Succession> found = new TreeMap<>();
+        for (TreeSet<Long> numbers :
+                changesOf.tailMap(Administrators.FIRST_ID, true).values()) {
+            for (long made : numbers) {
+                if (AdminOperation.decode(InvariantViolation.present(history.get(made), "a change is remembered"))
+                        instanceof AdminOperation.Make make) {
+                    found.put(made, new Succession(made, make.change()));
+                }
+            }
+        }
+        return List.copyOf(found.values());
+    }
+
+    /** A batch of these requests, with the keys of their clients: each was verified with the one that its client has now. */
+    public Batch batch(long seq, long timeMillis, List<Signed<Request>> requests) {
+        if (!isInForce(seq)) {
+            return new Batch(timeMillis, requests);
+        }
+        List<PublicKey> keys = new ArrayList<>(requests.size());
+        for (Signed<Request> request : requests) {
+            keys.add(InvariantViolation.present(key(request.statement().client()), "what waits is a client's"));
+        }
+        return new Batch(timeMillis, requests, keys);
+    }
+
+    /** Whether request {@code index} of the batch at {@code seq} is to be executed: it is signed with its client's key of now. */
+    public boolean admits(long seq, Batch batch, int index) {
+        if (!isInForce(seq)) {
+            // It was verified with the clients' keys. Where it names others, those were looked at instead.
+            return batch.keys().isEmpty();
+        }
+        int client = batch.requests().get(index).statement().client();
+        return !batch.keys().isEmpty() && batch.keys().get(index).equals(key(client));
+    }
+
+    // What administrators ask for
+
+    /**
+     * What came of an administrator's operation.
+     *
+     * @param changed who has another key, or is served for the first time, or no more; empty: all are served as before, but for
+     *     {@link Learners}
+     */
+    public record Executed(Bytes result, OptionalInt changed) {
+        Executed(AdminResult result) {
+            this(result.encode(), OptionalInt.empty());
+        }
+    }
+
+    /**
+     * Runs an administrator's operation, or a learner's, ordered at {@code seq}.
+     *
+     * @param client who asked for it
+     * @param pageBytes about how long a list may be; one entry always fits
+     */
+    public Executed execute(long seq, int client, Bytes operation, long timeMillis, long pageBytes) {
+        AdminOperation asked;
+        try {
+            asked = AdminOperation.decode(operation);
+        } catch (MalformedMessage e) {
+            // The verifier lets none through but the empty one.
+            return new Executed(Bytes.EMPTY, OptionalInt.empty());
+        }
+        if (Learners.has(client) || asked instanceof AdminOperation.Ready) {
+            boolean isReady = Learners.has(client) && asked instanceof AdminOperation.Ready;
+            AdminResult.Verdict verdict =
+                    isReady ? plans.ready(seq, Learners.replica(client)) : AdminResult.Verdict.NOT_POSSIBLE;
+            return new Executed(new AdminResult.Made(verdict, number));
+        }
+        if (asked instanceof AdminOperation.Begin) {
+            begin(seq);
+            return new Executed(new AdminResult.Made(AdminResult.Verdict.DONE, after));
+        }
+        if (!isInForce(seq)) {
+            return new Executed(new AdminResult.Made(AdminResult.Verdict.NOT_POSSIBLE, number));
+        }
+        AdminResult.Verdict forService = judgeForService(asked, timeMillis);
+        if (forService != null) {
+            // It was refused, because otherwise the application would have executed it.
+            return new Executed(new AdminResult.Made(forService, number));
+        }
+        if (asked instanceof AdminOperation.Make make) {
+            AdminResult.Verdict verdict = judge(make.change(), timeMillis);
+            OptionalInt changed = verdict == AdminResult.Verdict.DONE ? make(make.change()) : OptionalInt.empty();
+            return new Executed(new AdminResult.Made(verdict, number).encode(), changed);
+        }
+        if (asked instanceof AdminOperation.Adopt adopt) {
+            AdminResult.Verdict verdict = judge(adopt.plan(), timeMillis);
+            if (verdict == AdminResult.Verdict.DONE) {
+                plans.adopt(seq, adopt.plan());
+                remember(operation);
+            }
+            return new Executed(new AdminResult.Made(verdict, number));
+        }
+        if (asked instanceof AdminOperation.Await await) {
+            AdminResult.Verdict verdict = judge(await.plan(), timeMillis);
+            if (verdict == AdminResult.Verdict.DONE) {
+                plans.await(seq, await.plan());
+                remember(operation);
+            }
+            return new Executed(new AdminResult.Made(verdict, number));
+        }
+        if (asked instanceof AdminOperation.Registered registered) {
+            return new Executed(
+                    page(number, byId.tailMap(registered.from(), true).values(), pageBytes));
+        }
+        if (asked instanceof AdminOperation.RegisteredAt then) {
+            return new Executed(page(then.number(), registeredAt(then.number(), then.from()), pageBytes));
+        }
+        if (asked instanceof AdminOperation.Standing) {
+            return new Executed(plans.standing());
+        }
+        return new Executed(proof(((AdminOperation.Proof) asked).number()));
+    }
+
+    /** Whether the application executes this operation of an administrator, ordered at {@code seq}, and not the registry. */
+    public boolean isForService(long seq, Bytes operation, long timeMillis) {
+        if (!isInForce(seq)) {
+            return false;
+        }
+        try {
+            return judgeForService(AdminOperation.decode(operation), timeMillis) == AdminResult.Verdict.DONE;
+        } catch (MalformedMessage e) {
+            return false;
+        }
+    }
+
+    /** Decides whether an operation may access the application's state. Returns null for other kinds of operation. */
+    private AdminResult.@Nullable Verdict judgeForService(AdminOperation asked, long timeMillis) {
+        if (asked instanceof AdminOperation.Serve serve) {
+            return judge(serve.change().approvals(), serve.change().change().validUntilMillis(), timeMillis);
+        }
+        if (asked instanceof AdminOperation.CancelTimers cancel) {
+            TimerCancellation.Approved approved = cancel.cancellation();
+            return judge(approved.approvals(), approved.cancellation().validUntilMillis(), timeMillis);
+        }
+        return asked instanceof AdminOperation.ListTimers ? AdminResult.Verdict.DONE : null;
+    }
+
+    private AdminResult.Verdict judge(List<Change.Approval> approvals, long validUntilMillis, long timeMillis) {
+        if (!isApproved(approvals)) {
+            return AdminResult.Verdict.NOT_APPROVED;
+        }
+        return timeMillis <= validUntilMillis ? AdminResult.Verdict.DONE : AdminResult.Verdict.TOO_LATE;
+    }
+
+    private void begin(long seq) {
+        if (after == GenesisRegistry.NOT_YET) {
+            after = seq + window;
+            begun = true;
+        }
+    }
+
+    private AdminResult proof(long of) {
+        Bytes found = history.get(of);
+        if (found == null) {
+            return new AdminResult.Proof(Optional.empty());
+        }
+        AdminOperation made = AdminOperation.decode(found);
+        if (made instanceof AdminOperation.Adopt adopt) {
+            return new AdminResult.PlanProof(adopt.plan());
+        }
+        return made instanceof AdminOperation.Await await
+                ? new AdminResult.PlanProof(await.plan())
+                : new AdminResult.Proof(Optional.of(((AdminOperation.Make) made).change()));
+    }
+
+    private boolean isApproved(List<Change.Approval> approvals) {
+        return approvals.stream()
+                        .map(approval -> byKey.get(approval.by().encoded()))
+                        .filter(id -> id != null && id >= Administrators.FIRST_ID)
+                        .count()
+                >= founders.needed();
+    }
+
+    private AdminResult.Verdict judge(Plan.Approved approved, long timeMillis) {
+        if (!isApproved(approved.approvals())) {
+            return AdminResult.Verdict.NOT_APPROVED;
+        }
+        if (timeMillis > approved.plan().validUntilMillis()) {
+            return AdminResult.Verdict.TOO_LATE;
+        }
+        if (wasMade(approved.plan())) {
+            return AdminResult.Verdict.OUTDATED;
+        }
+        boolean taken = approved.plan().replicas().stream()
+                .anyMatch(replica -> byKey.containsKey(replica.publicKey().encoded()));
+        return taken ? AdminResult.Verdict.KEY_IN_USE : plans.judge(approved.plan());
+    }
+
+    /**
+     * Whether these signatures have had their effect. A plan that waited, and that another one took the place of, is for the same
+     * era still: a single administrator could bring back whom all have removed.
+     */
+    private boolean wasMade(Plan plan) {
+        for (Bytes made : history.descendingMap().values()) {
+            AdminOperation operation = AdminOperation.decode(made);
+            Plan before = operation instanceof AdminOperation.Await await
+                    ? await.plan().plan()
+                    : operation instanceof AdminOperation.Adopt adopt
+                            ? adopt.plan().plan()
+                            : null;
+            if (before != null && (before.era() < plan.era() || before.equals(plan))) {
+                return before.equals(plan);
+            }
+        }
+        return false;
+    }
+
+    private AdminResult.Verdict judge(Change.Approved approved, long timeMillis) {
+        Registration next = approved.change().next();
+        Registration before = byId.get(next.id());
+        if (!isApproved(approved.approvals())) {
+            return AdminResult.Verdict.NOT_APPROVED;
+        }
+        if (timeMillis > approved.change().validUntilMillis()) {
+            return AdminResult.Verdict.TOO_LATE;
+        }
+        if ((before == null ? 0 : before.number()) != next.number() || (before != null && !before.active())) {
+            return AdminResult.Verdict.OUTDATED;
+        }
+        Integer owner = byKey.get(next.key().encoded());
+        boolean own = owner != null && owner == next.id();
+        if (next.active() && (plans.hasReplica(next.key()) || (owner != null && !own))) {
+            return AdminResult.Verdict.KEY_IN_USE;
+        }
+        if (before != null && !next.active() && !before.key().equals(next.key())) {
+            // Whose key is whose would depend on whether a replica has lived through this or loaded it.
+            return AdminResult.Verdict.NOT_POSSIBLE;
+        }
+        // Numbers are given one after the other, so that whoever lists the clients leaves no gap.
+        int free = byId.headMap(Administrators.FIRST_ID).size();
+        boolean possible = next.isAdministrator()
+                ? before != null && next.active()
+                : before != null || (next.active() && next.id() == free && free < Limits.CLIENTS_MAX);
+        return possible ? AdminResult.Verdict.DONE : AdminResult.Verdict.NOT_POSSIBLE;
+    }
+
+    /** Returns whose key is another one now, if anybody's. */
+    private OptionalInt make(Change.Approved approved) {
+        Registration next = approved.change().next();
+        Registration founder = byId.get(next.id());
+        if (founder != null && founder.number() == FIRST_NUMBER) {
+            first.put(next.id(), founder);
+        }
+        PublicKey before = key(next.id());
+        remember(new AdminOperation.Make(approved).encode());
+        put(since(next, number));
+        changed.add(next.id());
+        changesOf.computeIfAbsent(next.id(), id -> new TreeSet<>()).add(number);
+        return Objects.equals(before, key(next.id())) ? OptionalInt.empty() : OptionalInt.of(next.id());
+    }
+
+    /** {@code operation} makes the configuration with the next number. */
+    private void remember(Bytes operation) {
+        number++;
+        history.put(number, operation);
+        made.add(number);
+    }
+
+    private AdminResult.Page page(long at, Iterable<Registration> registered, long bytes) {
+        List<Registration> page = new ArrayList<>();
+        WireWriter size = new WireWriter();
+        for (Registration next : registered) {
+            next.put(size);
+            if (!page.isEmpty() && (page.size() == AdminResult.Page.REGISTRATIONS_MAX || size.size() > bytes)) {
+                return new AdminResult.Page(at, founders.needed(), page, true);
+            }
+            page.add(next);
+        }
+        return new AdminResult.Page(at, founders.needed(), page, false);
+    }
+
+    /** As many as fill a page, from {@code from} on, as they were when the configuration had this number. */
+    private List<Registration> registeredAt(long then, int from) {
+        List<Registration> found = new ArrayList<>();
+        if (then < FIRST_NUMBER || then > number) {
+            return found;
+        }
+        for (Registration now : byId.tailMap(from, true).values()) {
+            int id = now.id();
+            TreeSet<Long> changes = changesOf.get(id);
+            Long last = changes == null ? null : changes.floor(then);
+            Registration founder = changes == null ? now : first.get(id);
+            if (last != null) {
+                found.add(since(
+                        InvariantViolation.present(change(last), "a change is remembered")
+                                .next(),
+                        last));
+            } else if (founder != null) {
+                found.add(founder);
+            }
+            if (found.size() > AdminResult.Page.REGISTRATIONS_MAX) {
+                return found;
+            }
+        }
+        return found;
+    }
+
+    /** The change that made the configuration with this number; null: a plan did, or nothing yet. */
+    private @Nullable Change change(long of) {
+        Bytes found = history.get(of);
+        return found != null && AdminOperation.decode(found) instanceof AdminOperation.Make make
+                ? make.change().change()
+                : null;
+    }
+
+    private static Registration since(Registration next, long number) {
+        return new Registration(next.id(), next.key(), next.name(), next.rights(), next.active(), number);
+    }
+
+    // The state
+
+    /** A checkpoint is taken at {@code seq}: what changed since the last one. */
+    public void drain(long seq, Map<Bytes, Optional<Bytes>> changes) {
+        if (begun) {
+            changes.put(
+                    Bytes.wrap(new byte[] {AFTER}),
+                    Optional.of(Bytes.wrap(
+                            ByteBuffer.allocate(Long.BYTES).putLong(after).array())));
+            begun = false;
+        }
+        if (!isInForce(seq)) {
+            return;
+        }
+        if (!changed.isEmpty() || !made.isEmpty()) {
+            changes.put(
+                    Bytes.wrap(new byte[] {NUMBER}),
+                    Optional.of(Bytes.wrap(ByteBuffer.allocate(Long.BYTES + Integer.BYTES)
+                            .putLong(number)
+                            .putInt(founders.needed())
+                            .array())));
+        }
+        for (int id : changed) {
+            Registration now = InvariantViolation.present(byId.get(id), "what changed is registered");
+            changes.put(key(REGISTRATION, Integer.BYTES, id), Optional.of(encoded(now)));
+            Registration founder = first.get(id);
+            if (founder != null) {
+                changes.put(key(FOUNDER, Integer.BYTES, id), Optional.of(encoded(founder)));
+            }
+        }
+        for (long one : made) {
+            changes.put(key(HISTORY, Long.BYTES, one), Optional.ofNullable(history.get(one)));
+        }
+        changed.clear();
+        made.clear();
+        plans.drain(changes);
+    }
+
+    private static Bytes encoded(Registration one) {
+        WireWriter content = new WireWriter();
+        one.put(content);
+        return content.toBytes();
+    }
+
+    private static Bytes key(byte kind, int bytes, long value) {
+        ByteBuffer key = ByteBuffer.allocate(1 + bytes).put(kind);
+        return Bytes.wrap((bytes == Integer.BYTES ? key.putInt((int) value) : key.putLong(value)).array());
+    }
+
+    /** Replaces everything by what a checkpoint holds. Entries that are not the registry's are passed over. */
+    public void load(List<StateView.Entry> entries) {
+        byId.clear();
+        byKey.clear();
+        first.clear();
+        history.clear();
+        changesOf.clear();
+        changed.clear();
+        made.clear();
+        begun = false;
+        after = founders.after();
+        clients = 0;
+        number = 0;
+        boolean found = false;
+        for (StateView.Entry entry : entries) {
+            ByteBuffer key = entry.key().asReadOnlyBuffer();
+            byte kind = key.get();
+            if (kind == REGISTRATION) {
+                put(Registration.read(new WireReader(entry.value())));
+            } else if (kind == FOUNDER) {
+                first.put(key.getInt(), Registration.read(new WireReader(entry.value())));
+            } else if (kind == NUMBER) {
+                found = true;
+                number = entry.value().asReadOnlyBuffer().getLong();
+            } else if (kind == AFTER) {
+                after = entry.value().asReadOnlyBuffer().getLong();
+            } else if (kind == HISTORY) {
+                long made = key.getLong();
+                history.put(made, entry.value());
+                Change change = change(made);
+                if (change != null) {
+                    changesOf
+                            .computeIfAbsent(change.next().id(), none -> new TreeSet<>())
+                            .add(made);
+                }
+            }
+        }
+        plans.load(entries);
+        if (!found) {
+            begin();
+        }
+    }
+}

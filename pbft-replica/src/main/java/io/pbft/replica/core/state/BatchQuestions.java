@@ -1,0 +1,53 @@
+package io.pbft.replica.core.state;
+
+import io.pbft.crypto.Digest;
+import io.pbft.protocol.message.BatchFetch;
+import io.pbft.replica.core.Effect;
+import io.pbft.replica.core.Effects;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+
+/**
+ * Whom to ask for batches that are missing: f + 1 of the replicas that say that they hold one, so that a correct one is
+ * among them. Each round begins with another replica. NOT thread-safe.
+ */
+public final class BatchQuestions {
+    private final ReplicaState state;
+    private final int round;
+    private final TreeMap<Integer, List<Digest>> questions = new TreeMap<>();
+
+    public BatchQuestions(ReplicaState state, int round) {
+        this.state = state;
+        this.round = round;
+    }
+
+    /** {@code holders} does not name this replica. */
+    public void ask(Digest digest, List<Integer> holders) {
+        for (int i = 0; i < Math.min(state.quorum.weak(), holders.size()); i++) {
+            int holder = holders.get((i + round) % holders.size());
+            questions.computeIfAbsent(holder, h -> new ArrayList<>()).add(digest);
+        }
+    }
+
+    /**
+     * Sends one question to each replica, for at most {@code batchesMax} batches: those from {@code first} on, counted in a
+     * circle. Returns what was asked for.
+     */
+    public Set<Digest> send(int batchesMax, long first, Effects out) {
+        Set<Digest> asked = new TreeSet<>();
+        for (Map.Entry<Integer, List<Digest>> question : questions.entrySet()) {
+            List<Digest> all = question.getValue();
+            List<Digest> digests = new ArrayList<>();
+            for (int i = 0; i < Math.min(all.size(), batchesMax); i++) {
+                digests.add(all.get((int) ((first + i) % all.size())));
+            }
+            asked.addAll(digests);
+            out.add(new Effect.Send(ReplicaState.to(question.getKey()), new BatchFetch(digests)));
+        }
+        return asked;
+    }
+}

@@ -1,0 +1,261 @@
+package io.pbft.replica.server.admin;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import com.sun.net.httpserver.HttpExchange;
+import com.sun.net.httpserver.HttpServer;
+import io.pbft.crypto.Bytes;
+import io.pbft.protocol.ConfigException;
+import io.pbft.protocol.wire.Addresses;
+import io.pbft.replica.server.ReplicaStatus;
+import io.pbft.replica.server.disk.CertifiedCheckpoint;
+import io.pbft.replica.server.doctor.ClusterPicture;
+import io.pbft.replica.server.status.ReplicaNews;
+import java.io.IOException;
+import java.io.InputStream;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.nio.channels.UnresolvedAddressException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.AtomicMoveNotSupportedException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.Supplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Shows a running replica to operators, over HTTP. It always listens on the loopback address, on a port that the system
+ * chooses and that {@code admin.json} names, and also where it is told to. It holds no secret and changes nothing, so
+ * it asks for no password. On loopback a request whose Host is not a loopback name is refused, so that no web page can
+ * read it through a browser.
+ *
+ * <pre>
+ *   /ui             a page for the browser; where it was told to listen, / as well
+ *   /status         a {@link ReplicaStatus} as JSON
+ *   /cluster        all replicas as this one sees them, and what is wrong, as JSON
+ *   /activity       latency counters and recent events for the page, as JSON
+ *   /metrics        the metrics in Prometheus' text format
+ *   /checkpoint     on loopback alone: a {@link CertifiedCheckpoint} as JSON, for a backup
+ *   /health/live    200 while it works, 503 once it halted
+ *   /health/ready   200 while it is connected to a quorum, has caught up and votes; otherwise 503, with the reason
+ * </pre>
+ *
+ * <p>Thread-safe.
+ */
+public final class AdminEndpoint implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(AdminEndpoint.class);
+    private static final Set<String> HOSTS = Set.of("127.0.0.1", "localhost", "[::1]");
+    private static final int BACKLOG = 64;
+    static final int CONCURRENT_REQUESTS_MAX = 32;
+    private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(30);
+    private static final ObjectMapper JSON = new ObjectMapper();
+
+    private static final String TEXT = "text/plain; charset=utf-8";
+
+    /** The loopback's first. */
+    private final List<HttpServer> servers;
+
+    private final RequestThreads executor;
+    private final Path file;
+
+    /** Where a running replica's endpoint is: the content of {@code admin.json}. */
+    public record Address(long pid, int port) {}
+
+    /** What it shows. */
+    public record Sources(
+            Supplier<ReplicaStatus> status,
+            Supplier<String> metrics,
+            Supplier<ReplicaNews> news,
+            Supplier<ClusterPicture> cluster,
+            Supplier<CertifiedCheckpoint> checkpoint,
+            Supplier<JsonNode> activity) {}
+
+    private AdminEndpoint(List<HttpServer> servers, RequestThreads executor, Path file) {
+        this.servers = servers;
+        this.executor = executor;
+        this.file = file;
+    }
+
+    /**
+     * Starts to listen and writes {@code file}.
+     *
+     * @throws IOException when there is no port to be had or the file cannot be written
+     */
+    public static AdminEndpoint open(Path file, long pid, Optional<InetSocketAddress> besides, Sources sources)
+            throws IOException {
+        RequestThreads executor = new RequestThreads(CONCURRENT_REQUESTS_MAX, REQUEST_TIMEOUT);
+        AdminEndpoint endpoint = new AdminEndpoint(new ArrayList<>(), executor, file);
+        try {
+            endpoint.listen(new InetSocketAddress(InetAddress.getByName("127.0.0.1"), 0), true, sources);
+            if (besides.isPresent()) {
+                endpoint.listenBesides(besides.get(), sources);
+            }
+            write(file, new Address(pid, endpoint.port()));
+        } catch (IOException | RuntimeException e) {
+            endpoint.close();
+            throw e;
+        }
+        return endpoint;
+    }
+
+    private void listenBesides(InetSocketAddress address, Sources sources) {
+        try {
+            listen(new InetSocketAddress(address.getHostString(), address.getPort()), false, sources);
+        } catch (IOException | UnresolvedAddressException e) {
+            throw new ConfigException(
+                    "--admin",
+                    "",
+                    "cannot listen on " + Addresses.format(address) + ": " + e.getMessage()
+                            + "; it must be an address of this machine, and a port that nobody else has");
+        }
+    }
+
+    private void listen(InetSocketAddress address, boolean loopback, Sources sources) throws IOException {
+        HttpServer server = HttpServer.create(address, BACKLOG);
+        servers.add(server);
+        server.setExecutor(executor);
+        route(server, loopback, "/status", json(sources.status()));
+        if (loopback) {
+            route(server, true, "/checkpoint", json(sources.checkpoint()));
+        }
+        route(server, loopback, "/cluster", json(sources.cluster()));
+        route(server, loopback, "/activity", json(sources.activity()));
+        route(
+                server,
+                loopback,
+                "/metrics",
+                () -> ok(
+                        "text/plain; version=0.0.4; charset=utf-8",
+                        sources.metrics().get().getBytes(StandardCharsets.UTF_8)));
+        route(server, loopback, "/health/live", () -> {
+            String halted = sources.status().get().halted();
+            return health(halted == null ? "" : halted, "live");
+        });
+        route(
+                server,
+                loopback,
+                "/health/ready",
+                () -> health(sources.news().get().notReady(), "ready"));
+        route(server, loopback, "/ui", () -> ok("text/html; charset=utf-8", page()));
+        if (!loopback) {
+            route(server, false, "/", () -> ok("text/html; charset=utf-8", page()));
+        }
+        server.start();
+    }
+
+    private static void route(HttpServer server, boolean loopback, String path, Body body) {
+        server.createContext(path, exchange -> answer(exchange, loopback, path, body));
+    }
+
+    private static Body json(Supplier<?> source) {
+        return () -> ok("application/json", JSON.writeValueAsBytes(source.get()));
+    }
+
+    private static Content ok(String type, byte[] bytes) {
+        return new Content(200, type, Bytes.wrap(bytes));
+    }
+
+    private static Content health(String problem, String word) {
+        return problem.isEmpty()
+                ? ok(TEXT, (word + "\n").getBytes(StandardCharsets.UTF_8))
+                : new Content(503, TEXT, Bytes.utf8("not " + word + ": " + problem + "\n"));
+    }
+
+    private static byte[] page() throws IOException {
+        try (InputStream in = AdminEndpoint.class.getResourceAsStream("page.html")) {
+            if (in == null) {
+                throw new IOException("the page is not in this build");
+            }
+            return in.readAllBytes();
+        }
+    }
+
+    /**
+     * Where the replica of this folder can be asked.
+     *
+     * @throws IOException when there is no such file, as when no replica runs there, or it is not one
+     */
+    public static Address locate(Path file) throws IOException {
+        return JSON.readValue(Files.readAllBytes(file), Address.class);
+    }
+
+    public int port() {
+        return servers.get(0).getAddress().getPort();
+    }
+
+    @Override
+    public void close() {
+        servers.forEach(server -> server.stop(0));
+        executor.close();
+        try {
+            Files.deleteIfExists(file);
+        } catch (IOException e) {
+            LOG.warn("cannot remove {}: {}; it names a port that nobody listens on any more", file, e.toString());
+        }
+    }
+
+    /** What makes the body of an answer. */
+    private interface Body {
+        Content make() throws IOException;
+    }
+
+    private record Content(int code, String type, Bytes bytes) {}
+
+    private static void answer(HttpExchange exchange, boolean loopback, String path, Body body) throws IOException {
+        try (exchange) {
+            String host = String.valueOf(exchange.getRequestHeaders().getFirst("Host"));
+            if (loopback && !HOSTS.contains(host.replaceFirst(":\\d+$", ""))) {
+                exchange.sendResponseHeaders(403, -1);
+            } else if (!exchange.getRequestURI().getPath().equals(path)) {
+                exchange.sendResponseHeaders(404, -1);
+            } else if (!List.of("GET", "HEAD").contains(exchange.getRequestMethod())) {
+                exchange.getResponseHeaders().set("Allow", "GET, HEAD");
+                exchange.sendResponseHeaders(405, -1);
+            } else {
+                send(exchange, render(path, body));
+            }
+        }
+    }
+
+    private static Content render(String path, Body body) {
+        try {
+            return body.make();
+        } catch (IOException | RuntimeException e) {
+            LOG.error("Cannot build the response to {}", path, e);
+            return new Content(500, TEXT, Bytes.utf8("internal error; see the replica's log\n"));
+        }
+    }
+
+    private static void send(HttpExchange exchange, Content content) throws IOException {
+        int length = content.bytes().size();
+        exchange.getResponseHeaders().set("Content-Type", content.type());
+        exchange.getResponseHeaders().set("Cache-Control", "no-store");
+        exchange.getResponseHeaders().set("X-Content-Type-Options", "nosniff");
+        if (exchange.getRequestMethod().equals("HEAD")) {
+            exchange.getResponseHeaders().set("Content-Length", Integer.toString(length));
+            exchange.sendResponseHeaders(content.code(), -1);
+        } else {
+            exchange.sendResponseHeaders(content.code(), length);
+            exchange.getResponseBody().write(content.bytes().toByteArray());
+        }
+    }
+
+    /** Atomically: a reader finds the whole file or none. */
+    private static void write(Path file, Address address) throws IOException {
+        Path temporary = file.resolveSibling(file.getFileName() + ".new");
+        Files.write(temporary, JSON.writeValueAsBytes(Map.of("pid", address.pid(), "port", address.port())));
+        try {
+            Files.move(temporary, file, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
+        } catch (AtomicMoveNotSupportedException e) {
+            Files.move(temporary, file, StandardCopyOption.REPLACE_EXISTING);
+        }
+    }
+}

@@ -1,0 +1,75 @@
+package io.pbft.replica.server.admin;
+
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.micrometer.core.instrument.MeterRegistry;
+import io.micrometer.core.instrument.Timer;
+import io.pbft.protocol.message.Message;
+import io.pbft.protocol.message.Prepare;
+import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.client.Reply;
+import java.time.Duration;
+import java.util.Iterator;
+import java.util.Map;
+import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * How long a batch takes, from the replica's first word about it, the proposal or the PREPARE, to its first reply. Seen from what
+ * leaves, so that the core needs no clock. Thread-safe.
+ */
+final class AgreementTimer {
+    /** More than a window: what is never answered is forgotten. */
+    private static final int OPEN_MAX = 2_048;
+
+    private final Map<Long, Long> begun = new ConcurrentSkipListMap<>();
+    private final Timer timer;
+
+    AgreementTimer(MeterRegistry registry) {
+        this.timer = Timer.builder("pbft.agreement")
+                .description("from this replica's first message about a batch to its first reply")
+                .serviceLevelObjectives(
+                        Duration.ofMillis(1),
+                        Duration.ofMillis(2),
+                        Duration.ofMillis(5),
+                        Duration.ofMillis(10),
+                        Duration.ofMillis(25),
+                        Duration.ofMillis(50),
+                        Duration.ofMillis(100),
+                        Duration.ofMillis(250),
+                        Duration.ofSeconds(1),
+                        Duration.ofSeconds(5))
+                .register(registry);
+    }
+
+    void leaves(Message message, long nanos) {
+        if (message instanceof Proposal proposal) {
+            begin(proposal.prePrepare().statement().seq(), nanos);
+        } else if (message instanceof Signed<?> signed && signed.statement() instanceof Prepare prepare) {
+            begin(prepare.seq(), nanos);
+        } else if (message instanceof Reply reply && !reply.items().isEmpty()) {
+            Long since = begun.remove(reply.items().get(0).leaf().seq());
+            if (since != null) {
+                timer.record(nanos - since, TimeUnit.NANOSECONDS);
+            }
+        }
+    }
+
+    /** Returns the number of timed batches and their total latency, from which a reader can compute recent means. */
+    ObjectNode totals() {
+        return JsonNodeFactory.instance
+                .objectNode()
+                .put("batches", timer.count())
+                .put("latencySeconds", timer.totalTime(TimeUnit.SECONDS));
+    }
+
+    private void begin(long seq, long nanos) {
+        begun.putIfAbsent(seq, nanos);
+        if (begun.size() > OPEN_MAX) {
+            Iterator<Long> oldest = begun.keySet().iterator();
+            oldest.next();
+            oldest.remove();
+        }
+    }
+}

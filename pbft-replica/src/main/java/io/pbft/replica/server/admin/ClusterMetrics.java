@@ -1,0 +1,106 @@
+package io.pbft.replica.server.admin;
+
+import io.micrometer.core.instrument.FunctionCounter;
+import io.micrometer.core.instrument.Gauge;
+import io.micrometer.core.instrument.MeterRegistry;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.Quorum;
+import io.pbft.replica.server.status.ClusterWatch;
+import io.pbft.replica.server.status.ProbeResult;
+import io.pbft.replica.server.status.Readiness;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+
+/**
+ * What a dashboard and its alerts need besides one replica's own counters: who sees whom, who is ready, whose clock is off.
+ * Thread-safe.
+ */
+final class ClusterMetrics {
+    private static final List<String> STATES =
+            List.of("NORMAL", Readiness.NO_QUORUM, "VIEW_CHANGE", "REJOINING", "JOINING", "HALTED", Readiness.REMOVED);
+
+    private final MeterRegistry registry;
+
+    /** Held here: the registry remembers what it measures only weakly. */
+    private final ClusterWatch watch;
+
+    private final Set<String> reasons = ConcurrentHashMap.newKeySet();
+
+    ClusterMetrics(MeterRegistry registry, ClusterConfig cluster, int self, ClusterWatch watch) {
+        this.registry = registry;
+        this.watch = watch;
+        Quorum quorum = cluster.quorum();
+        // A removed replica knows only the previous cluster size, which would trigger false quorum alerts.
+        gauge("pbft.replicas", "replicas of the cluster", w -> isRemoved(w) ? 0 : quorum.replicas());
+        gauge("pbft.quorum", "replicas in a quorum", w -> isRemoved(w) ? 0 : quorum.quorum());
+        gauge(
+                "pbft.ready",
+                "1: connected to a quorum, caught up, voting",
+                w -> w.news().ready() ? 1 : 0);
+        gauge(
+                "pbft.peers.connected",
+                "other replicas that it is connected to",
+                w -> w.news().status().connectedReplicas().size());
+        gauge(
+                "pbft.disk.free.bytes",
+                "free bytes on the disk with its folder",
+                w -> w.news().freeBytes());
+        for (String state : STATES) {
+            Gauge.builder("pbft.state", watch, w -> w.news().status().state().equals(state) ? 1 : 0)
+                    .description("1: it is in this state")
+                    .tag("state", state)
+                    .register(registry);
+        }
+        for (ClusterConfig.ReplicaInfo other : cluster.replicas()) {
+            if (other.id() != self) {
+                Gauge.builder("pbft.clock.ahead.seconds", watch, w -> aheadMillis(w, other.id()) / 1_000.0)
+                        .description("how far another replica's clock is ahead of this one's")
+                        .tag("peer", Integer.toString(other.id()))
+                        .register(registry);
+            }
+        }
+        String configuration = Digest.of(Bytes.utf8(cluster.toJson())).toHex().substring(0, 16);
+        Gauge.builder("pbft.build.info", () -> 1)
+                .description("what runs here, and under which cluster.json")
+                .tag("version", ClusterWatch.version())
+                .tag("java", Runtime.version().toString())
+                .tag("configuration", configuration)
+                .register(registry);
+    }
+
+    /** Reasons to ignore a message come up as the core meets them. Called before each scrape. */
+    void refresh() {
+        for (String reason : watch.news().status().ignored().keySet()) {
+            if (reasons.add(reason)) {
+                FunctionCounter.builder("pbft.messages.ignored", watch, w -> ignored(w, reason))
+                        .description("valid messages that changed nothing")
+                        .tag("reason", reason)
+                        .register(registry);
+            }
+        }
+    }
+
+    private static boolean isRemoved(ClusterWatch watch) {
+        return watch.news().status().state().equals(Readiness.REMOVED);
+    }
+
+    private static double aheadMillis(ClusterWatch watch, int replica) {
+        return watch.sightings().stream()
+                .filter(sighting -> sighting.id() == replica)
+                .mapToLong(ProbeResult::surelyAheadMillis)
+                .sum();
+    }
+
+    private static double ignored(ClusterWatch watch, String reason) {
+        Map<String, Long> counts = watch.news().status().ignored();
+        return counts.getOrDefault(reason, 0L);
+    }
+
+    private void gauge(String name, String description, java.util.function.ToDoubleFunction<ClusterWatch> value) {
+        Gauge.builder(name, watch, value).description(description).register(registry);
+    }
+}

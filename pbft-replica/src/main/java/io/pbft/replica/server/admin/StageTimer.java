@@ -1,0 +1,193 @@
+package io.pbft.replica.server.admin;
+
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.micrometer.core.instrument.FunctionTimer;
+import io.micrometer.core.instrument.MeterRegistry;
+import io.pbft.protocol.message.Message;
+import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.client.Request;
+import io.pbft.protocol.message.client.Spread;
+import io.pbft.replica.Stage;
+import java.util.EnumMap;
+import java.util.EnumSet;
+import java.util.Locale;
+import java.util.Objects;
+import java.util.concurrent.TimeUnit;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * How long operations are in each {@link Stage} at this replica. Each operation counts, not each batch: so the means of all
+ * stages add up to what an operation took, and null requests change nothing.
+ *
+ * <p>A batch counts once its replies have left, in all stages at once. One that this replica had no vote in, that was under way
+ * before a restart, or that is never answered, does not count.
+ *
+ * <p>What is under way has a place in an array. Where two want the same one, one of them is not measured. Thread-safe.
+ */
+public final class StageTimer {
+    /** Powers of 2. No window is larger than the first. */
+    private static final int BATCHES = 1_024;
+
+    private static final int REQUESTS = 4_096;
+
+    /** Whatever was not proposed for so long was executed before, or never will be. */
+    private static final long FORGOTTEN_NANOS = TimeUnit.SECONDS.toNanos(10);
+
+    /** A batch on its way, and how long it was in each stage. */
+    private static final class Passage {
+        private final long seq;
+        private final EnumMap<Stage, Long> nanos = new EnumMap<>(Stage.class);
+        private Stage stage = Stage.PREPARE;
+        private long since;
+
+        Passage(long seq, long now) {
+            this.seq = seq;
+            this.since = now;
+        }
+
+        void enter(Stage next, long now) {
+            nanos.merge(stage, now - since, Long::sum);
+            stage = next;
+            since = now;
+        }
+    }
+
+    /** What all operations together were in a stage. */
+    private static final class Total {
+        private long operations;
+
+        /** A long would be full after some months of load. */
+        private double nanos;
+    }
+
+    /** A request that waits to be proposed, or has been: then it may come again, and its proposal leave again. */
+    private record Arrival(int client, long epoch, long first, long nanos, boolean proposed) {
+        boolean isOf(Request request) {
+            return first == request.first() && epoch == request.epoch() && client == request.client();
+        }
+
+        Arrival leaves() {
+            return new Arrival(client, epoch, first, nanos, true);
+        }
+    }
+
+    private final LongSupplier clock;
+
+    @GuardedBy("this")
+    private final @Nullable Passage[] passages = new Passage[BATCHES];
+
+    @GuardedBy("this")
+    private final @Nullable Arrival[] arrivals = new Arrival[REQUESTS];
+
+    @GuardedBy("this")
+    private final EnumMap<Stage, Total> totals = new EnumMap<>(Stage.class);
+
+    /** @param clock monotonic, in nanoseconds */
+    StageTimer(LongSupplier clock) {
+        this.clock = clock;
+        for (Stage stage : Stage.values()) {
+            totals.put(stage, new Total());
+        }
+    }
+
+    void register(MeterRegistry registry) {
+        for (Stage stage : Stage.values()) {
+            FunctionTimer.builder(
+                            "pbft.stage", this, t -> t.operations(stage), t -> t.nanos(stage), TimeUnit.NANOSECONDS)
+                    .description("what operations waited for at this replica, each of them counted")
+                    .tag("stage", stage.name().toLowerCase(Locale.ROOT))
+                    .register(registry);
+        }
+    }
+
+    synchronized long operations(Stage stage) {
+        return total(stage).operations;
+    }
+
+    synchronized double nanos(Stage stage) {
+        return total(stage).nanos;
+    }
+
+    /** The core takes a message of somebody else. */
+    public void arrives(Message message) {
+        if (message instanceof Signed<?> signed && signed.statement() instanceof Request request) {
+            begin(request, clock.getAsLong());
+        } else if (message instanceof Spread spread) {
+            arrives(spread.request());
+        }
+    }
+
+    private synchronized void begin(Request request, long now) {
+        int place = place(request);
+        Arrival there = arrivals[place];
+        // Not the later one: those that wait long would be missing.
+        if (there == null || (there.proposed() && !there.isOf(request)) || now - there.nanos() > FORGOTTEN_NANOS) {
+            arrivals[place] = new Arrival(request.client(), request.epoch(), request.first(), now, false);
+        }
+    }
+
+    /** Requests of one session that wait at the same time have places of their own. */
+    private static int place(Request request) {
+        return (int) (request.epoch() + request.first()) & (REQUESTS - 1);
+    }
+
+    /** A message leaves. */
+    void leaves(Message message) {
+        if (message instanceof Proposal proposal) {
+            long now = clock.getAsLong();
+            proposal.batch().requests().forEach(request -> end(request.statement(), now));
+        }
+    }
+
+    private synchronized void end(Request request, long now) {
+        int place = place(request);
+        Arrival there = arrivals[place];
+        if (there != null && !there.proposed() && there.isOf(request)) {
+            arrivals[place] = there.leaves();
+            add(Stage.QUEUE, request.operations().size(), now - there.nanos());
+        }
+    }
+
+    /** See {@link io.pbft.replica.DriverListener#enters}. */
+    public synchronized void enters(long seq, Stage stage) {
+        long now = clock.getAsLong();
+        int place = (int) seq & (BATCHES - 1);
+        Passage passage = passages[place];
+        if (passage == null || passage.seq != seq) {
+            if (stage == Stage.PREPARE) {
+                passages[place] = new Passage(seq, now);
+            }
+        } else if (stage == Stage.PREPARE || stage.compareTo(passage.stage) > 0) {
+            // A COMMIT may become durable after those of the others were enough.
+            passage.enter(stage, now);
+        }
+    }
+
+    /** See {@link io.pbft.replica.DriverListener#answered}. */
+    public synchronized void answered(long seq, int count) {
+        int place = (int) seq & (BATCHES - 1);
+        Passage passage = passages[place];
+        if (passage == null || passage.seq != seq || passage.stage != Stage.REPLY) {
+            return;
+        }
+        passages[place] = null;
+        passage.enter(Stage.REPLY, clock.getAsLong());
+        for (Stage stage : EnumSet.range(Stage.PREPARE, Stage.REPLY)) {
+            add(stage, count, passage.nanos.getOrDefault(stage, 0L));
+        }
+    }
+
+    @GuardedBy("this")
+    private void add(Stage stage, int count, long nanosOfEach) {
+        Total total = total(stage);
+        total.operations += count;
+        total.nanos += (double) count * nanosOfEach;
+    }
+
+    @GuardedBy("this")
+    private Total total(Stage stage) {
+        return Objects.requireNonNull(totals.get(stage));
+    }
+}

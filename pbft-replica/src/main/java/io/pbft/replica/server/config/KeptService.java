@@ -1,0 +1,121 @@
+package io.pbft.replica.server.config;
+
+import io.pbft.checkpoint.StorageFailure;
+import io.pbft.protocol.ConfigException;
+import io.pbft.replica.Releases;
+import io.pbft.replica.StateMachine;
+import io.pbft.replica.server.DurableFile;
+import io.pbft.replica.server.ReplicaFolder;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.util.Arrays;
+import java.util.Collections;
+import java.util.List;
+import java.util.SortedMap;
+import java.util.TreeMap;
+
+/**
+ * Which service a replica runs, and which versions of it its build has: the file {@code service} of its folder. What one service
+ * has left there is nothing for another.
+ *
+ * <pre>
+ *   bank 1 2
+ * </pre>
+ *
+ * <p>If the state machine contains several {@link Releases}, commas separate them.
+ *
+ * @param services the versions of each {@link Releases} in the state machine, by name
+ */
+public record KeptService(SortedMap<String, List<Integer>> services) {
+    static final KeptService UNNAMED = new KeptService(new TreeMap<>());
+
+    public KeptService {
+        services = Collections.unmodifiableSortedMap(new TreeMap<>(services));
+    }
+
+    public static KeptService of(StateMachine machine) {
+        SortedMap<String, List<Integer>> services = new TreeMap<>();
+        machine.versionedServices().forEach(service -> services.put(service.name(), service.versions()));
+        return new KeptService(services);
+    }
+
+    /** The name that identifies the application; empty unless it has exactly one versioned service. */
+    public String name() {
+        return services.size() == 1 ? services.firstKey() : "";
+    }
+
+    /** The versions of the service {@link #name()}. */
+    public List<Integer> versions() {
+        return services.getOrDefault(name(), List.of());
+    }
+
+    /**
+     * Remembers it.
+     *
+     * @throws ConfigException when another service ran there
+     */
+    public void keep(ReplicaFolder folder) {
+        KeptService before = read(folder);
+        if (isOtherThan(before)) {
+            throw new ConfigException(
+                    folder.service().toString(),
+                    "",
+                    "this replica ran the service \"" + before.name() + "\", and \"" + name()
+                            + "\" cannot use its state. Start it with the program that it ran with. If only the name"
+                            + " has changed, stop all replicas and delete this file in each folder");
+        }
+        if (!equals(before)) {
+            DurableFile.write(folder.service(), (text() + "\n").getBytes(StandardCharsets.UTF_8));
+        }
+    }
+
+    /** Both have a name, and not the same. */
+    boolean isOtherThan(KeptService other) {
+        return !name().isEmpty() && !other.name().isEmpty() && !name().equals(other.name());
+    }
+
+    String text() {
+        StringBuilder text = new StringBuilder();
+        services.forEach((name, versions) -> {
+            text.append(text.isEmpty() ? "" : ",").append(name);
+            versions.forEach(version -> text.append(' ').append(version));
+        });
+        return text.toString();
+    }
+
+    /** @throws NumberFormatException when it is no such text */
+    static KeptService parse(String text) {
+        SortedMap<String, List<Integer>> services = new TreeMap<>();
+        for (String service : text.split(",", -1)) {
+            String[] words = service.strip().split(" ", -1);
+            if (!words[0].isEmpty()) {
+                services.put(
+                        words[0],
+                        Arrays.stream(words).skip(1).map(Integer::valueOf).toList());
+            }
+        }
+        return new KeptService(services);
+    }
+
+    /** What ran in the folder last. */
+    public static KeptService read(ReplicaFolder folder) {
+        if (!Files.exists(folder.service())) {
+            return UNNAMED;
+        }
+        try {
+            return parse(Files.readString(folder.service()));
+        } catch (IOException | NumberFormatException e) {
+            throw new StorageFailure(
+                    folder.service() + " cannot be read: " + e + "; delete it, and the next start writes it anew", e);
+        }
+    }
+
+    /** Its name and versions, for a message. */
+    @Override
+    public String toString() {
+        return name().isEmpty()
+                ? "a service without a name"
+                : "the service \"" + name() + "\" in versions " + versions();
+    }
+}

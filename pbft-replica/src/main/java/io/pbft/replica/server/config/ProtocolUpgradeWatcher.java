@@ -1,0 +1,123 @@
+package io.pbft.replica.server.config;
+
+import io.pbft.checkpoint.StorageFailure;
+import io.pbft.crypto.Ed25519;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.ConfigException;
+import io.pbft.replica.core.ExecutionParameters;
+import io.pbft.replica.core.GenesisRegistry;
+import io.pbft.replica.server.ReplicaFolder;
+import java.nio.file.Files;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.Executors;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Prepares replicas of a cluster of version 1 for administrators while they run. {@code pbft upgrade activate} puts two files
+ * into a replica's folder; the replica finds them and starts anew with them, in the same process. It goes on as before until
+ * an administrator asks for more: {@link io.pbft.protocol.membership.AdminOperation.Begin}. So replicas that are prepared and such as are
+ * not work together for as long as it takes.
+ *
+ * <pre>
+ *   terms               gets a line whose values hold after {@link GenesisRegistry#NOT_YET}
+ *   cluster.first.json  who is registered at first; written last
+ * </pre>
+ *
+ * <p>Thread-safe.
+ */
+public final class ProtocolUpgradeWatcher implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(ProtocolUpgradeWatcher.class);
+    private static final long LOOK_MILLIS = 200;
+
+    private final ReplicaFolder folder;
+    private final Supplier<ClusterConfig> now;
+    private final Consumer<ClusterConfig> next;
+    private final ScheduledExecutorService thread;
+
+    /**
+     * Looks for the files as long as there are no administrators.
+     *
+     * @param now what the replica runs by
+     * @param next told to start anew with this
+     */
+    public ProtocolUpgradeWatcher(ReplicaFolder folder, Supplier<ClusterConfig> now, Consumer<ClusterConfig> next) {
+        this.folder = folder;
+        this.now = now;
+        this.next = next;
+        this.thread = Executors.newSingleThreadScheduledExecutor(task -> {
+            Thread made = new Thread(task, "pbft-preparation");
+            made.setDaemon(true);
+            return made;
+        });
+        if (!now.get().administrators().exist()) {
+            var unused = thread.scheduleWithFixedDelay(this::look, LOOK_MILLIS, LOOK_MILLIS, TimeUnit.MILLISECONDS);
+        }
+    }
+
+    private void look() {
+        try {
+            ClusterConfig running = now.get();
+            ClusterConfig prepared = with(folder, running);
+            if (prepared.administrators().exist()) {
+                thread.shutdown();
+                next.accept(prepared);
+            }
+        } catch (ConfigException | StorageFailure e) {
+            LOG.warn("a replica cannot be prepared for administrators: {}", e.getMessage());
+            thread.shutdown();
+        }
+    }
+
+    @Override
+    public void close() {
+        thread.shutdownNow();
+    }
+
+    /** The cluster as the folder's replica has to see it: one that was prepared knows more than an old {@code cluster.json}. */
+    public static ClusterConfig with(ReplicaFolder folder, ClusterConfig cluster) {
+        if (cluster.administrators().exist()
+                || !Files.exists(folder.firstCluster())
+                || !Files.exists(folder.terms())
+                || !isPending(TermsFile.read(folder.terms()))) {
+            return cluster;
+        }
+        ClusterConfig first = ClusterConfig.read(folder.firstCluster(), new Ed25519());
+        return first.clusterId().equals(cluster.clusterId())
+                ? new ClusterConfig(
+                        cluster.clusterId(),
+                        cluster.replicas(),
+                        first.clients(),
+                        cluster.parameters(),
+                        first.administrators(),
+                        cluster.era())
+                : cluster;
+    }
+
+    /** Whether the last of these wait for an administrator. */
+    static boolean isPending(List<ExecutionParameters> terms) {
+        return terms.get(terms.size() - 1).after() == GenesisRegistry.NOT_YET;
+    }
+
+    /**
+     * Prepares the replica of this folder, which may run. To do it again changes nothing.
+     *
+     * @param next the cluster with its administrators
+     * @throws StorageFailure when the folder cannot be read or written
+     */
+    public static void prepare(ReplicaFolder folder, ClusterConfig next) {
+        List<ExecutionParameters> terms = new ArrayList<>(TermsFile.read(folder.terms()));
+        if (!isPending(terms)) {
+            terms.add(TermsChange.terms(GenesisRegistry.NOT_YET, next));
+            TermsFile.write(folder.terms(), terms);
+        }
+        if (!Files.exists(folder.firstCluster())) {
+            folder.keepFirstCluster(next);
+        }
+    }
+}

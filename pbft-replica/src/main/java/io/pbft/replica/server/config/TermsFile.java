@@ -1,0 +1,89 @@
+package io.pbft.replica.server.config;
+
+import io.pbft.checkpoint.StorageFailure;
+import io.pbft.replica.core.ExecutionParameters;
+import io.pbft.replica.server.DurableFile;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+
+/**
+ * The file {@code terms} of a replica's folder: what it executes under, a line for each {@link ExecutionParameters}.
+ *
+ * <pre>
+ *   after=0 clients=3 clockSkewMillis=10000 sessionWindow=4096 sessionsPerClient=16 resultBytesMax=67108864
+ *   after=384 clients=5 ...
+ * </pre>
+ *
+ * <p>{@code eventBytesMax} stands at the end of a line where events are kept.
+ */
+public final class TermsFile {
+    private TermsFile() {}
+
+    /** @throws StorageFailure when it cannot be read, or is not what {@link #write} wrote */
+    public static List<ExecutionParameters> read(Path file) {
+        try {
+            List<ExecutionParameters> terms = new ArrayList<>();
+            for (String line : Files.readAllLines(file, StandardCharsets.UTF_8)) {
+                terms.add(parse(line));
+            }
+            if (terms.isEmpty() || terms.get(0).after() != 0) {
+                throw new IllegalArgumentException("it does not begin with what holds after 0");
+            }
+            return List.copyOf(terms);
+        } catch (IOException | IllegalArgumentException e) {
+            throw new StorageFailure(
+                    file + " cannot be read: " + e.getMessage()
+                            + "; it is the same on all replicas: copy it from the folder of another one",
+                    e);
+        }
+    }
+
+    /** Durable on return; the file before is there until then. */
+    public static void write(Path file, List<ExecutionParameters> terms) {
+        StringBuilder text = new StringBuilder();
+        terms.forEach(each -> text.append(line(each)).append('\n'));
+        DurableFile.write(file, text.toString().getBytes(StandardCharsets.UTF_8));
+    }
+
+    static String line(ExecutionParameters terms) {
+        return "after=" + terms.after() + " " + values(terms);
+    }
+
+    /** All but since when they hold. */
+    static String values(ExecutionParameters terms) {
+        return "clients=" + terms.clients() + " clockSkewMillis=" + terms.clockSkewMillis() + " sessionWindow="
+                + terms.sessionWindow() + " sessionsPerClient=" + terms.sessionsPerClient() + " resultBytesMax="
+                + terms.resultBytesMax()
+                + (terms.eventBytesMax() > 0 ? " eventBytesMax=" + terms.eventBytesMax() : "");
+    }
+
+    /** @throws IllegalArgumentException when it is no such line */
+    static ExecutionParameters parse(String line) {
+        Map<String, Long> values = new TreeMap<>();
+        for (String field : line.split(" ")) {
+            String[] parts = field.split("=", 2);
+            if (parts.length == 2) {
+                values.put(parts[0], Long.parseLong(parts[1]));
+            }
+        }
+        ExecutionParameters terms = new ExecutionParameters(
+                values.getOrDefault("after", -1L),
+                values.getOrDefault("clients", 0L).intValue(),
+                values.getOrDefault("clockSkewMillis", 0L).intValue(),
+                values.getOrDefault("sessionWindow", 0L).intValue(),
+                values.getOrDefault("sessionsPerClient", 0L).intValue(),
+                values.getOrDefault("resultBytesMax", 0L).intValue(),
+                values.getOrDefault("eventBytesMax", 0L).intValue());
+        if (!line(terms).equals(line)) {
+            throw new IllegalArgumentException(
+                    "expected a line such as \"" + line(terms) + "\", found \"" + line + "\"");
+        }
+        return terms;
+    }
+}

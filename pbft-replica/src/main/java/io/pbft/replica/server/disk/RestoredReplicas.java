@@ -1,0 +1,208 @@
+package io.pbft.replica.server.disk;
+
+import io.pbft.checkpoint.StorageFailure;
+import io.pbft.checkpoint.durable.LmdbStateStore;
+import io.pbft.checkpoint.journal.JournalEntry;
+import io.pbft.checkpoint.journal.SegmentJournal;
+import io.pbft.checkpoint.tree.StateEntry;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.crypto.Ed25519;
+import io.pbft.crypto.KeyFiles;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.NodeId;
+import io.pbft.protocol.Sealer;
+import io.pbft.protocol.codec.Codec;
+import io.pbft.protocol.message.Checkpoint;
+import io.pbft.protocol.message.CheckpointCertificate;
+import io.pbft.protocol.message.Signed;
+import io.pbft.replica.core.GenesisRegistry;
+import io.pbft.replica.core.execution.FirstState;
+import io.pbft.replica.server.ReplicaFolder;
+import java.io.IOException;
+import java.nio.channels.FileChannel;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.Executor;
+import java.util.concurrent.LinkedBlockingQueue;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Gives the replicas of a cluster that never ran a state to begin with. They begin as if all of them had been stopped right
+ * after a checkpoint: each has the state, and in its journal the proof of it, signed by a quorum. That takes private keys of
+ * the replicas, which are in one place only while a cluster is made; the protocol knows nothing of it.
+ *
+ * <p>The application's entries are taken over, and the agreed time. The system's are made anew: who is registered is another
+ * cluster's matter, and so is what its clients were answered.
+ *
+ * <p>NOT thread-safe; used once.
+ */
+public final class RestoredReplicas implements AutoCloseable {
+    /** What one checkpoint takes on the way: the changes are in memory until they are on the disk. */
+    private static final long PART_BYTES = 16L << 20;
+
+    /** 2025-01-01T00:00:00Z. */
+    private static final long NUMBERING_ORIGIN_MILLIS = 1_735_689_600_000L;
+
+    /** Exceeds the average rate of any cluster, because every batch waits for signatures and an fsync. */
+    private static final long BATCHES_PER_MILLI_MAX = 10;
+
+    private final Path directory;
+    private final ClusterConfig cluster;
+    private final Completions completions = new Completions();
+    private final LmdbStateStore store;
+    private Bytes agreedTime = Bytes.wrap(new byte[Long.BYTES]);
+    private long parts;
+    private long partBytes;
+
+    /** @param directory of the cluster: its replicas' folders hold their keys, and nothing else yet */
+    public RestoredReplicas(Path directory, ClusterConfig cluster) {
+        this.directory = directory;
+        this.cluster = cluster;
+        this.store = LmdbStateStore.open(folder(0).path(), completions, completions::failed);
+    }
+
+    private ReplicaFolder folder(int id) {
+        return ReplicaFolder.of(directory, id);
+    }
+
+    /** Takes over an entry of the former state, or leaves it out. */
+    public void take(StateEntry entry) {
+        if (!entry.system()) {
+            store.state().put(entry.key(), entry.value());
+            partBytes += entry.key().size() + entry.value().size();
+            if (partBytes >= PART_BYTES) {
+                completions.await();
+                checkpoint(++parts, Map.of());
+            }
+        } else if (FirstState.isAgreedTime(entry.key())) {
+            agreedTime = entry.value();
+        }
+    }
+
+    private void checkpoint(long seq, Map<Bytes, Optional<Bytes>> system) {
+        partBytes = 0;
+        completions.expect();
+        store.checkpoint(seq, system, root -> {
+            store.release(seq, Set.of());
+            completions.arrived();
+        });
+    }
+
+    /**
+     * Makes the replicas ready to start.
+     *
+     * @param former the sequence number of the checkpoint that the entries are of: the application sees no lower one again
+     * @return where the new cluster begins
+     */
+    public long finish(long former) throws IOException {
+        long interval = cluster.parameters().checkpointInterval();
+        long begins = (Math.max(Math.max(former, parts + 1), beyondAllClusters()) + interval - 1) / interval * interval;
+        completions.await();
+        checkpoint(begins, FirstState.entries(GenesisRegistry.of(cluster), agreedTime));
+        completions.await();
+        Digest root = store.root();
+        store.close();
+        for (int id = 1; id < cluster.replicas().size(); id++) {
+            copy(folder(0).state().resolve("data.mdb"), folder(id).state());
+        }
+        CheckpointCertificate proof = proof(begins, root);
+        for (int id = 0; id < cluster.replicas().size(); id++) {
+            write(proof, folder(id));
+        }
+        return begins;
+    }
+
+    /**
+     * Returns a sequence number that no cluster can have reached by now. The original cluster may have run long after
+     * the backup was taken. If its numbers were used again, a subscriber that resumes at one of them would silently skip
+     * changes. The number depends on the time alone, so it also exceeds those of an earlier restore.
+     */
+    private static long beyondAllClusters() {
+        return (System.currentTimeMillis() - NUMBERING_ORIGIN_MILLIS) * BATCHES_PER_MILLI_MAX;
+    }
+
+    private static void copy(Path file, Path folder) throws IOException {
+        Path copy = Files.createDirectories(folder).resolve(file.getFileName());
+        Files.copy(file, copy);
+        try (FileChannel channel = FileChannel.open(copy, StandardOpenOption.WRITE)) {
+            channel.force(true);
+        }
+    }
+
+    private CheckpointCertificate proof(long seq, Digest root) {
+        List<Signed<Checkpoint>> signed = new ArrayList<>();
+        for (int id = 0; id < cluster.quorum().quorum(); id++) {
+            Sealer sealer = new Sealer(
+                    cluster.clusterId(),
+                    NodeId.replica(id),
+                    new Ed25519().signer(KeyFiles.readPrivate(folder(id).key())));
+            signed.add(sealer.seal(new Checkpoint(seq, root, id)).message());
+        }
+        return new CheckpointCertificate(seq, root, signed);
+    }
+
+    /** From here on the replica is one that has run. */
+    private void write(CheckpointCertificate proof, ReplicaFolder folder) {
+        JournalEntry entry = new JournalEntry(JournalEntry.Kind.STABLE, 0, 0, Bytes.wrap(Codec.encode(proof)));
+        try (SegmentJournal journal = SegmentJournal.open(folder.path(), completions, completions::failed)) {
+            journal.load();
+            completions.expect();
+            journal.append(() -> List.of(entry), completions::arrived);
+            completions.await();
+        }
+        folder.setStarted();
+    }
+
+    /** May be called twice. */
+    @Override
+    public void close() {
+        store.close();
+    }
+
+    /** Brings what the disk has done to the one thread that is here. */
+    private static final class Completions implements Executor {
+        private final LinkedBlockingQueue<Runnable> tasks = new LinkedBlockingQueue<>();
+        private int expected;
+        private @Nullable StorageFailure failure;
+
+        @Override
+        public void execute(Runnable task) {
+            tasks.add(task);
+        }
+
+        void failed(StorageFailure cause) {
+            tasks.add(() -> failure = cause);
+        }
+
+        void expect() {
+            expected++;
+        }
+
+        void arrived() {
+            expected--;
+        }
+
+        /** Until all that is expected has arrived. */
+        void await() {
+            while (expected > 0) {
+                try {
+                    tasks.take().run();
+                } catch (InterruptedException e) {
+                    Thread.currentThread().interrupt();
+                    throw new StorageFailure("interrupted while the disk was at work", e);
+                }
+                StorageFailure known = failure;
+                if (known != null) {
+                    throw known;
+                }
+            }
+        }
+    }
+}

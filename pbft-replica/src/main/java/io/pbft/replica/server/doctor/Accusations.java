@@ -1,0 +1,239 @@
+package io.pbft.replica.server.doctor;
+
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.NodeId;
+import io.pbft.protocol.Quorum;
+import io.pbft.protocol.Rejection;
+import io.pbft.protocol.membership.Members;
+import io.pbft.replica.core.Concern;
+import io.pbft.replica.server.config.Greeting;
+import io.pbft.replica.server.doctor.Finding.Kind;
+import io.pbft.replica.server.net.Counters;
+import io.pbft.replica.server.status.AbuseReport;
+import io.pbft.replica.server.status.ProbeResult;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.function.Function;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/** What replicas hold against others: that they run by something else, lie, stall, forge or flood. NOT thread-safe. */
+final class Accusations {
+    /** Why messages are refused that no correct replica sends, whatever its version and era. */
+    private static final Set<String> NEVER_SENT = Stream.of(
+                    Rejection.BAD_SIGNATURE,
+                    Rejection.NOT_BY_PRIMARY,
+                    Rejection.PREPARE_BY_PRIMARY,
+                    Rejection.WRONG_COUNT,
+                    Rejection.NOT_ASCENDING,
+                    Rejection.VOTE_MISMATCH,
+                    Rejection.DUPLICATE_REQUEST,
+                    Rejection.DIGEST_MISMATCH)
+            .map(Rejection::name)
+            .collect(Collectors.toUnmodifiableSet());
+
+    /** What the names of clients begin with. */
+    private static final String CLIENT = "client-";
+
+    private final Quorum quorum;
+    private final Members members;
+    private final List<ProbeResult> working;
+    private final List<Finding> findings = new ArrayList<>();
+
+    private Accusations(ClusterConfig cluster, List<ProbeResult> working) {
+        this.quorum = cluster.quorum();
+        this.members = cluster.era().members();
+        this.working = working;
+    }
+
+    /** @param working those that say something of others */
+    static List<Finding> of(ClusterConfig cluster, List<ProbeResult> working) {
+        Accusations accusations = new Accusations(cluster, working);
+        accusations.configurations();
+        accusations.lies();
+        accusations.delays();
+        accusations.forgeries();
+        accusations.burdens();
+        accusations.strangers();
+        return accusations.findings;
+    }
+
+    private void add(Finding.Summary what, String how, String todo) {
+        findings.add(new Finding(false, what, how, todo));
+    }
+
+    /** Of two replicas that differ each names the other: the one that f + 1 name is wrong. */
+    private void configurations() {
+        Map<Integer, List<String>> differences = new TreeMap<>();
+        Map<Integer, Integer> namedBy = new TreeMap<>();
+        for (ProbeResult seen : working) {
+            Diagnosis.status(seen).otherConfigurations().forEach((other, what) -> {
+                differences.putIfAbsent(other, what);
+                namedBy.merge(other, 1, Integer::sum);
+            });
+        }
+        differences.forEach((other, what) -> {
+            if (namedBy.getOrDefault(other, 0) < quorum.weak()) {
+                return;
+            }
+            if (Greeting.isOfPrograms(what)) {
+                add(
+                        Kind.SERVICE_MISMATCH.about(other),
+                        "The others say: " + String.join("; ", what) + ".",
+                        "Install the same program on all machines, one after the other.");
+            } else {
+                add(
+                        Kind.CONFIG_MISMATCH.about(other),
+                        "The others say: " + String.join("; ", what) + ".",
+                        "Stop it, copy cluster.json from one of the others, and start it again.");
+            }
+        });
+    }
+
+    private void lies() {
+        Map<Integer, List<Integer>> provenBy = new TreeMap<>();
+        Map<Integer, List<Integer>> refusedBy = new TreeMap<>();
+        Map<Integer, Set<String>> reasons = new TreeMap<>();
+        for (ProbeResult seen : working) {
+            if (seen.news() != null) {
+                seen.news()
+                        .liars()
+                        .forEach(liar -> provenBy.computeIfAbsent(liar, other -> new ArrayList<>())
+                                .add(seen.id()));
+            }
+            for (int other : members.ids()) {
+                Set<String> wrong = new TreeSet<>(Diagnosis.status(seen)
+                        .refused()
+                        .getOrDefault(NodeId.replica(other).toString(), Map.of())
+                        .keySet());
+                wrong.retainAll(NEVER_SENT);
+                if (!wrong.isEmpty()) {
+                    refusedBy.computeIfAbsent(other, liar -> new ArrayList<>()).add(seen.id());
+                    reasons.computeIfAbsent(other, liar -> new TreeSet<>()).addAll(wrong);
+                }
+            }
+        }
+        provenBy.forEach((liar, holders) -> add(
+                Kind.EQUIVOCATION.about(liar),
+                "Replicas " + holders + " hold the proof, in the folder evidence.",
+                "pbft verify --config D/cluster.json D/replica-" + holders.get(0) + "/evidence/FILE checks it. Where it"
+                        + " holds, treat that machine as broken into: pbft member replace. Then move the proof away."));
+        refusedBy.forEach((liar, refusing) -> {
+            if (refusing.size() >= quorum.weak() && !provenBy.containsKey(liar)) {
+                add(
+                        Kind.INVALID_MESSAGES.about(liar),
+                        "Replicas " + refusing + " refused messages of it since they started: "
+                                + String.join(", ", reasons.getOrDefault(liar, Set.of())) + ".",
+                        "Start it again with the version and the cluster.json that the others have. Where it goes on,"
+                                + " its memory fails, or its machine is broken into: replace it.");
+            }
+        });
+    }
+
+    private void delays() {
+        Map<Integer, Set<Integer>> namedBy = new TreeMap<>();
+        for (ProbeResult seen : working) {
+            Diagnosis.status(seen).concerns().stream()
+                    .filter(concern -> concern.kind() == Concern.Kind.SLOW)
+                    .forEach(concern -> namedBy.computeIfAbsent(concern.replica(), slow -> new TreeSet<>())
+                            .add(seen.id()));
+        }
+        namedBy.forEach((slow, naming) -> {
+            if (naming.size() >= quorum.weak()) {
+                add(
+                        Kind.SLOW_PRIMARY.about(slow),
+                        "Replicas " + naming + " waited for its proposals while they had nothing else to do.",
+                        "Look at the load of its machine, its disk and its network. Where all are well, it may have"
+                                + " held proposals back on purpose.");
+            }
+        });
+    }
+
+    /** A client costs the replicas little by it, and gets nothing: but somebody has its key, or has lost it. */
+    private void forgeries() {
+        refusedOfClients(
+                Rejection.BAD_SIGNATURE.name(),
+                Kind.CLIENT_BAD_SIGNATURES,
+                "They hear this client ten times a second at most while it goes on.");
+        refusedOfClients(
+                Counters.CONTRADICTION,
+                Kind.CLIENT_EQUIVOCATION,
+                "Each takes forty of its messages a second at most while it goes on.");
+    }
+
+    private void refusedOfClients(String reason, Kind kind, String meanwhile) {
+        Map<String, List<Integer>> refusedBy = new TreeMap<>();
+        for (ProbeResult seen : working) {
+            Diagnosis.status(seen).refused().forEach((sender, reasons) -> {
+                if (sender.startsWith(CLIENT) && reasons.containsKey(reason)) {
+                    refusedBy
+                            .computeIfAbsent(sender.substring(CLIENT.length()), client -> new ArrayList<>())
+                            .add(seen.id());
+                }
+            });
+        }
+        refusedBy.forEach((client, refusing) -> {
+            if (refusing.size() >= quorum.weak()) {
+                add(
+                        kind.about(client),
+                        "Replicas " + refusing + " have refused some since they started. " + meanwhile,
+                        lookFor(client));
+            }
+        });
+    }
+
+    private static String lookFor(String client) {
+        return "Look for the program that uses the key in client-" + client
+                + ". Where you do not know it: pbft client revoke --dir D " + client;
+    }
+
+    private void burdens() {
+        burden(AbuseReport::greedy, Kind.CLIENT_THROTTLED, "stopped reading from it, so that others have their turns");
+        burden(AbuseReport::deaf, Kind.CLIENT_NOT_READING, "had much to send of which it took nothing for seconds");
+    }
+
+    private void burden(Function<AbuseReport, List<Integer>> clients, Kind kind, String what) {
+        Map<Integer, List<Integer>> namedBy = new TreeMap<>();
+        for (ProbeResult seen : working) {
+            for (int client : clients.apply(nuisances(seen))) {
+                namedBy.computeIfAbsent(client, first -> new ArrayList<>()).add(seen.id());
+            }
+        }
+        namedBy.forEach((client, naming) -> {
+            if (naming.size() >= quorum.weak()) {
+                add(
+                        kind.about(client),
+                        "Within the last minute replicas " + naming + " " + what + ".",
+                        lookFor(client.toString()));
+            }
+        });
+    }
+
+    /** Strangers may come to one replica alone, so each is quoted for itself. */
+    private void strangers() {
+        List<ProbeResult> crowded = working.stream()
+                .filter(seen -> !nuisances(seen).strangers().isEmpty())
+                .toList();
+        if (!crowded.isEmpty()) {
+            add(
+                    Kind.HANDSHAKE_SLOTS_EXHAUSTED.about(
+                            crowded.stream().map(ProbeResult::id).toList()),
+                    "Within the last minute newcomers were turned away while others finished no handshake: "
+                            + crowded.stream()
+                                    .map(seen -> "replica " + seen.id() + " names "
+                                            + String.join(", ", nuisances(seen).strangers()))
+                                    .collect(Collectors.joining("; "))
+                            + ".",
+                    "Have a firewall admit only the machines of replicas and clients. Where these are yours, look at"
+                            + " their keys and their load.");
+        }
+    }
+
+    private static AbuseReport nuisances(ProbeResult seen) {
+        return seen.news() == null ? AbuseReport.NONE : seen.news().nuisances();
+    }
+}

@@ -1,0 +1,436 @@
+package io.pbft.replica.server.doctor;
+
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.Quorum;
+import io.pbft.protocol.membership.Members;
+import io.pbft.replica.core.Concern;
+import io.pbft.replica.core.CoreEvent;
+import io.pbft.replica.server.ReplicaStatus;
+import io.pbft.replica.server.doctor.Finding.Kind;
+import io.pbft.replica.server.status.ProbeResult;
+import io.pbft.replica.server.status.Readiness;
+import io.pbft.replica.server.status.ReplicaNews;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/**
+ * What blocks a cluster's progress or soon will, out of what its replicas say: for {@code pbft doctor} and the page of the admin
+ * address. A function of one look at all replicas. NOT thread-safe.
+ */
+public final class Diagnosis {
+    private static final long FREE_BYTES_MIN = 1L << 30;
+
+    /** In ten minutes; a rolling restart of a small cluster replaces fewer. */
+    private static final int REPLACED_OFTEN = 5;
+
+    /** A state that was wrong once may have been a bit that flipped: it is replaced, and that was it. */
+    private static final long DIVERGED_OFTEN = 2;
+
+    private final Quorum quorum;
+    private final Members members;
+    private final int clockSkewMillis;
+    private final int window;
+    private final List<ProbeResult> all;
+    private final List<ProbeResult> working;
+    private final List<Finding> findings = new ArrayList<>();
+
+    private Diagnosis(ClusterConfig cluster, List<ProbeResult> all) {
+        this.quorum = cluster.quorum();
+        this.members = cluster.era().members();
+        this.clockSkewMillis = cluster.parameters().clockSkewMillis();
+        this.window = cluster.parameters().window();
+        this.all = all;
+        this.working = all.stream().filter(ProbeResult::works).toList();
+    }
+
+    /** What is wrong, the worst first; empty where nothing is. */
+    public static List<Finding> of(ClusterConfig cluster, List<ProbeResult> all) {
+        Diagnosis diagnosis = new Diagnosis(cluster, all);
+        if (isUnheard(cluster.quorum(), all)) {
+            diagnosis.unheard();
+            return List.copyOf(diagnosis.findings);
+        }
+        diagnosis.quorum();
+        diagnosis.findings.addAll(Absences.of(all));
+        diagnosis.findings.addAll(Absences.between(diagnosis.working));
+        diagnosis.working.forEach(diagnosis::one);
+        diagnosis.views();
+        diagnosis.replacedPrimaries();
+        diagnosis.clocks();
+        diagnosis.states();
+        diagnosis.versionsOfTheState();
+        diagnosis.newcomers();
+        diagnosis.findings.addAll(Accusations.of(cluster, diagnosis.working));
+        diagnosis.findings.sort((a, b) -> Boolean.compare(b.blocks(), a.blocks()));
+        return List.copyOf(diagnosis.findings);
+    }
+
+    /** In a sentence, the cluster as a whole. */
+    public static String headline(ClusterConfig cluster, List<ProbeResult> all) {
+        Quorum quorum = cluster.quorum();
+        if (isUnheard(quorum, all)) {
+            return "It is unknown whether the cluster serves: no replica spoke in time.";
+        }
+        long voting = all.stream().filter(Diagnosis::votes).count();
+        long silent = all.stream().filter(ProbeResult::silent).count();
+        long differing = all.stream()
+                .filter(ProbeResult::works)
+                .filter(seen -> status(seen).concerns().stream()
+                        .anyMatch(concern -> concern.kind() == Concern.Kind.STATE_DIFFERS))
+                .count();
+        if (differing >= quorum.weak()) {
+            return "The cluster will soon answer nobody: its replicas have different states.";
+        }
+        if (voting >= quorum.quorum()) {
+            long spare = voting - quorum.quorum();
+            return "The cluster serves, and "
+                    + (spare == 0 ? "cannot lose another replica." : "can lose " + spare + " more of its replicas.");
+        }
+        if (voting + silent >= quorum.quorum()) {
+            return "It is unknown whether the cluster serves: " + silent + " of " + quorum.replicas()
+                    + " replicas are connected, but do not report their status.";
+        }
+        return "The cluster does not serve: "
+                + all.stream().filter(Diagnosis::isUp).count() + " of " + quorum.replicas()
+                + " replicas could vote, and it takes " + quorum.quorum() + " that reach each other.";
+    }
+
+    /** So many at once are rather not paused: it is the asker who has no time. */
+    private static boolean isUnheard(Quorum quorum, List<ProbeResult> all) {
+        return all.stream().allMatch(seen -> seen.news() == null)
+                && all.stream().anyMatch(Diagnosis::isHeldUp)
+                && all.stream().filter(seen -> isHeldUp(seen) || seen.silent()).count() >= quorum.quorum();
+    }
+
+    private static boolean isHeldUp(ProbeResult seen) {
+        return seen.problem().equals(ProbeResult.HELD_UP);
+    }
+
+    /** Those that did not speak in time are not accused of it. */
+    private void unheard() {
+        add(
+                false,
+                Kind.PROBES_TIMED_OUT.about(),
+                "The machines of " + all.stream().filter(Diagnosis::isHeldUp).count()
+                        + " replicas take connections, and none was finished in time.",
+                "Ask again, or from another machine; look at the load of this one: uptime");
+        findings.addAll(Absences.of(all.stream().filter(seen -> !isHeldUp(seen)).toList()));
+    }
+
+    private static boolean votes(ProbeResult seen) {
+        return seen.works() && status(seen).state().equals("NORMAL");
+    }
+
+    /** Whether it would vote, had it others to vote with. */
+    private static boolean isUp(ProbeResult seen) {
+        return votes(seen)
+                || (seen.works()
+                        && List.of(Readiness.NO_QUORUM, "VIEW_CHANGE")
+                                .contains(status(seen).state()));
+    }
+
+    private boolean reachesQuorum(ProbeResult seen) {
+        return Readiness.hasQuorum(quorum, status(seen).connectedReplicas().size());
+    }
+
+    /** Of one that answered. */
+    static ReplicaStatus status(ProbeResult seen) {
+        if (seen.news() == null) {
+            throw new IllegalStateException("replica " + seen.id() + " gave no answer");
+        }
+        return seen.news().status();
+    }
+
+    private void add(boolean blocks, Finding.Summary what, String how, String todo) {
+        findings.add(new Finding(blocks, what, how, todo));
+    }
+
+    private void quorum() {
+        long voting = all.stream().filter(Diagnosis::votes).count();
+        long silent = all.stream().filter(ProbeResult::silent).count();
+        long up = all.stream().filter(Diagnosis::isUp).count();
+        if (voting + silent < quorum.quorum()) {
+            boolean cut = up >= quorum.quorum();
+            boolean leaderless = cut && working.stream().allMatch(this::reachesQuorum);
+            add(
+                    true,
+                    Kind.NO_QUORUM.about(),
+                    cut
+                            ? up + " replicas work, but "
+                                    + (leaderless ? "no primary leads them." : "they do not reach each other.")
+                            : "It takes " + quorum.quorum() + " of " + quorum.replicas() + " replicas that vote; of "
+                                    + without(Diagnosis::isUp) + " none does.",
+                    leaderless
+                            ? "Wait some seconds. Where it lasts, the network between them loses what they send."
+                            : cut
+                                    ? "Repair the network between them: see below."
+                                    : bringBack(up) + " Nothing that was answered is lost.");
+        } else if (voting == quorum.quorum() && silent == 0 && voting < quorum.replicas()) {
+            add(
+                    false,
+                    Kind.NO_FAULT_MARGIN.about(),
+                    "Not voting now: " + without(Diagnosis::votes) + ".",
+                    "Bring it back before you stop or restart another one.");
+        }
+    }
+
+    private String without(Predicate<ProbeResult> virtue) {
+        return all.stream()
+                .filter(seen -> !virtue.test(seen) && !seen.silent())
+                .map(seen -> Integer.toString(seen.id()))
+                .collect(Collectors.joining(", "));
+    }
+
+    private String bringBack(long up) {
+        boolean off = all.stream().allMatch(seen -> seen.problem().equals(ProbeResult.NOBODY_LISTENS));
+        return off && all.stream().allMatch(seen -> seen.address().startsWith("127."))
+                ? "Start all of them with: pbft up --dir D."
+                : "Bring back " + (quorum.quorum() - up) + " of them; see below what is wrong with each.";
+    }
+
+    static boolean isRemoved(ProbeResult seen) {
+        return seen.works() && status(seen).state().equals(Readiness.REMOVED);
+    }
+
+    static Finding removed(int id) {
+        return new Finding(
+                false,
+                Kind.REPLICA_REMOVED.about(id),
+                "It reports a completed reconfiguration whose members do not include it.",
+                "When the remaining replicas are ready, stop it and remove it from monitoring:"
+                        + " systemctl disable --now pbft@" + id);
+    }
+
+    private void one(ProbeResult seen) {
+        ReplicaStatus status = status(seen);
+        if (isRemoved(seen)) {
+            findings.add(removed(seen.id()));
+        } else if (status.transfer() != null
+                && status.events().getOrDefault(CoreEvent.STATE_PARTS_LOST.name(), 0L) > 0) {
+            add(
+                    false,
+                    Kind.STATE_PARTS_LOST.about(seen.id()),
+                    status.transfer().entriesMissing() + " of "
+                            + status.transfer().entries() + " entries of checkpoint "
+                            + status.transfer().seq() + " were missing when this was found; its log names them.",
+                    "Delete nothing. Put another copy of a replica's state folder beside that of this one,"
+                            + " as state.aside-9, and start it again.");
+        } else if (status.transfer() != null) {
+            add(
+                    false,
+                    Kind.STATE_TRANSFER.about(seen.id()),
+                    status.transfer().bytesReceived() / 1_000_000 + " of about "
+                            + status.transfer().bytesExpected() / 1_000_000 + " MB of checkpoint "
+                            + status.transfer().seq() + " are there"
+                            + status.transfer().timeInWords() + ".",
+                    "Nothing; restart no other replica until it is ready.");
+        } else if (status.state().equals("REJOINING")) {
+            add(
+                    false,
+                    Kind.REJOINING.about(seen.id()),
+                    "It was started with --rejoin and waits for a later checkpoint.",
+                    "Nothing; it takes some seconds while the others work. Restart no other replica meanwhile.");
+        }
+        disk(seen, status);
+    }
+
+    /** What is wrong where so little is free on the disk of a replica's folder; a negative number: nobody knows how much. */
+    public static Optional<Finding> room(int id, long freeBytes) {
+        return freeBytes < 0 || freeBytes >= FREE_BYTES_MIN
+                ? Optional.empty()
+                : Optional.of(new Finding(
+                        false,
+                        Kind.DISK_SPACE_LOW.about(id),
+                        freeBytes / 1_000_000 + " MB are free where its folder lies.",
+                        "Make room there; never delete anything in its folder but what ends in .aside, and"
+                                + " that only while all replicas vote."));
+    }
+
+    private void disk(ProbeResult seen, ReplicaStatus status) {
+        room(seen.id(), seen.news() == null ? -1 : seen.news().freeBytes()).ifPresent(findings::add);
+        if (status.disk().damaged() > 0 || !status.disk().journal().isEmpty()) {
+            add(
+                    false,
+                    Kind.DISK_FAILING.about(seen.id()),
+                    status.disk().damaged() + " records of the state were damaged, "
+                            + status.disk().repaired()
+                            + " were repaired"
+                            + status.disk().journal().stream()
+                                    .map(damage -> "; " + damage)
+                                    .collect(Collectors.joining())
+                            + ".",
+                    "Replace the disk: one replica at a time, with its key.pem and --rejoin on the new one.");
+        }
+    }
+
+    private void views() {
+        Map<Long, Integer> inView = new TreeMap<>();
+        working.forEach(seen -> inView.merge(status(seen).view(), 1, Integer::sum));
+        for (ProbeResult seen : working) {
+            ReplicaStatus status = status(seen);
+            // One that is cut off waits for no other reason, and that is said.
+            if (!status.state().equals("VIEW_CHANGE") || !reachesQuorum(seen)) {
+                continue;
+            }
+            boolean alone = inView.getOrDefault(status.view(), 0) < quorum.weak();
+            add(
+                    false,
+                    (alone ? Kind.ISOLATED_VIEW_CHANGE : Kind.VIEW_CHANGE).about(seen.id(), status.view()),
+                    alone
+                            ? "The others stay in their view: to them the primary works."
+                            : "Replica " + members.primary(status.view()) + " is to lead that view.",
+                    alone
+                            ? "Find out why it lost the primary: connections, or pauses of its machine. It comes back"
+                                    + " by itself with the next view."
+                            : "Wait some seconds; where it lasts, look at replica " + members.primary(status.view())
+                                    + " and at the network between them.");
+        }
+    }
+
+    /** What f + 1 of them have seen at least: one of those is correct. */
+    private void replacedPrimaries() {
+        List<List<Integer>> seen = working.stream()
+                .flatMap(one -> Stream.ofNullable(one.news()))
+                .map(ReplicaNews::replacedPrimaries)
+                .sorted(Comparator.comparing((List<Integer> replaced) -> replaced.size())
+                        .reversed())
+                .toList();
+        if (seen.size() < quorum.weak() || seen.get(quorum.weak() - 1).size() <= REPLACED_OFTEN) {
+            return;
+        }
+        Map<Integer, Integer> times = new TreeMap<>();
+        seen.get(quorum.weak() - 1).forEach(replica -> times.merge(replica, 1, Integer::sum));
+        add(
+                false,
+                Kind.FREQUENT_VIEW_CHANGES.about(),
+                "In the last ten minutes: "
+                        + times.entrySet().stream()
+                                .map(each -> "replica " + each.getKey() + " " + each.getValue()
+                                        + (each.getValue() == 1 ? " time" : " times"))
+                                .collect(Collectors.joining(", "))
+                        + ". Clients wait each time.",
+                "Look at the load, the pauses and the connections of these machines. Where all of them are slow, raise"
+                        + " requestTimeoutMillis in cluster.json.");
+    }
+
+    /** Compares with the median: the asker's own clock may be the wrong one. */
+    private void clocks() {
+        Optional<ProbeResult> middle = working.stream()
+                .sorted((a, b) -> Long.compare(a.clockAheadMillis(), b.clockAheadMillis()))
+                .skip(working.isEmpty() ? 0 : (working.size() - 1) / 2)
+                .findFirst();
+        for (ProbeResult seen : working) {
+            long ahead = seen.clockAheadMillis()
+                    - middle.map(ProbeResult::clockAheadMillis).orElse(0L);
+            if (Math.abs(ahead) - seen.roundTripMillis() > clockSkewMillis / 2) {
+                add(
+                        false,
+                        Kind.CLOCK_SKEW.about(seen.id()),
+                        "It is " + Math.abs(ahead) / 1_000.0 + " s " + (ahead > 0 ? "ahead of" : "behind")
+                                + " the others' clocks. With more than " + quorum.faulty()
+                                + " such clocks, operations may see a wrong time.",
+                        "Synchronise the clock of its machine: timedatectl set-ntp true");
+            }
+        }
+        long here = middle.map(ProbeResult::clockAheadMillis).orElse(0L);
+        if (Math.abs(here) > clockSkewMillis / 2) {
+            add(
+                    false,
+                    Kind.LOCAL_CLOCK_SKEW.about(),
+                    "It is " + Math.abs(here) / 1_000.0 + " s " + (here < 0 ? "ahead of" : "behind")
+                            + " the replicas'.",
+                    "Synchronise it, since clients here may be refused: timedatectl set-ntp true");
+        }
+    }
+
+    private void states() {
+        long furthest = working.stream()
+                .mapToLong(seen -> status(seen).lastExecuted())
+                .max()
+                .orElse(0);
+        for (ProbeResult seen : working) {
+            ReplicaStatus status = status(seen);
+            if (furthest - status.lastExecuted() > window && status.transfer() == null) {
+                add(
+                        false,
+                        Kind.REPLICA_LAGGING.about(seen.id()),
+                        "It has executed up to " + status.lastExecuted() + ", another one up to " + furthest + ".",
+                        "Look at the load of its machine, its disk and its network; restart no other one meanwhile.");
+            }
+        }
+        String versions = working.stream()
+                .map(seen -> seen.news() == null ? "" : seen.news().version())
+                .distinct()
+                .collect(Collectors.joining(", "));
+        if (versions.contains(",")) {
+            add(
+                    false,
+                    Kind.VERSION_MISMATCH.about(),
+                    "They say: " + versions + ".",
+                    "Finish the upgrade: one replica at a time, each until it is ready.");
+        }
+    }
+
+    /** Replicas with the same state are of one opinion about the others. */
+    private void versionsOfTheState() {
+        Map<List<Integer>, List<Integer>> same = new TreeMap<>(Comparator.comparing(List::toString));
+        long checkpoint = 0;
+        for (ProbeResult seen : working) {
+            List<Concern> different = status(seen).concerns().stream()
+                    .filter(concern -> concern.kind() == Concern.Kind.STATE_DIFFERS)
+                    .toList();
+            if (!different.isEmpty()) {
+                checkpoint = Math.max(checkpoint, different.get(0).amount());
+                same.computeIfAbsent(different.stream().map(Concern::replica).toList(), others -> new ArrayList<>())
+                        .add(seen.id());
+            }
+            long wrong = status(seen).events().getOrDefault(CoreEvent.CHECKPOINT_DIVERGED.name(), 0L);
+            if (wrong >= DIVERGED_OFTEN) {
+                add(
+                        false,
+                        Kind.REPLICA_DIVERGES.about(seen.id()),
+                        "Since its start it had to replace its state " + wrong + " times.",
+                        "Check whether it runs a different build of the application. If not, the state machine may not"
+                                + " be deterministic; test it with SimulatedCluster. Otherwise its memory or disk is"
+                                + " failing, and the machine should be replaced.");
+            }
+        }
+        if (!same.isEmpty()) {
+            add(
+                    true,
+                    Kind.STATES_DIFFER.about(),
+                    "At checkpoint " + checkpoint + ": "
+                            + same.values().stream()
+                                    .map(replicas -> "replicas " + replicas + " have one state")
+                                    .collect(Collectors.joining(", "))
+                            + "; it takes " + quorum.quorum() + " that have the same.",
+                    "Either the state machine is not deterministic, or the replicas ran different builds of it. If the"
+                            + " builds are the same, look for clocks, random numbers, mutable fields and iteration"
+                            + " over hash tables, for example with SimulatedCluster. Then restart the replicas one at a"
+                            + " time with the correct build. They return to the last certified checkpoint.");
+        }
+    }
+
+    /** Whoever executes the same waits for the same. */
+    private void newcomers() {
+        working.stream()
+                .flatMap(seen -> status(seen).concerns().stream())
+                .filter(concern -> concern.kind() == Concern.Kind.AWAITED)
+                .map(Concern::replica)
+                .distinct()
+                .sorted()
+                .forEach(replica -> add(
+                        false,
+                        Kind.LEARNER_NOT_READY.about(replica),
+                        "It was added, and has not said that it has the state.",
+                        "Start it on its machine: pbft replica --dir D --id " + replica
+                                + ". If it runs, wait. If it is not to come: pbft member remove --dir D " + replica));
+    }
+}

@@ -1,0 +1,123 @@
+package io.pbft.replica.server.net;
+
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Ed25519;
+import io.pbft.crypto.KeyFiles;
+import io.pbft.crypto.PublicKey;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.ConfigException;
+import io.pbft.protocol.NodeId;
+import io.pbft.replica.server.ReplicaFolder;
+import io.pbft.replica.server.ServerOptions;
+import io.pbft.transport.TransportConfig;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.nio.file.Files;
+import java.nio.file.StandardCopyOption;
+import java.util.Map;
+
+/** Who a replica is to the others: its key, and its connections. Stateless. */
+public final class ReplicaIdentity {
+    private ReplicaIdentity() {}
+
+    /**
+     * The private key that belongs to this replica in {@code cluster}. One that was made for it and is registered by now takes
+     * the place of the one before.
+     *
+     * @throws ConfigException when the folder has no such key
+     */
+    public static Bytes privateKey(ClusterConfig cluster, int id, ReplicaFolder folder) {
+        if (!cluster.has(NodeId.replica(id))) {
+            // Whether it is the right one those who were told of it know.
+            return KeyFiles.readPrivate(folder.key());
+        }
+        if (isNextKeyIn(cluster, id, folder)) {
+            try {
+                // The one before signs nothing any more.
+                Files.move(folder.nextKey(), folder.key(), StandardCopyOption.REPLACE_EXISTING);
+            } catch (IOException e) {
+                throw new ConfigException(
+                        folder.key().toString(), "", "the replica's next key cannot take its place: " + e);
+            }
+        }
+        return ownKey(cluster, id, folder);
+    }
+
+    /**
+     * Changes nothing, unlike {@link #privateKey}.
+     *
+     * @throws ConfigException when the folder has no key that belongs to this replica in {@code cluster}
+     */
+    public static void requireKey(ClusterConfig cluster, int id, ReplicaFolder folder) {
+        if (cluster.has(NodeId.replica(id)) && !isNextKeyIn(cluster, id, folder)) {
+            ownKey(cluster, id, folder);
+        }
+    }
+
+    private static boolean isNextKeyIn(ClusterConfig cluster, int id, ReplicaFolder folder) {
+        return Files.exists(folder.nextKey())
+                && cluster.key(NodeId.replica(id)).equals(publicKey(KeyFiles.readPrivate(folder.nextKey())));
+    }
+
+    /** Returns the public half of the next key in hexadecimal, or an empty string if this process cannot use one. */
+    public static String nextPublicKey(ReplicaFolder folder) {
+        try {
+            return Files.exists(folder.nextKey())
+                    ? publicKey(KeyFiles.readPrivate(folder.nextKey())).toString()
+                    : "";
+        } catch (KeyFiles.KeyFileException e) {
+            return "";
+        }
+    }
+
+    private static Bytes ownKey(ClusterConfig cluster, int id, ReplicaFolder folder) {
+        Bytes privateKey = KeyFiles.readPrivate(folder.key());
+        if (!cluster.key(NodeId.replica(id)).equals(publicKey(privateKey))) {
+            throw new ConfigException(
+                    folder.key().toString(),
+                    "",
+                    "this is not the private key of replica " + id
+                            + ": its public key is not the one in the cluster's configuration; take the folder and the"
+                            + " configuration from the same cluster");
+        }
+        return privateKey;
+    }
+
+    private static PublicKey publicKey(Bytes privateKey) {
+        return new Ed25519().signer(privateKey).publicKey();
+    }
+
+    /**
+     * Where the others find it.
+     *
+     * @throws ConfigException when it neither is a member nor is to join
+     */
+    public static InetSocketAddress address(ClusterConfig cluster, int id, ReplicaFolder folder) {
+        return cluster.replica(id)
+                .map(own -> InetSocketAddress.createUnresolved(own.host(), own.port()))
+                .or(folder::joinsAt)
+                .orElseThrow(() -> new ConfigException(
+                        "cluster configuration",
+                        "replicas",
+                        "there is no replica " + id + "; expected "
+                                + (cluster.era().number() == 0
+                                        ? "0 to " + (cluster.replicas().size() - 1)
+                                        : "one of " + cluster.era().members().ids())));
+    }
+
+    /** Whom it connects to, by which keys, and where it listens. */
+    public static TransportConfig transport(
+            ClusterConfig cluster, NodeId self, ReplicaFolder folder, Bytes privateKey, ServerOptions options) {
+        InetSocketAddress own = address(cluster, self.index(), folder);
+        Map<NodeId, PublicKey> keys = TransportConfig.keys(cluster);
+        keys.putIfAbsent(self, publicKey(privateKey));
+        // Where the state says who is served, nobody is before it has been read.
+        if (!cluster.administrators().exist()) {
+            cluster.clients().forEach(client -> keys.put(NodeId.client(client.id()), client.publicKey()));
+        }
+        InetSocketAddress listen = options.listen()
+                .map(chosen -> new InetSocketAddress(chosen.getHostString(), chosen.getPort()))
+                .orElseGet(() -> ListenAddress.of(self.index(), own.getHostString(), own.getPort()));
+        return TransportConfig.replica(self, privateKey, listen, TransportConfig.addresses(cluster), keys);
+    }
+}

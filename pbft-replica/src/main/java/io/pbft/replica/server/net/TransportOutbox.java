@@ -1,0 +1,136 @@
+package io.pbft.replica.server.net;
+
+import io.pbft.crypto.Bytes;
+import io.pbft.protocol.MessageType;
+import io.pbft.protocol.NodeId;
+import io.pbft.protocol.codec.Codec;
+import io.pbft.protocol.membership.Members;
+import io.pbft.protocol.message.Message;
+import io.pbft.protocol.message.Outline;
+import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.client.Events;
+import io.pbft.replica.Outbox;
+import io.pbft.transport.Lane;
+import io.pbft.transport.Transport;
+import java.util.List;
+import java.util.Map;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Encodes messages and queues them with the transport, each on its lane. Thread-safe. */
+public final class TransportOutbox implements Outbox {
+    private static final Logger LOG = LoggerFactory.getLogger(TransportOutbox.class);
+
+    /** The part of the transport that this needs. */
+    @FunctionalInterface
+    public interface Sender {
+        boolean send(NodeId to, Lane lane, Bytes frame);
+
+        /** Sends an answer to whoever asked that question. */
+        default boolean answer(NodeId to, long question, Lane lane, Bytes frame) {
+            return send(to, lane, frame);
+        }
+
+        /** The transport's own. */
+        static Sender of(Transport transport) {
+            return new Sender() {
+                @Override
+                public boolean send(NodeId to, Lane lane, Bytes frame) {
+                    return transport.send(to, lane, frame);
+                }
+
+                @Override
+                public boolean answer(NodeId to, long question, Lane lane, Bytes frame) {
+                    return transport.answer(to, question, lane, frame);
+                }
+            };
+        }
+    }
+
+    private final List<NodeId> others;
+    private final Sender sender;
+    private volatile boolean stopped;
+
+    public TransportOutbox(int self, Members members, Sender sender) {
+        this.others = members.ids().stream()
+                .filter(replica -> replica != self)
+                .map(NodeId::replica)
+                .toList();
+        this.sender = sender;
+    }
+
+    /** All other replicas, in ascending order. */
+    public List<NodeId> others() {
+        return others;
+    }
+
+    @Override
+    public void send(NodeId to, Message message) {
+        Bytes frame = Codec.frame(message);
+        if (message instanceof Events events && !stopped) {
+            // Other processes with the same key did not ask, and may be of a build that does not know these.
+            sender.answer(to, events.id(), lane(message.type()), frame);
+        } else {
+            send(to, message.type(), frame);
+        }
+    }
+
+    @Override
+    public void broadcast(Message message) {
+        Bytes frame = Codec.frame(message);
+        for (NodeId to : others) {
+            send(to, message.type(), frame);
+        }
+    }
+
+    @Override
+    public void propose(Proposal proposal, Map<Integer, Outline> outlines) {
+        for (NodeId to : others) {
+            Outline outline = outlines.get(to.index());
+            send(to, outline == null ? proposal : outline);
+        }
+    }
+
+    /** Nothing leaves from now on. */
+    public void stop() {
+        stopped = true;
+    }
+
+    private void send(NodeId to, MessageType type, Bytes frame) {
+        if (stopped) {
+            return;
+        }
+        try {
+            sender.send(to, lane(type), frame);
+        } catch (IllegalArgumentException e) {
+            // Every message of ours fits by its own limits; one that does not must not stop the ones that do.
+            LOG.error("a {} for {} was not sent: {}", type, to, e.getMessage());
+        }
+    }
+
+    /** What unsticks a cluster under load overtakes what loads it. */
+    static Lane lane(MessageType type) {
+        return switch (type) {
+            case PREPARE, COMMIT, HELD, NOTICE, CHECKPOINT, VIEW_CHANGE, NEW_VIEW, STATUS, STABLE_PROOF, LINK ->
+                Lane.PRIORITY;
+            case REQUEST,
+                    PRE_PREPARE,
+                    REPLY_ROOT,
+                    PROPOSAL,
+                    REPLY,
+                    REPLY_FETCH,
+                    REFUSAL,
+                    READ_REQUEST,
+                    READ_REPLY,
+                    DECISION,
+                    BATCH_FETCH,
+                    BATCH_BODY,
+                    SPREAD,
+                    OUTLINE,
+                    STATE_FETCH,
+                    STATE_NODES,
+                    FOLLOW,
+                    EVENTS -> Lane.BULK;
+        };
+    }
+}

@@ -1,0 +1,270 @@
+package io.pbft.replica.server.net;
+
+import io.pbft.crypto.Bytes;
+import io.pbft.protocol.NodeId;
+import io.pbft.protocol.Rejection;
+import io.pbft.protocol.Verdict;
+import io.pbft.protocol.Verified;
+import io.pbft.protocol.Verifier;
+import io.pbft.protocol.codec.Codec;
+import io.pbft.protocol.message.Message;
+import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.wire.MalformedMessage;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.function.BiConsumer;
+import java.util.function.Consumer;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import org.slf4j.event.Level;
+
+/**
+ * Decodes and verifies frames: on threads of its own, or, with none, on the core's thread when it takes them. All
+ * frames of one sender go to one worker, so that they keep their order. A refused frame is counted by sender and
+ * reason, logged the first time, and dropped: no frame stops a worker. An {@link Error}, such as no memory, is not
+ * about the frame: it goes to {@code failed}, or to the core's thread where that verifies. Whose own signature is false,
+ * or whose votes contradict each other, is not heard for a while: see {@link Admission}.
+ *
+ * <p>A vote that comes after its quorum is not verified: see {@link io.pbft.replica.SpentVotes}. Where the core's own
+ * thread verifies, it knows of each vote whether the ones before it were enough.
+ *
+ * <p>Thread-safe. The queues in here are bounded by {@link Admission}.
+ */
+public final class VerifierPool implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(VerifierPool.class);
+
+    private static final long CLOSE_MILLIS_MAX = 1_000;
+
+    private final Verifier verifier;
+    private final Predicate<Message> spent;
+    private final VoteQuota quota;
+    private final Admission admission;
+    private final Inbox inbox;
+    private final Counters counters;
+    private final EarlyFrames early;
+    private final Consumer<Throwable> failed;
+    private final List<Worker> workers = new ArrayList<>();
+    private volatile boolean closed;
+
+    /** A frame and the node at the other end of the connection that it came over. */
+    private final class Frame implements Inbox.Arrival {
+        private final NodeId from;
+        private final Bytes content;
+
+        Frame(NodeId from, Bytes content) {
+            this.from = from;
+            this.content = content;
+        }
+
+        @Override
+        public NodeId from() {
+            return from;
+        }
+
+        @Override
+        public int bytes() {
+            return content.size();
+        }
+
+        @Override
+        public Bytes frame() {
+            return content;
+        }
+
+        @Override
+        public @Nullable Verified<?> message() {
+            return believed(from, content);
+        }
+    }
+
+    /**
+     * @param spent which messages need not be looked at any more; asked on any of the threads that verify
+     * @param quota which votes are more than a correct replica sends
+     * @param early keeps what belongs to the next era
+     */
+    public VerifierPool(
+            int threads,
+            Verifier verifier,
+            Predicate<Message> spent,
+            VoteQuota quota,
+            Admission admission,
+            Inbox inbox,
+            Counters counters,
+            EarlyFrames early,
+            Consumer<Throwable> failed,
+            String name) {
+        this.verifier = verifier;
+        this.spent = spent;
+        this.quota = quota;
+        this.admission = admission;
+        this.inbox = inbox;
+        this.counters = counters;
+        this.early = early;
+        this.failed = failed;
+        for (int i = 0; i < threads; i++) {
+            Worker worker = new Worker(name + "-verify-" + i);
+            workers.add(worker);
+            worker.start();
+        }
+    }
+
+    /** Takes a frame; never blocks. The frames of one sender come one after the other. */
+    public void submit(NodeId from, Bytes bytes, Admission.Flow flow) {
+        if (closed) {
+            return;
+        }
+        if (!admission.admit(from, bytes.size(), flow)) {
+            if (admission.isShutOut(from)) {
+                passOver(from);
+            } else {
+                refuse(from, Counters.NO_ROOM, "it sends faster than it is served");
+            }
+            return;
+        }
+        Frame frame = new Frame(from, bytes);
+        if (workers.isEmpty()) {
+            inbox.put(frame);
+            return;
+        }
+        int lane = from.isReplica() ? from.index() : from.index() + 1;
+        workers.get(lane % workers.size()).frames.add(frame);
+    }
+
+    /** Waits for the frames that are being verified, but not for long. */
+    @Override
+    public void close() {
+        closed = true;
+        workers.forEach(Thread::interrupt);
+        try {
+            for (Worker worker : workers) {
+                worker.join(CLOSE_MILLIS_MAX);
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+    }
+
+    /** After the end: hands over what was not looked at. */
+    public void drain(BiConsumer<NodeId, Bytes> to) {
+        for (Worker worker : workers) {
+            for (Frame frame = worker.frames.poll(); frame != null; frame = worker.frames.poll()) {
+                admission.release(frame.from(), frame.bytes());
+                to.accept(frame.from(), frame.frame());
+            }
+        }
+    }
+
+    private void refuse(NodeId from, String reason, String detail) {
+        if (counters.refused(from, reason)) {
+            // Not all come to the next era at the same moment.
+            LOG.atLevel(reason.equals(Rejection.OTHER_ERA.name()) ? Level.DEBUG : Level.WARN)
+                    .log(
+                            "a message of {} was refused: {} ({}); the next ones of this kind are only counted",
+                            from,
+                            reason,
+                            detail);
+        }
+    }
+
+    private void passOver(NodeId from) {
+        refuse(from, Counters.SHUT_OUT, "it was caught with what no correct node sends");
+    }
+
+    /** The core was given two requests for one number that {@code client} signed. */
+    public void contradicts(NodeId client) {
+        refuse(client, Counters.CONTRADICTION, "it signed two requests for one number");
+        admission.shutOutAndWatch(client);
+    }
+
+    private void take(Frame frame) {
+        boolean taken = false;
+        try {
+            Verified<?> message = frame.message();
+            if (message != null) {
+                inbox.put(new Inbox.Admitted(message, frame.bytes()));
+                taken = true;
+            }
+        } catch (Error e) {
+            failed.accept(e);
+        } finally {
+            if (!taken) {
+                admission.release(frame.from(), frame.bytes());
+            }
+        }
+    }
+
+    private @Nullable Verified<?> believed(NodeId from, Bytes content) {
+        if (admission.isShutOut(from)) {
+            passOver(from);
+            return null;
+        }
+        try {
+            Message message = Codec.decode(content);
+            if (spent.test(message)) {
+                counters.spentVote();
+                return null;
+            }
+            if (quota.contradicts(from, message)) {
+                // Within the quota this one still goes to the core, which keeps the two as evidence.
+                admission.shutOut(from);
+            }
+            if (!quota.admits(from, message)) {
+                refuse(from, Counters.MORE_VOTES, "it votes more often than a correct replica does");
+                return null;
+            }
+            Verdict verdict = verifier.verify(from, message);
+            if (verdict instanceof Verdict.Accepted accepted) {
+                counters.accepted();
+                return accepted.message();
+            }
+            Verdict.Rejected rejected = (Verdict.Rejected) verdict;
+            if (rejected.reason() == Rejection.OTHER_ERA) {
+                early.offer(from, message, content);
+            }
+            refuse(from, rejected.reason().name(), rejected.detail());
+            if (rejected.reason() == Rejection.BAD_SIGNATURE && isOwn(from, message)) {
+                admission.shutOut(from);
+            }
+        } catch (MalformedMessage e) {
+            refuse(from, Counters.MALFORMED, String.valueOf(e.getMessage()));
+        } catch (RuntimeException e) {
+            // A defect of ours, but one that a peer can reach: to stop for it would let that peer stop us.
+            refuse(from, Counters.NOT_VERIFIABLE, e.toString());
+            LOG.error("the verifier failed on a message of {}", from, e);
+        }
+        return null;
+    }
+
+    /**
+     * Whether its sender stands for all signatures in it: a correct node has made or verified them. What it only passes on may be
+     * wrong without its fault, since keys change.
+     */
+    private static boolean isOwn(NodeId from, Message message) {
+        return message instanceof Signed<?> signed
+                && signed.statement().signer().equals(from);
+    }
+
+    private final class Worker extends Thread {
+        private final BlockingQueue<Frame> frames = new LinkedBlockingQueue<>();
+
+        Worker(String name) {
+            super(name);
+            setDaemon(true);
+        }
+
+        @Override
+        public void run() {
+            try {
+                while (!closed) {
+                    take(frames.take());
+                }
+            } catch (InterruptedException e) {
+                Thread.currentThread().interrupt();
+            }
+        }
+    }
+}

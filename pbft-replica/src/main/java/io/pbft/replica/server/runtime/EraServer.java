@@ -1,0 +1,756 @@
+package io.pbft.replica.server.runtime;
+
+import io.pbft.checkpoint.StorageFailure;
+import io.pbft.checkpoint.journal.Journal;
+import io.pbft.checkpoint.journal.SegmentJournal;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Ed25519;
+import io.pbft.crypto.PublicKey;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.ConfigException;
+import io.pbft.protocol.Era;
+import io.pbft.protocol.Link;
+import io.pbft.protocol.MessageType;
+import io.pbft.protocol.NodeId;
+import io.pbft.protocol.Quorum;
+import io.pbft.protocol.Sealer;
+import io.pbft.protocol.Verifier;
+import io.pbft.protocol.VerifierContext;
+import io.pbft.protocol.codec.Codec;
+import io.pbft.protocol.membership.Learners;
+import io.pbft.protocol.membership.Succession;
+import io.pbft.protocol.message.CheckpointCertificate;
+import io.pbft.protocol.message.Message;
+import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.client.Request;
+import io.pbft.replica.DriverListener;
+import io.pbft.replica.OperationFailure;
+import io.pbft.replica.Outbox;
+import io.pbft.replica.Recovery;
+import io.pbft.replica.ReplicaDriver;
+import io.pbft.replica.Stage;
+import io.pbft.replica.StateMachine;
+import io.pbft.replica.core.Config;
+import io.pbft.replica.core.CoreEvent;
+import io.pbft.replica.core.Effect;
+import io.pbft.replica.core.GenesisRegistry;
+import io.pbft.replica.core.Input;
+import io.pbft.replica.core.Recovered;
+import io.pbft.replica.core.ReplicaReport;
+import io.pbft.replica.core.engine.Learner;
+import io.pbft.replica.core.engine.Replica;
+import io.pbft.replica.server.Corruption;
+import io.pbft.replica.server.DiskStatus;
+import io.pbft.replica.server.KeptEras;
+import io.pbft.replica.server.ReplicaFolder;
+import io.pbft.replica.server.ReplicaServer;
+import io.pbft.replica.server.ReplicaStatus;
+import io.pbft.replica.server.ServerOptions;
+import io.pbft.replica.server.admin.AdminEndpoint;
+import io.pbft.replica.server.admin.RecentEvents;
+import io.pbft.replica.server.admin.ServerMetrics;
+import io.pbft.replica.server.config.FormerMembers;
+import io.pbft.replica.server.config.KeptConfiguration;
+import io.pbft.replica.server.config.PeerConfigTracker;
+import io.pbft.replica.server.disk.CertifiedCheckpoint;
+import io.pbft.replica.server.disk.DiskWatch;
+import io.pbft.replica.server.disk.EvidenceFolder;
+import io.pbft.replica.server.disk.OpenDisk;
+import io.pbft.replica.server.disk.OwnVotes;
+import io.pbft.replica.server.disk.RejoinMark;
+import io.pbft.replica.server.disk.StartupRecovery;
+import io.pbft.replica.server.disk.Storage;
+import io.pbft.replica.server.doctor.ClusterPicture;
+import io.pbft.replica.server.net.Admission;
+import io.pbft.replica.server.net.ConnectionFlow;
+import io.pbft.replica.server.net.Counters;
+import io.pbft.replica.server.net.EarlyFrames;
+import io.pbft.replica.server.net.FollowFrame;
+import io.pbft.replica.server.net.Inbox;
+import io.pbft.replica.server.net.RemovalWatch;
+import io.pbft.replica.server.net.ReplicaIdentity;
+import io.pbft.replica.server.net.TransportOutbox;
+import io.pbft.replica.server.net.VerifierPool;
+import io.pbft.replica.server.net.VoteQuota;
+import io.pbft.replica.server.status.ClusterWatch;
+import io.pbft.replica.server.status.HaltCause;
+import io.pbft.replica.server.status.OwnStatus;
+import io.pbft.replica.server.status.Readiness;
+import io.pbft.transport.FrameHandler;
+import io.pbft.transport.Inbound;
+import io.pbft.transport.Transport;
+import io.pbft.transport.TransportConfig;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.concurrent.ConcurrentSkipListSet;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * A replica in one era: disk, network and threads around a driver and its core. See {@link ReplicaServer}. Thread-safe.
+ */
+public final class EraServer implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(ReplicaServer.class);
+
+    /** Valid signatures that the verifier remembers: the votes of a full window of 31 replicas, and requests beside them. */
+    private static final int VERIFIER_CACHE_ENTRIES = 32_768;
+
+    private static final long CLOSE_MILLIS_MAX = 10_000;
+
+    private final int id;
+    private final ClusterConfig cluster;
+
+    /** Whether it is no member yet: {@link Learner}. */
+    private final boolean learns;
+
+    private final Consumer<ClusterConfig> next;
+    private final KeptEras eras;
+    private final ReplicaFolder folder;
+    private final String name;
+    private final Quorum quorum;
+    private final String signatures;
+    private final ServerOptions options;
+    private final Counters counters = new Counters();
+    private final Admission admission = new Admission();
+    private final EarlyFrames early;
+    private final RecentEvents recentEvents = new RecentEvents();
+    private final Frames frames = new Frames();
+    private final Inbox inbox = new Inbox();
+    private final HandOver handOver = new HandOver(inbox);
+    private final ConcurrentSkipListSet<Integer> connected = new ConcurrentSkipListSet<>();
+    private final OwnStatus ownStatus;
+    private final PeerConfigTracker neighbours;
+    private final EvidenceFolder evidence;
+    private final RejoinMark rejoinMark;
+    private final Journal journal;
+    private final OpenDisk openDisk;
+    private final TransportOutbox outbox;
+    private final Transport transport;
+    private final VerifierPool verifiers;
+    private final ReplyThread replies;
+    private final ReplicaDriver driver;
+    private final CoreLoop loop;
+    private final CoreThread coreThread;
+    private final TransferLog transfers;
+    private final ServerMetrics metrics;
+    private final ClusterWatch watch;
+    private final AdminEndpoint.Sources sources;
+
+    /** What was opened, the last first: closed in this order. */
+    private final Deque<AutoCloseable> opened = new ArrayDeque<>();
+
+    /** Whom the replicated state says to serve, in a cluster where it does. */
+    private volatile Map<Integer, PublicKey> served = Map.of();
+
+    /** The last stable checkpoint whose state is here. */
+    private volatile CheckpointCertificate stable = CheckpointCertificate.GENESIS;
+
+    private volatile boolean closing;
+
+    /** Whether its connections outlive it, and what is open of its disk. */
+    private volatile boolean leaves;
+
+    private volatile boolean leavesDisk;
+
+    /**
+     * @param before what the era before has left to this one, in the same process; null: there was none
+     * @param next told, on one of its threads, in which configuration to go on where this era is over
+     */
+    public EraServer(
+            ClusterConfig cluster,
+            int id,
+            ReplicaFolder folder,
+            StateMachine stateMachine,
+            ServerOptions options,
+            Storage storage,
+            @Nullable EraHandoff before,
+            Consumer<ClusterConfig> next) {
+        this.id = id;
+        this.cluster = cluster;
+        this.learns = !cluster.era().members().has(id);
+        this.ownStatus = new OwnStatus(id, cluster, counters, connected);
+        this.next = next;
+        this.eras = new KeptEras(folder);
+        this.early = new EarlyFrames(cluster.era().number());
+        this.folder = folder;
+        this.name = "pbft-replica-" + id;
+        this.options = options;
+        this.quorum = cluster.quorum();
+        this.evidence = new EvidenceFolder(folder.evidence());
+        try {
+            Bytes privateKey = ReplicaIdentity.privateKey(cluster, id, folder);
+            Ed25519 scheme = Ed25519.accelerated();
+            this.signatures = scheme.accelerator().orElse("Bouncy Castle");
+            NodeId self = NodeId.replica(id);
+            KeptConfiguration kept = kept(cluster, before != null);
+            this.neighbours = new PeerConfigTracker(id, cluster, kept, System::nanoTime);
+            Verifier verifier = verifier(cluster, self, scheme, kept.founders());
+            this.rejoinMark = new RejoinMark(folder);
+            Config config = config(cluster, kept);
+            Optional<OpenDisk> open = before == null ? Optional.empty() : before.disk();
+            this.openDisk = open.orElseGet(() -> new OpenDisk(inbox, this::failed));
+            Recovered recovered = recover(open.isPresent(), config, verifier, storage);
+            Storage.Opened disk = openDisk.disk();
+            this.journal = disk.journal();
+            this.replies = opened(new ReplyThread(name + "-replies", this::failed));
+            this.verifiers = opened(verifierPool(verifier));
+            this.transport = connections(
+                    before,
+                    ReplicaIdentity.transport(cluster, self, folder, privateKey, options)
+                            .withGreeting(neighbours.greeting()));
+            transport.tellFormer(FormerMembers.told(cluster, kept.founders().replicas(), config.links()));
+            OwnVotes ownVotes = remember(recovered);
+            this.outbox = new TransportOutbox(id, cluster.era().members(), TransportOutbox.Sender.of(transport));
+            Sealer sealer = new Sealer(cluster.clusterId(), self, scheme.signer(privateKey)).in(cluster.era());
+            Corruption.Parts parts = parts(config, sealer, recovered, ownVotes);
+            this.driver = driver(config, parts, recovered, seams(sealer, disk, stateMachine, parts.outbox()));
+            this.loop = coreLoop(ownVotes, cluster.parameters().tickMillis());
+            this.metrics = opened(metrics(disk.journal()));
+            this.watch = opened(new ClusterWatch(id, cluster, transport::send, this::status, folder.path()));
+            this.sources = sources(cluster, watch, metrics);
+            this.transfers = new TransferLog(id);
+            this.coreThread = coreThread();
+            if (before == null) {
+                transport.start();
+            } else {
+                before.end(frames, (from, frame) -> verifiers.submit(from, frame, ConnectionFlow.NONE));
+            }
+            coreThread.start();
+            metrics.register(admission, inbox);
+            metrics.add(cluster, id, watch);
+            startWatching();
+            announce();
+        } catch (RuntimeException | Error e) {
+            closeOpened();
+            throw e;
+        }
+    }
+
+    private void startWatching() {
+        watch.start(transport.listenAddress());
+        opened(new RemovalWatch(
+                transport, () -> !ownStatus.isRemoved() && !Readiness.hasQuorum(quorum, connected.size())));
+    }
+
+    private Transport connections(@Nullable EraHandoff before, TransportConfig config) {
+        Transport made = before == null ? new Transport(config, frames) : before.transport();
+        opened.push(() -> {
+            if (!leaves) {
+                made.close();
+            }
+        });
+        if (before != null) {
+            served = before.served();
+            made.goOn(config);
+        }
+        return made;
+    }
+
+    /** It is a member from now on. One that does not know how it came to be one may have voted before. */
+    private void joins() {
+        if (folder.hasForgottenToJoin()) {
+            rejoinMark.set();
+        }
+        folder.setJoined();
+    }
+
+    private Recovered recover(boolean isOpen, Config config, Verifier verifier, Storage storage) {
+        if (!learns) {
+            joins();
+        }
+        opened.push(() -> {
+            if (!leavesDisk) {
+                openDisk.close();
+            }
+        });
+        Recovered recovered = isOpen
+                ? Recovery.atBorder(config, openDisk.disk().store(), rejoinMark.isSet())
+                : readDisk(config, verifier.ofOwnJournal(), storage);
+        openDisk.turnTo(inbox, this::failed);
+        return recovered;
+    }
+
+    private Recovered readDisk(Config config, Verifier verifier, Storage storage) {
+        StartupRecovery.Start start = new StartupRecovery(id, folder, storage, rejoinMark)
+                .start(config, verifier, options.rejoin(), openDisk, openDisk::failed);
+        openDisk.opened(start.disk(), DiskWatch.NONE);
+        if (!options.scrub().isZero()) {
+            openDisk.opened(start.disk(), storage.watch(start.disk(), options.scrub(), openDisk::failed));
+        }
+        return start.recovered();
+    }
+
+    /** What an earlier process has vouched for. */
+    private OwnVotes remember(Recovered found) {
+        if (found.holdsStable()) {
+            stable = found.stable();
+        }
+        return new OwnVotes(id, found);
+    }
+
+    private Corruption.Parts parts(Config config, Sealer sealer, Recovered found, OwnVotes ownVotes) {
+        if (learns) {
+            return new Corruption.Parts(new Learner(config, found), new LearnerOutbox(remembering(ownVotes), folder));
+        }
+        Corruption.Parts honest = new Corruption.Parts(new Replica(config, found), remembering(ownVotes));
+        return options.corruption()
+                .map(corruption -> corruption.corrupt(config, sealer, found, honest))
+                .orElse(honest);
+    }
+
+    private AdminEndpoint.Sources sources(ClusterConfig cluster, ClusterWatch others, ServerMetrics numbers) {
+        return new AdminEndpoint.Sources(
+                this::status,
+                numbers::scrape,
+                others::news,
+                () -> ClusterPicture.of(id, cluster, others.sightings()),
+                this::checkpoint,
+                () -> numbers.latencyTotals().set("events", recentEvents.toJson()));
+    }
+
+    /** For a backup, which wants what was executed before it began: a quiet cluster takes its next checkpoint for that. */
+    private CertifiedCheckpoint checkpoint() {
+        long executed = loop.report().lastExecuted();
+        inbox.execute(() -> driver.handle(new Input.CheckpointAwaited(executed)));
+        return CertifiedCheckpoint.of(executed, stable);
+    }
+
+    private Config config(ClusterConfig cluster, KeptConfiguration kept) {
+        return new Config(
+                id,
+                cluster.quorum(),
+                cluster.clients().size(),
+                cluster.parameters(),
+                kept.terms(),
+                kept.founders(),
+                cluster.era(),
+                eras.links(cluster.era().number()));
+    }
+
+    private KeptConfiguration kept(ClusterConfig cluster, boolean crosses) {
+        KeptConfiguration kept = new KeptConfiguration(folder, cluster, crosses);
+        kept.ignored().ifPresent(what -> LOG.warn("replica {}: cluster.json: {}", id, what));
+        return kept;
+    }
+
+    private Verifier verifier(ClusterConfig cluster, NodeId self, Ed25519 scheme, GenesisRegistry founders) {
+        Verifier verifier = new Verifier(VerifierContext.of(cluster).withSelf(self), scheme, VERIFIER_CACHE_ENTRIES);
+        if (!founders.exist()) {
+            return verifier.withClients(neighbours.taken(), neighbours.ordered());
+        }
+        return founders.after() == 0
+                ? verifier.withClientsInState(this::servedKeys)
+                : verifier.withClientsInState(this::servedKeys, founders.keys());
+    }
+
+    private List<PublicKey> servedKeys(int client) {
+        PublicKey key = served.get(client);
+        return key == null ? List.of() : List.of(key);
+    }
+
+    private VerifierPool verifierPool(Verifier verifier) {
+        return new VerifierPool(
+                options.verifierThreads(),
+                verifier,
+                this::isSpent,
+                new VoteQuota(cluster.parameters().window(), System::nanoTime),
+                admission,
+                inbox,
+                counters,
+                early,
+                this::failed,
+                name);
+    }
+
+    private boolean isSpent(Message message) {
+        return driver.spentVotes().has(message);
+    }
+
+    private ReplicaDriver.Seams seams(Sealer sealer, Storage.Opened disk, StateMachine application, Outbox out) {
+        return new ReplicaDriver.Seams(
+                sealer, disk.journal(), disk.store(), application, out, new Listener(), this::reply);
+    }
+
+    private ReplicaDriver driver(Config config, Corruption.Parts parts, Recovered found, ReplicaDriver.Seams seams) {
+        FetchTurns turns = opened(FetchTurns.ofThisProcess(options.ownProcess() ? Compilers::giveWay : () -> {}));
+        return new ReplicaDriver(config, parts.core(), found.reserved(), seams, turns);
+    }
+
+    private CoreLoop coreLoop(OwnVotes ownVotes, int tickMillis) {
+        return new CoreLoop(
+                driver,
+                guard(ownVotes),
+                inbox,
+                admission,
+                client -> watch.nuisances().greedy(client),
+                tickMillis,
+                System::nanoTime,
+                System::currentTimeMillis);
+    }
+
+    private ServerMetrics metrics(Journal disk) {
+        return new ServerMetrics(loop::report, loop::transfer, counters, transport::stats, disk, this::diskStatus);
+    }
+
+    private Consumer<Message> guard(OwnVotes ownVotes) {
+        // One that is made to lie knows not all that it says.
+        boolean lies = options.corruption().filter(Corruption::lies).isPresent();
+        return message -> {
+            metrics.stages().arrives(message);
+            if (!lies) {
+                ownVotes.check(message);
+            }
+        };
+    }
+
+    private Outbox remembering(OwnVotes ownVotes) {
+        return new NotingOutbox(outbox, ownVotes, message -> metrics.leaves(message, System.nanoTime()));
+    }
+
+    private void announce() {
+        ReplicaReport report = loop.report();
+        if (learns) {
+            LOG.info(
+                    "replica {} is to join, on {}: it copies the state of the replicas {}, and votes once it has it",
+                    id,
+                    transport.listenAddress(),
+                    cluster.era().members().ids());
+            return;
+        }
+        LOG.info(
+                "replica {} serves on {}: view {}, executed up to {}, stable checkpoint {}; signatures by {}",
+                id,
+                transport.listenAddress(),
+                Era.text(report.view()),
+                report.lastExecuted(),
+                report.stableCheckpoint(),
+                signatures);
+    }
+
+    private DiskStatus diskStatus() {
+        return openDisk.watch().status();
+    }
+
+    /** What this replica does now, at most some hundred milliseconds old. */
+    public ReplicaStatus status() {
+        return ownStatus.of(loop.report(), loop.transfer(), diskStatus(), neighbours.differences());
+    }
+
+    /** What operators are shown of it. */
+    public AdminEndpoint.Sources sources() {
+        return sources;
+    }
+
+    public RecentEvents recentEvents() {
+        return recentEvents;
+    }
+
+    /** What it runs by. */
+    public ClusterConfig cluster() {
+        return cluster;
+    }
+
+    /** Where other nodes connect. */
+    public InetSocketAddress listenAddress() {
+        return transport.listenAddress();
+    }
+
+    /**
+     * Closes as {@link #close} does, and leaves to the next era what it can go on with. Called once, where this one is over.
+     *
+     * @param base what the next one begins with
+     */
+    public EraHandoff leave(CheckpointCertificate base) {
+        leaves = true;
+        EraHandoff crossing = new EraHandoff(transport, served).begin();
+        try {
+            leaveTo(crossing, base);
+            return crossing;
+        } catch (RuntimeException | Error e) {
+            close();
+            crossing.close();
+            throw e;
+        }
+    }
+
+    private void leaveTo(EraHandoff crossing, CheckpointCertificate base) {
+        boolean ended = coreThread.stop(CLOSE_MILLIS_MAX);
+        if (ended && !folder.isStateDamaged()) {
+            leavesDisk = openDisk.isAt(base, driver.report().lastExecuted());
+        }
+        if (leavesDisk) {
+            crossing.leave(openDisk);
+        }
+        close();
+        for (Signed<Request> request : ended ? driver.waiting() : List.<Signed<Request>>of()) {
+            crossing.add(NodeId.client(request.statement().client()), Bytes.wrap(Codec.encode(request)));
+        }
+        // Of each sender what came first.
+        early.drain(crossing::add);
+        for (Inbox.Arrival arrival = inbox.next(); arrival != null; arrival = inbox.next()) {
+            admission.release(arrival.from(), arrival.bytes());
+            crossing.add(arrival.from(), arrival.frame());
+        }
+        verifiers.drain(crossing::add);
+        admission.end();
+    }
+
+    /** Before its process ends: clients of a primary go on with the next one. */
+    public void handOver() {
+        if (!learns && connected.size() >= quorum.quorum()) {
+            handOver.run(driver, () -> connected.size() >= quorum.quorum());
+        }
+    }
+
+    /** Stops serving and closes what is open, in order; what was promised is on disk. May be called twice. */
+    @Override
+    public void close() {
+        synchronized (opened) {
+            if (closing) {
+                return;
+            }
+            closing = true;
+        }
+        outbox.stop();
+        if (coreThread.stop(CLOSE_MILLIS_MAX)) {
+            guarded(driver::rest);
+        }
+        closeOpened();
+        LOG.info("replica {} is closed", id);
+    }
+
+    private CoreThread coreThread() {
+        CoreThread.Work work = new CoreThread.Work() {
+            private boolean begun;
+
+            @Override
+            public boolean turn(boolean mayWait) {
+                if (!begun) {
+                    begun = true;
+                    guarded(EraServer.this::begin);
+                }
+                guarded(mayWait ? loop::waitAndPass : loop::pass);
+                guarded(() -> transfers.log(loop.transfer(), System.nanoTime()));
+                return !closing && !driver.halted();
+            }
+
+            @Override
+            public long untilNextNanos() {
+                return loop.untilTickNanos();
+            }
+        };
+        return options.oneThread()
+                ? CoreThread.shared(transport.executor(), inbox, work)
+                : CoreThread.own(name + "-core", work);
+    }
+
+    private void begin() {
+        // The core learns the time before it sees the first message, and so can vouch for the time of the first
+        // proposal.
+        driver.handle(new Input.Tick(System.currentTimeMillis()));
+        outbox.others().forEach(other -> driver.handle(new Input.Absent(other.index())));
+    }
+
+    private void guarded(Runnable work) {
+        try {
+            work.run();
+        } catch (Throwable cause) {
+            driver.halt(cause);
+        }
+    }
+
+    private void reply(Runnable signing) {
+        if (closing) {
+            return;
+        }
+        if (options.oneThread()) {
+            signing.run();
+            return;
+        }
+        replies.execute(signing);
+    }
+
+    private void failed(Throwable cause) {
+        inbox.execute(() -> driver.halt(cause));
+    }
+
+    private <T extends AutoCloseable> T opened(T resource) {
+        opened.push(resource);
+        return resource;
+    }
+
+    private void closeOpened() {
+        while (!opened.isEmpty()) {
+            AutoCloseable next = opened.pop();
+            try {
+                next.close();
+            } catch (Exception e) {
+                LOG.warn("replica {}: {} did not close", id, next.getClass().getSimpleName(), e);
+            }
+        }
+    }
+
+    private static Thread daemon(Runnable task, String name) {
+        Thread thread = new Thread(task, name);
+        thread.setDaemon(true);
+        return thread;
+    }
+
+    private void noteStateDamaged() {
+        try {
+            folder.setStateDamaged(true);
+        } catch (StorageFailure failure) {
+            LOG.warn("replica {}: cannot record for the next start that the state is damaged", id, failure);
+        }
+    }
+
+    private final class Frames implements FrameHandler {
+        @Override
+        public void onFrame(Inbound from, Bytes frame) {
+            if (watch.take(from, frame)) {
+                return;
+            }
+            if (ownStatus.isRemoved() && frame.get(0) == MessageType.LINK.code()) {
+                // This peer is in a later era and will never accept this replica again. Peers that have not sent a LINK
+                // may still need this replica's vote for the era boundary.
+                transport.stopDialling(from.peer());
+            }
+            FollowFrame.id(from.peer(), frame).ifPresent(from::asked);
+            verifiers.submit(from.peer(), frame, new ConnectionFlow(from));
+        }
+
+        @Override
+        public void onStranger(InetAddress address) {
+            watch.nuisances().stranger(address);
+        }
+
+        @Override
+        public void onUnread(NodeId client) {
+            watch.nuisances().deaf(client);
+        }
+
+        /** A connection with one that has left may outlive its era for a moment. */
+        private boolean isMember(NodeId peer) {
+            return peer.isReplica() && cluster.era().members().has(peer.index());
+        }
+
+        @Override
+        public void onGreeting(NodeId peer, Bytes greeting) {
+            // To one that joins the beginning is told by the state, and so it has another one to tell of.
+            if (!learns && isMember(peer)) {
+                neighbours.heard(peer.index(), greeting);
+                neighbours.conflict().ifPresent(why -> failed(new ConfigException("cluster configuration", "", why)));
+            }
+        }
+
+        @Override
+        public void onPeer(NodeId peer, boolean up) {
+            if (!isMember(peer)) {
+                return;
+            }
+            boolean changed = up ? connected.add(peer.index()) : connected.remove(peer.index());
+            if (changed) {
+                recentEvents.add(!up, (up ? "Connected to replica " : "Disconnected from replica ") + peer.index());
+            }
+            LOG.debug("replica {}: the connection to {} is {}", id, peer, up ? "up" : "down");
+            inbox.execute(() -> driver.handle(new Input.Connection(peer.index(), up)));
+        }
+    }
+
+    private final class Listener implements DriverListener {
+        private final FailureLog failures = new FailureLog(id, System::nanoTime);
+
+        @Override
+        public void failed(OperationFailure failure) {
+            failures.log(failure);
+        }
+
+        @Override
+        public void note(Effect.Note note) {
+            counters.noted(note.event());
+            handOver.noted(note.event());
+            NoteLog.log(id, cluster.era().members(), note, recentEvents);
+            if (note.event() == CoreEvent.REMOVED) {
+                watch.ends();
+            }
+            if (note.event() == CoreEvent.STATUS_CHANGED
+                    && driver.report().status() != ReplicaReport.Status.REJOINING
+                    && rejoinMark.isSet()) {
+                // Behind the proof of the checkpoint from which on it votes.
+                journal.append(List::of, () -> {
+                    rejoinMark.remove();
+                    SegmentJournal.deleteSuperseded(folder.path());
+                });
+            }
+        }
+
+        @Override
+        public void accuse(Signed<?> first, Signed<?> second) {
+            evidence.keep(first, second);
+        }
+
+        @Override
+        public void contradicts(int client) {
+            verifiers.contradicts(NodeId.client(client));
+        }
+
+        @Override
+        public void completes(NodeId from, Proposal proposal) {
+            verifiers.submit(from, Codec.frame(proposal), ConnectionFlow.NONE);
+        }
+
+        @Override
+        public void enters(long seq, Stage stage) {
+            metrics.stages().enters(seq, stage);
+        }
+
+        @Override
+        public void answered(long seq, int operations) {
+            metrics.stages().answered(seq, operations);
+        }
+
+        @Override
+        public void stable(CheckpointCertificate checkpoint) {
+            stable = checkpoint;
+        }
+
+        @Override
+        public void serves(Map<Integer, PublicKey> clients, List<Succession> successions) {
+            served = clients;
+            watch.shows(successions);
+            Map<NodeId, PublicKey> keys = new TreeMap<>();
+            clients.forEach((client, key) -> keys.put(
+                    Learners.has(client) ? NodeId.replica(Learners.replica(client)) : NodeId.client(client), key));
+            transport.serve(keys);
+        }
+
+        @Override
+        public void crosses(Link link) {
+            ClusterConfig following = cluster.next(link);
+            eras.keep(link, following);
+            next.accept(following);
+        }
+
+        @Override
+        public void halted(Throwable cause) {
+            ownStatus.halted(cause);
+            outbox.stop();
+            if (cause instanceof StorageFailure failure && failure.isDamageOf(StorageFailure.Part.STATE)) {
+                noteStateDamaged();
+            }
+            HaltCause.log(id, cause);
+            // On a thread of its own: whoever ends the process here waits for this server to close, and that for the
+            // core.
+            daemon(() -> options.onHalt().accept(cause), name + "-halt").start();
+        }
+    }
+}

@@ -1,0 +1,101 @@
+package io.pbft.replica.server.runtime;
+
+import io.pbft.replica.OperationFailure;
+import io.pbft.replica.PlainText;
+import java.time.Duration;
+import java.util.HashSet;
+import java.util.Set;
+import java.util.function.LongSupplier;
+import java.util.regex.Pattern;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import org.slf4j.event.Level;
+
+/**
+ * Logs exceptions of the state machine with their stack traces.
+ *
+ * <p>Clients can provoke exceptions at will, so each origin (exception class and stack trace) is logged once per
+ * {@link #INTERVAL} and repetitions go to the debug level. Failed activations are always logged. Not thread-safe.
+ */
+final class FailureLog {
+    static final Duration INTERVAL = Duration.ofMinutes(10);
+    static final int ORIGINS_MAX = 64;
+
+    private static final Logger LOG = LoggerFactory.getLogger("io.pbft.replica.application");
+    private static final Pattern CONTROL = Pattern.compile("[\\p{Cc}\\p{Cf}\\p{Zl}\\p{Zp}]");
+    private static final int MESSAGE_CHARS_MAX = 1_000;
+    private static final int CAUSES_MAX = 8;
+    private static final int ORIGIN_FRAMES = 8;
+
+    private final int replica;
+    private final LongSupplier nanoClock;
+    private final Set<String> origins = new HashSet<>();
+    private long intervalStart;
+
+    FailureLog(int replica, LongSupplier nanoClock) {
+        this.replica = replica;
+        this.nanoClock = nanoClock;
+        this.intervalStart = nanoClock.getAsLong();
+    }
+
+    void log(OperationFailure failure) {
+        try {
+            Level level = level(failure);
+            if (LOG.isEnabledForLevel(level)) {
+                LOG.atLevel(level)
+                        .setCause(new Printable(failure.cause(), CAUSES_MAX))
+                        .log(
+                                "replica {}: {} of client {} failed at sequence number {} and changed nothing",
+                                replica,
+                                PlainText.words(failure.kind().name()),
+                                failure.client(),
+                                failure.seq());
+            }
+        } catch (RuntimeException e) {
+            // The exception's own methods are application code. A bug in them must not halt the replica.
+            LOG.debug("replica {} cannot log a {}", replica, failure.cause().getClass());
+        }
+    }
+
+    private Level level(OperationFailure failure) {
+        if (failure.kind() == OperationFailure.Kind.ACTIVATION) {
+            return Level.WARN;
+        }
+        long now = nanoClock.getAsLong();
+        if (now - intervalStart >= INTERVAL.toNanos()) {
+            intervalStart = now;
+            origins.clear();
+        }
+        if (origins.size() >= ORIGINS_MAX || !origins.add(origin(failure.cause()))) {
+            return Level.DEBUG;
+        }
+        // State machines reject invalid input with exactly this class, which is no reason to alert an operator.
+        return failure.cause().getClass() == IllegalArgumentException.class ? Level.INFO : Level.WARN;
+    }
+
+    private static String origin(Exception cause) {
+        StringBuilder origin = new StringBuilder(cause.getClass().getName());
+        StackTraceElement[] frames = cause.getStackTrace();
+        for (int i = 0; i < Math.min(frames.length, ORIGIN_FRAMES); i++) {
+            origin.append(' ').append(frames[i]);
+        }
+        return origin.toString();
+    }
+
+    /** A copy of an exception that is safe to log. Messages often quote client input, which could forge log lines. */
+    private static final class Printable extends Exception {
+        private static final long serialVersionUID = 1;
+
+        Printable(Throwable original, int causes) {
+            super(
+                    printable(original.toString()),
+                    causes > 0 && original.getCause() != null ? new Printable(original.getCause(), causes - 1) : null);
+            setStackTrace(original.getStackTrace());
+        }
+
+        private static String printable(String text) {
+            String cut = text.length() <= MESSAGE_CHARS_MAX ? text : text.substring(0, MESSAGE_CHARS_MAX) + "...";
+            return CONTROL.matcher(cut).replaceAll("?");
+        }
+    }
+}

@@ -1,0 +1,57 @@
+package io.pbft.replica.server.runtime;
+
+import io.pbft.protocol.Era;
+import io.pbft.protocol.membership.Members;
+import io.pbft.replica.core.CoreEvent;
+import io.pbft.replica.core.Effect;
+import io.pbft.replica.server.admin.RecentEvents;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import org.slf4j.event.Level;
+
+/** Writes the core's notes to the log, each at the level that an operator expects it at. Stateless and thread-safe. */
+final class NoteLog {
+    private static final Logger LOG = LoggerFactory.getLogger("io.pbft.replica.core");
+
+    private NoteLog() {}
+
+    static void log(int replica, Members members, Effect.Note note, RecentEvents recent) {
+        Level level = level(note);
+        boolean notable = level.toInt() >= Level.INFO.toInt();
+        if (!notable && !LOG.isEnabledForLevel(level)) {
+            return;
+        }
+        String text = note.event() + " view=" + Era.text(note.view()) + " seq=" + note.seq() + " " + note.detail()
+                + (note.event() == CoreEvent.STATUS_CHANGED
+                        ? "; primary: replica " + members.primary(note.view())
+                        : "");
+        LOG.atLevel(level).log("replica {}: {}", replica, text);
+        if (notable) {
+            recent.add(level == Level.WARN, text);
+        }
+    }
+
+    private static Level level(Effect.Note note) {
+        return switch (note.event()) {
+            case NULL_REQUEST_PROPOSED, BATCH_FETCHED, DECISION_LEARNED -> Level.TRACE;
+            // The change of status that follows gives the reason, and WatchLog speaks of clocks.
+            case CHECKPOINT_STABLE, REQUEST_TIMED_OUT, JOINED_VIEW_CHANGE, VIEW_ENTERED, CLOCK_WRONG -> Level.DEBUG;
+            case STATUS_CHANGED,
+                    VIEW_CHANGE_TIMED_OUT,
+                    STATE_TRANSFER_STARTED,
+                    STATE_TRANSFER_FINISHED,
+                    WENT_BACK,
+                    ERA_ENDED,
+                    ADMINISTRATORS_BEGAN,
+                    STATE_SOURCE_SLOW -> Level.INFO;
+            case STATE_SOURCE_BANNED,
+                    PRIMARY_SUSPECTED,
+                    CHECKPOINT_DIVERGED,
+                    STATES_DIFFER,
+                    STATE_PARTS_LOST,
+                    LEFT_ALONE,
+                    REMOVED,
+                    EQUIVOCATION -> Level.WARN;
+        };
+    }
+}

@@ -1,0 +1,338 @@
+package io.pbft.replica.server.status;
+
+import io.pbft.checkpoint.StorageFailure;
+import io.pbft.crypto.Bytes;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.Link;
+import io.pbft.protocol.NodeId;
+import io.pbft.protocol.Quorum;
+import io.pbft.protocol.membership.Succession;
+import io.pbft.protocol.proof.EraProofChain;
+import io.pbft.replica.core.ExecutionParameters;
+import io.pbft.replica.server.KeptEras;
+import io.pbft.replica.server.ReplicaFolder;
+import io.pbft.replica.server.ReplicaStatus;
+import io.pbft.replica.server.config.KeptService;
+import io.pbft.replica.server.config.TermsFile;
+import io.pbft.replica.server.disk.EvidenceFolder;
+import io.pbft.replica.server.net.ReplicaIdentity;
+import io.pbft.replica.server.net.TransportOutbox;
+import io.pbft.transport.Inbound;
+import io.pbft.transport.Lane;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.UnknownHostException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Executors;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
+import java.util.function.LongSupplier;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Regularly asks the other replicas for their status, and answers when they or a client ask. It is for operators:
+ * whether this replica is {@link Readiness ready}, the page and the metrics of the admin address, and the log.
+ * Thread-safe.
+ */
+public final class ClusterWatch implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(ClusterWatch.class);
+    private static final long TICK_MILLIS = 250;
+
+    /** A replica that is ready asks only each eighth time. */
+    private static final int TICKS_BETWEEN_QUESTIONS = 8;
+
+    private static final long NEWS_NANOS_MAX = TimeUnit.SECONDS.toNanos(5);
+
+    /** So long after there was a quorum of connections, replicas that say nothing are of a build that never will. */
+    private static final long PATIENCE_NANOS = TimeUnit.SECONDS.toNanos(5);
+
+    private final int self;
+    private final Quorum quorum;
+
+    /** Where each replica is, by its number. */
+    private final SortedMap<Integer, String> addresses = new TreeMap<>();
+
+    private final TransportOutbox.Sender sender;
+    private final Supplier<ReplicaStatus> own;
+    private final Path folder;
+    private final ScheduledExecutorService thread;
+    private final WatchLog log;
+    private final Map<Integer, Heard> heard = new ConcurrentHashMap<>();
+    private final Map<Integer, Long> asked = new ConcurrentHashMap<>();
+    private final StatusRateLimiter<Long> statusQuestions = new StatusRateLimiter<>(this::later, this::answer);
+    private final StatusRateLimiter<EraProofChain.Known> chainQuestions =
+            new StatusRateLimiter<>(this::later, this::showChain);
+    private final LongSupplier nanoClock;
+    private final ClusterConfig cluster;
+    private final long administratorsAfter;
+    private final KeptService service;
+    private final ReplacedPrimaries replaced;
+    private final NuisanceWatch nuisances;
+
+    /** Since when there is a quorum of connections; null: there is none. */
+    private volatile @Nullable Long quorumSinceNanos;
+
+    /** How the administrators came to their keys. */
+    private volatile List<Succession> successions = List.of();
+
+    private volatile boolean isOver;
+    private int ticks;
+
+    private record Heard(ReplicaNews news, long nanos, long aheadMillis, long roundTripMillis) {}
+
+    public ClusterWatch(
+            int self, ClusterConfig cluster, TransportOutbox.Sender sender, Supplier<ReplicaStatus> own, Path folder) {
+        this(self, cluster, sender, own, folder, System::nanoTime);
+    }
+
+    /** @param nanoClock as {@link System#nanoTime} */
+    public ClusterWatch(
+            int self,
+            ClusterConfig cluster,
+            TransportOutbox.Sender sender,
+            Supplier<ReplicaStatus> own,
+            Path folder,
+            LongSupplier nanoClock) {
+        this.nanoClock = nanoClock;
+        this.cluster = cluster;
+        this.service = KeptService.read(new ReplicaFolder(folder));
+        this.administratorsAfter = administratorsAfter(new ReplicaFolder(folder));
+        this.self = self;
+        this.quorum = cluster.quorum();
+        this.replaced = new ReplacedPrimaries(cluster.era().members());
+        cluster.replicas().forEach(replica -> addresses.put(replica.id(), replica.address()));
+        this.nuisances = new NuisanceWatch(nanoClock);
+        this.sender = sender;
+        this.own = own;
+        this.folder = folder;
+        this.log = new WatchLog(self, quorum, cluster.parameters().clockSkewMillis());
+        this.thread = Executors.newSingleThreadScheduledExecutor(task -> {
+            Thread made = new Thread(task, "pbft-replica-" + self + "-watch");
+            made.setDaemon(true);
+            return made;
+        });
+    }
+
+    /** @param listening where this replica does */
+    public void start(InetSocketAddress listening) {
+        later(() -> hidden(listening, List.copyOf(addresses.values())).ifPresent(log::hint));
+        var unused = thread.scheduleWithFixedDelay(this::tick, TICK_MILLIS, TICK_MILLIS, TimeUnit.MILLISECONDS);
+    }
+
+    /** Why no other machine reaches a replica that listens there; empty where nothing speaks for it. */
+    static Optional<String> hidden(InetSocketAddress listening, List<String> addresses) {
+        if (listening.isUnresolved() || !listening.getAddress().isLoopbackAddress()) {
+            return Optional.empty();
+        }
+        for (String address : addresses) {
+            try {
+                String host = address.substring(0, address.lastIndexOf(':'));
+                if (!InetAddress.getByName(host).isLoopbackAddress()) {
+                    return Optional.of("it listens at " + listening.getAddress().getHostAddress()
+                            + ", which no other machine reaches, and another replica is at " + address
+                            + ": start it with --listen 0.0.0.0, unless something passes connections on to it");
+                }
+            } catch (UnknownHostException e) {
+                LOG.warn("the host name in {} cannot be resolved here: {}", address, e.getMessage());
+            }
+        }
+        return Optional.empty();
+    }
+
+    void tick() {
+        if (isOver) {
+            return;
+        }
+        try {
+            ReplicaStatus status = own.get();
+            if (status.state().equals("NORMAL")) {
+                replaced.isIn(status.view(), nanoClock.getAsLong());
+            }
+            boolean hasQuorum =
+                    Readiness.hasQuorum(quorum, status.connectedReplicas().size());
+            if (!hasQuorum) {
+                quorumSinceNanos = null;
+            } else if (quorumSinceNanos == null) {
+                quorumSinceNanos = nanoClock.getAsLong();
+            }
+            if (ticks++ % TICKS_BETWEEN_QUESTIONS == 0 || !missing(status).isEmpty()) {
+                for (int other : status.connectedReplicas()) {
+                    long nonce = nanoClock.getAsLong();
+                    asked.put(other, nonce);
+                    sender.send(NodeId.replica(other), Lane.PRIORITY, Inquiry.question(nonce));
+                }
+            }
+            log.look(status, sightings(), nanoClock.getAsLong());
+        } catch (RuntimeException e) {
+            LOG.error("replica {}: cannot watch the other replicas", self, e);
+        }
+    }
+
+    /** What it is told becomes part of the {@link #news}. */
+    public NuisanceWatch nuisances() {
+        return nuisances;
+    }
+
+    /** This replica is no member any more: whatever it lacks, it is not needed. */
+    public void ends() {
+        isOver = true;
+    }
+
+    /** From now on whoever asks is shown these. */
+    public void shows(List<Succession> ofAdministrators) {
+        successions = ofAdministrators;
+    }
+
+    /** Whoever knows the cluster from before is shown how it came to be what it is; that may take several answers. */
+    private void showChain(Inbound to, EraProofChain.Known known) {
+        long newest = cluster.era().number();
+        Iterable<Link> links = new KeptEras(new ReplicaFolder(folder)).linksBehind(known.era(), newest);
+        try {
+            EraProofChain.answer(known, links, successions).ifPresent(answer -> to.answer(Lane.BULK, answer));
+        } catch (StorageFailure e) {
+            LOG.warn("replica {}: cannot show {} how the cluster has changed: {}", self, to.peer(), e.getMessage());
+        }
+    }
+
+    /** Whether {@code frame} was for this, and was handled. Called on the network's threads. */
+    public boolean take(Inbound from, Bytes frame) {
+        if (Inquiry.isAnswer(frame)) {
+            // One response per request is parsed, so a faulty replica cannot fill the queue with unsolicited ones.
+            if (from.peer().isReplica() && asked.remove(from.peer().index(), Inquiry.nonce(frame))) {
+                later(() -> hear(from.peer().index(), frame));
+            }
+            return true;
+        }
+        Optional<EraProofChain.Known> known = EraProofChain.readQuestion(frame);
+        if (known.isPresent()) {
+            chainQuestions.ask(from, known.get());
+            return true;
+        }
+        Optional<Long> nonce = Inquiry.readQuestion(frame);
+        nonce.ifPresent(number -> statusQuestions.ask(from, number));
+        return nonce.isPresent();
+    }
+
+    private void later(Runnable task) {
+        later(0, task);
+    }
+
+    private void later(long nanos, Runnable task) {
+        try {
+            var unused = thread.schedule(task, nanos, TimeUnit.NANOSECONDS);
+        } catch (RejectedExecutionException e) {
+            LOG.debug("replica {}: no answer any more, it is being closed", self);
+        }
+    }
+
+    private void hear(int from, Bytes frame) {
+        long now = nanoClock.getAsLong();
+        Inquiry.readAnswer(frame).ifPresent(answer -> {
+            long roundTrip = TimeUnit.NANOSECONDS.toMillis(now - answer.nonce());
+            long ahead = answer.news().timeMillis() - (System.currentTimeMillis() - roundTrip / 2);
+            heard.put(from, new Heard(answer.news(), now, ahead, roundTrip));
+        });
+    }
+
+    private void answer(Inbound to, long nonce) {
+        try {
+            to.answer(Lane.PRIORITY, Inquiry.answer(nonce, news()));
+        } catch (IOException | RuntimeException e) {
+            LOG.warn("replica {}: cannot report its status to {}", self, to.peer(), e);
+        }
+    }
+
+    private static long administratorsAfter(ReplicaFolder folder) {
+        if (!Files.exists(folder.terms())) {
+            return 0;
+        }
+        List<ExecutionParameters> terms = TermsFile.read(folder.terms());
+        return terms.get(terms.size() - 1).after();
+    }
+
+    /** This replica's own status. */
+    public ReplicaNews news() {
+        ReplicaStatus status = own.get();
+        String missing = missing(status);
+        return new ReplicaNews(
+                status,
+                missing.isEmpty(),
+                missing,
+                version(),
+                System.currentTimeMillis(),
+                freeBytes(),
+                EvidenceFolder.liars(new ReplicaFolder(folder).evidence()),
+                Versions.of(cluster, administratorsAfter, status, service),
+                replaced.lately(nanoClock.getAsLong()),
+                nuisances.lately(),
+                ReplicaIdentity.nextPublicKey(new ReplicaFolder(folder)));
+    }
+
+    private String missing(ReplicaStatus status) {
+        long now = nanoClock.getAsLong();
+        List<ReplicaStatus> others = new ArrayList<>();
+        heard.forEach((id, answer) -> {
+            if (now - answer.nanos() < NEWS_NANOS_MAX
+                    && status.connectedReplicas().contains(id)) {
+                others.add(answer.news().status());
+            }
+        });
+        Long since = quorumSinceNanos;
+        return Readiness.missing(quorum, status, others, since == null || now - since < PATIENCE_NANOS);
+    }
+
+    /** All replicas, this one too, as seen from here. */
+    public List<ProbeResult> sightings() {
+        long now = nanoClock.getAsLong();
+        ReplicaNews mine = news();
+        List<ProbeResult> sightings = new ArrayList<>();
+        for (int id : addresses.keySet()) {
+            String address = Objects.requireNonNull(addresses.get(id));
+            Heard answer = heard.get(id);
+            boolean connected = mine.status().connectedReplicas().contains(id);
+            if (id == self) {
+                sightings.add(ProbeResult.of(id, address, mine, 0, 0));
+            } else if (!connected) {
+                sightings.add(ProbeResult.none(id, address, "there is no connection with it"));
+            } else if (answer == null || now - answer.nanos() > NEWS_NANOS_MAX) {
+                sightings.add(ProbeResult.silent(id, address));
+            } else {
+                sightings.add(
+                        ProbeResult.of(id, address, answer.news(), answer.aheadMillis(), answer.roundTripMillis()));
+            }
+        }
+        return sightings;
+    }
+
+    public static String version() {
+        String version = ClusterWatch.class.getPackage().getImplementationVersion();
+        return version == null ? "development" : version;
+    }
+
+    private long freeBytes() {
+        try {
+            return Files.getFileStore(folder).getUsableSpace();
+        } catch (IOException e) {
+            return -1;
+        }
+    }
+
+    @Override
+    public void close() {
+        thread.shutdownNow();
+    }
+}

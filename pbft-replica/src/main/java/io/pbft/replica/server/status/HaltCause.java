@@ -1,0 +1,37 @@
+package io.pbft.replica.server.status;
+
+import io.pbft.checkpoint.StorageFailure;
+import io.pbft.protocol.ConfigException;
+import io.pbft.replica.server.ReplicaServer;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Why a replica halted, as operators are told: in its status, and in its log. Stateless and thread-safe. */
+public final class HaltCause {
+    private static final Logger LOG = LoggerFactory.getLogger(ReplicaServer.class);
+
+    private HaltCause() {}
+
+    /** For its status. */
+    static String text(Throwable cause) {
+        return cause instanceof StorageFailure || cause instanceof ConfigException
+                ? String.valueOf(cause.getMessage())
+                : cause.toString();
+    }
+
+    /** With what to do about it. */
+    public static void log(int replica, Throwable cause) {
+        if (cause instanceof ConfigException) {
+            LOG.error("replica {} halted: {}", replica, cause.getMessage());
+        } else if (cause instanceof StorageFailure) {
+            LOG.error("replica {} halted, its disk failed: {}", replica, cause.getMessage(), cause);
+        } else {
+            LOG.error(
+                    "replica {} halted because of an internal error: {};"
+                            + " keep its folder and its log for a report, then start it again",
+                    replica,
+                    cause.toString(),
+                    cause);
+        }
+    }
+}

@@ -1,0 +1,103 @@
+package io.pbft.replica.server.status;
+
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.Era;
+import io.pbft.replica.core.CoreEvent;
+import io.pbft.replica.core.ReplicaReport;
+import io.pbft.replica.server.DiskStatus;
+import io.pbft.replica.server.ReplicaStatus;
+import io.pbft.replica.server.net.Counters;
+import io.pbft.replica.transfer.TransferReport;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/** Puts together what a replica says of itself in one era: its {@link ReplicaStatus}. Thread-safe. */
+public final class OwnStatus {
+    private final int id;
+    private final ClusterConfig cluster;
+    private final Counters counters;
+    private final Set<Integer> connected;
+    private final long startedNanos = System.nanoTime();
+    private volatile @Nullable Throwable haltCause;
+
+    /** @param connected the other members that it has a connection to, at any time */
+    public OwnStatus(int id, ClusterConfig cluster, Counters counters, Set<Integer> connected) {
+        this.id = id;
+        this.cluster = cluster;
+        this.counters = counters;
+        this.connected = connected;
+    }
+
+    /** It does nothing any more. */
+    public void halted(Throwable cause) {
+        haltCause = cause;
+    }
+
+    /** Returns whether this replica has proof that it is not a member of the next era. */
+    public boolean isRemoved() {
+        return counters.events(CoreEvent.REMOVED) > 0;
+    }
+
+    /** @param otherConfigurations what is different in the {@code cluster.json} of others, by replica */
+    public ReplicaStatus of(
+            ReplicaReport report,
+            Optional<TransferReport> transfer,
+            DiskStatus disk,
+            Map<Integer, List<String>> otherConfigurations) {
+        Throwable cause = haltCause;
+        return new ReplicaStatus(
+                id,
+                ProcessHandle.current().pid(),
+                role(report),
+                cause == null ? state(report) : "HALTED",
+                Era.within(report.view()),
+                report.lastExecuted(),
+                report.stableCheckpoint(),
+                report.stateRoot().toHex(),
+                report.executedOperations(),
+                report.logSlots(),
+                report.queued(),
+                report.viewChanges(),
+                List.copyOf(connected),
+                TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - startedNanos),
+                report.ignored(),
+                counters.refusedBySender(),
+                events(),
+                disk,
+                transfer.orElse(null),
+                otherConfigurations,
+                cause == null ? null : HaltCause.text(cause),
+                report.concerns(),
+                cluster.era().number());
+    }
+
+    private String role(ReplicaReport report) {
+        if (!cluster.era().members().has(id)) {
+            return "learner";
+        }
+        return report.primary() && !isRemoved() ? "primary" : "backup";
+    }
+
+    /** One that is in a view with nobody to vote with does not serve, whatever its core believes. */
+    private String state(ReplicaReport report) {
+        if (isRemoved()) {
+            return Readiness.REMOVED;
+        }
+        boolean alone = report.status() == ReplicaReport.Status.NORMAL
+                && !Readiness.hasQuorum(cluster.quorum(), connected.size());
+        return alone ? Readiness.NO_QUORUM : report.status().name();
+    }
+
+    private Map<String, Long> events() {
+        Map<String, Long> events = new TreeMap<>();
+        for (CoreEvent event : CoreEvent.values()) {
+            events.put(event.name(), counters.events(event));
+        }
+        return events;
+    }
+}

@@ -1,0 +1,75 @@
+package io.pbft.replica.server.status;
+
+import io.pbft.protocol.Quorum;
+import io.pbft.replica.server.ReplicaStatus;
+import java.util.Comparator;
+import java.util.List;
+import java.util.function.ToLongFunction;
+
+/** Whether a replica is of use to the others: connected to a quorum, caught up, voting. Stateless and thread-safe. */
+public final class Readiness {
+    /** The state of one that is in a view and has nobody to vote with. */
+    public static final String NO_QUORUM = "NO_QUORUM";
+
+    /** The state of a replica that a reconfiguration removed from the cluster. */
+    public static final String REMOVED = "REMOVED";
+
+    private Readiness() {}
+
+    /** How many others a replica needs to make a quorum with. */
+    public static boolean hasQuorum(Quorum quorum, int connected) {
+        return connected + 1 >= quorum.quorum();
+    }
+
+    /**
+     * Why it is not ready; empty where it is.
+     *
+     * @param others what other replicas said of themselves a moment ago
+     * @param patient whether others that say nothing are still waited for; a build before this one never says anything
+     */
+    static String missing(Quorum quorum, ReplicaStatus own, List<ReplicaStatus> others, boolean patient) {
+        int connected = own.connectedReplicas().size();
+        if (own.halted() != null) {
+            return "it halted: " + own.halted();
+        }
+        if (own.state().equals(REMOVED)) {
+            return "it was removed from the cluster";
+        }
+        if (!hasQuorum(quorum, connected)) {
+            return "it is connected to " + connected + " of the " + (quorum.quorum() - 1)
+                    + " other replicas that it needs";
+        }
+        if (own.transfer() != null) {
+            return "it fetches the state of checkpoint " + own.transfer().seq();
+        }
+        if (own.state().equals("JOINING")) {
+            return "it is to join: it copies the state, and votes once it has it";
+        }
+        if (own.state().equals("REJOINING")) {
+            return "it rejoins and does not vote yet";
+        }
+        if (own.state().equals("VIEW_CHANGE")) {
+            return "it waits for view " + own.view() + " to begin";
+        }
+        if (others.size() < quorum.weak()) {
+            return patient ? "it does not know yet how far the others are" : "";
+        }
+        long view = reached(quorum, others, ReplicaStatus::view);
+        if (own.view() < view) {
+            return "it is in view " + own.view() + ", and others in view " + view;
+        }
+        long executed = reached(quorum, others, ReplicaStatus::lastExecuted);
+        return own.lastExecuted() >= executed
+                ? ""
+                : "it has executed up to " + own.lastExecuted() + ", and others up to " + executed;
+    }
+
+    /** The most that f + 1 of them have reached: one of those is correct. */
+    private static long reached(Quorum quorum, List<ReplicaStatus> others, ToLongFunction<ReplicaStatus> number) {
+        return others.stream()
+                .map(number::applyAsLong)
+                .sorted(Comparator.reverseOrder())
+                .toList()
+                .get(quorum.weak() - 1);
+    }
+}

@@ -1,0 +1,93 @@
+package io.pbft.replica.server.status;
+
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.pbft.protocol.NodeId;
+import io.pbft.transport.Inbound;
+import io.pbft.transport.TransportConfig;
+import java.util.HashMap;
+import java.util.Iterator;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BiConsumer;
+import java.util.function.LongSupplier;
+
+/**
+ * Answers each node's questions one after the other, with a pause between. Several processes may share a client's key: of each
+ * connection the last question waits for its turn. So a node costs no more with many connections than with one. Thread-safe.
+ *
+ * @param <Q> a question
+ */
+final class StatusRateLimiter<Q> {
+    /** A question is a few bytes, an answer some hundred times as many. */
+    static final long PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
+
+    /** After an expensive response the pause is this many times as long as the response took. */
+    static final int PAUSE_FACTOR = 9;
+
+    /** Bounds the effect of a process pause that falls into a response. */
+    static final long PAUSE_NANOS_MAX = TimeUnit.SECONDS.toNanos(1);
+
+    /** No node has more connections: where more questions wait, some of those who asked are gone. */
+    static final int WAITING_MAX = TransportConfig.Admission.DEFAULT.connectionsPerClientMax();
+
+    /** Runs a task after a while, on a thread that may take its time. */
+    interface Later {
+        void run(long nanos, Runnable task);
+    }
+
+    private final Later later;
+    private final LongSupplier nanoClock;
+    private final BiConsumer<Inbound, Q> answers;
+
+    /** What waits, by node; a node whose pause is not over is here without any. */
+    @GuardedBy("this")
+    private final Map<NodeId, Map<Inbound, Q>> waiting = new HashMap<>();
+
+    StatusRateLimiter(Later later, BiConsumer<Inbound, Q> answers) {
+        this(later, System::nanoTime, answers);
+    }
+
+    StatusRateLimiter(Later later, LongSupplier nanoClock, BiConsumer<Inbound, Q> answers) {
+        this.nanoClock = nanoClock;
+        this.later = later;
+        this.answers = answers;
+    }
+
+    synchronized void ask(Inbound from, Q question) {
+        Map<Inbound, Q> ofNode = waiting.get(from.peer());
+        if (ofNode == null) {
+            ofNode = new LinkedHashMap<>();
+            waiting.put(from.peer(), ofNode);
+            later.run(0, () -> answerNext(from.peer()));
+        }
+        ofNode.put(from, question);
+        if (ofNode.size() > WAITING_MAX) {
+            ofNode.remove(ofNode.keySet().iterator().next());
+        }
+    }
+
+    private void answerNext(NodeId node) {
+        Inbound to;
+        Q question;
+        synchronized (this) {
+            Iterator<Map.Entry<Inbound, Q>> ofNode =
+                    waiting.getOrDefault(node, Map.of()).entrySet().iterator();
+            if (!ofNode.hasNext()) {
+                waiting.remove(node);
+                return;
+            }
+            Map.Entry<Inbound, Q> next = ofNode.next();
+            to = next.getKey();
+            question = next.getValue();
+            ofNode.remove();
+        }
+        long started = nanoClock.getAsLong();
+        try {
+            answers.accept(to, question);
+        } finally {
+            long earned = Math.min(PAUSE_FACTOR * (nanoClock.getAsLong() - started), PAUSE_NANOS_MAX);
+            later.run(Math.max(PAUSE_NANOS, earned), () -> answerNext(node));
+        }
+    }
+}

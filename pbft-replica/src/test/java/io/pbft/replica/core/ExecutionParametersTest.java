@@ -1,0 +1,89 @@
+package io.pbft.replica.core;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.pbft.protocol.Outcome;
+import io.pbft.protocol.Quorum;
+import io.pbft.replica.core.replicated.KeptResults;
+import java.util.List;
+import java.util.stream.LongStream;
+import org.junit.jupiter.api.Test;
+
+/** What execution reads besides the order changes at one number, also for who executes it again. */
+class ExecutionParametersTest {
+    private static final ExecutionParameters FIRST = ExecutionParameters.of(0, 8, CoreWorld.PARAMETERS);
+
+    @Test
+    void whatWasAnsweredComesOutAgain() {
+        CoreWorld world = new CoreWorld(4, CoreWorld.oneByOne());
+        for (int number = 1; number <= 3; number++) {
+            world.submit(0, number, "op" + number, world.all());
+            world.deliver();
+        }
+        assertThat(outcomes(world, 3)).hasSize(4).containsOnly(Outcome.EXECUTED);
+
+        // The session's window shrinks to 2 numbers, but only after 4. No checkpoint was taken: all is executed again.
+        for (int id : world.all()) {
+            world.crash(id);
+        }
+        world.terms =
+                List.of(FIRST, new ExecutionParameters(4, 8, FIRST.clockSkewMillis(), 2, 4, FIRST.resultBytesMax(), 0));
+        for (int id : world.all()) {
+            world.restart(id);
+        }
+        world.tick(world.ticks(5_000));
+        for (int id : world.all()) {
+            assertThat(world.node(id).executed).containsExactly("op1", "op2", "op3");
+        }
+        world.submit(0, 4, "op4", world.all());
+        world.deliver();
+        world.submit(0, 5, "op5", world.all());
+        world.deliver();
+        assertThat(outcomes(world, 4)).containsOnly(Outcome.EXECUTED);
+        assertThat(outcomes(world, 5)).hasSize(4).containsOnly(Outcome.OUT_OF_WINDOW);
+        assertThat(world.nodes)
+                .allSatisfy(node ->
+                        assertThat(node.notes(CoreEvent.CHECKPOINT_DIVERGED)).isEmpty());
+    }
+
+    private static List<Outcome> outcomes(CoreWorld world, long number) {
+        return world.nodes.stream()
+                .flatMap(node -> node.effects(Effect.Reply.class).stream())
+                .flatMap(reply -> reply.answers().stream())
+                .filter(answer -> answer.number() == number)
+                .map(Effect.UnsignedReply::outcome)
+                .toList();
+    }
+
+    @Test
+    void theLastOnesBelowANumberHold() {
+        List<ExecutionParameters> terms = List.of(FIRST, FIRST.after(10), FIRST.after(20));
+        assertThat(LongStream.of(1, 10, 11, 20, 21, 1_000)
+                        .map(seq -> ExecutionParameters.at(terms, seq).after()))
+                .containsExactly(0L, 0L, 10L, 10L, 20L, 20L);
+    }
+
+    @Test
+    void theyBeginAtTheBeginningAndAscend() {
+        for (List<ExecutionParameters> wrong : List.of(
+                List.<ExecutionParameters>of(),
+                List.of(FIRST.after(1)),
+                List.of(FIRST, FIRST),
+                List.of(FIRST, FIRST.after(2), FIRST.after(1)))) {
+            assertThatThrownBy(() -> new Config(0, new Quorum(4), 8, CoreWorld.PARAMETERS, wrong, GenesisRegistry.NONE))
+                    .isInstanceOf(IllegalArgumentException.class);
+        }
+    }
+
+    @Test
+    void boundsOfResultsThatChangeAreCountedAnew() {
+        KeptResults results = new KeptResults(8_000, 1);
+        results.add(0, 4_000);
+        // One client's share was 4,000 bytes; of two it is 2,000, and the rest lies in the pool.
+        results.bounds(8_000, 2);
+        assertThat(results.room(java.util.Set.of(0)).pooled()).isEqualTo(2_000);
+        results.remove(0, 4_000);
+        assertThat(results.room(java.util.Set.of(0)).pooled()).isZero();
+    }
+}

@@ -1,0 +1,127 @@
+package io.pbft.replica.core.checkpoint;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import org.junit.jupiter.api.Test;
+
+class FetchHasteTest {
+    private static final int TICK_MILLIS = 10;
+    private static final int KEPT_MILLIS = 20_000;
+    private static final int ALONE = FetchHaste.ALONE_MILLIS / TICK_MILLIS;
+    private static final int SOON = FetchHaste.SOON_MILLIS / TICK_MILLIS;
+    private static final int KEPT = KEPT_MILLIS / TICK_MILLIS;
+
+    private final FetchHaste haste = new FetchHaste(TICK_MILLIS, KEPT_MILLIS);
+
+    private boolean hurriesWithMuch(long tick) {
+        return haste.hurries(tick, FetchHaste.SMALL_BYTES);
+    }
+
+    @Test
+    void aLargeStateCanWaitWhileLaterTargetsAreNamed() {
+        haste.named(0);
+        haste.begins(0);
+        assertThat(haste.hurries(0, FetchHaste.SMALL_BYTES - 1)).isTrue();
+        assertThat(hurriesWithMuch(ALONE - 1)).isFalse();
+        assertThat(hurriesWithMuch(ALONE)).isTrue();
+        haste.named(ALONE);
+        assertThat(hurriesWithMuch(ALONE)).isFalse();
+    }
+
+    @Test
+    void aTargetIsKeptToForAWhile() {
+        haste.begins(5);
+        assertThat(haste.allowsToKeep(5 + KEPT - 1, 0)).isTrue();
+        assertThat(haste.allowsToKeep(5 + KEPT, 0)).isFalse();
+    }
+
+    @Test
+    void anUrgentTargetIsKeptToForSomeRoundTrips() {
+        haste.installed(0);
+        haste.begins(0);
+        long roundTrip = 20;
+        long until = FetchHaste.KEPT_ROUND_TRIPS * roundTrip;
+        assertThat(haste.allowsToKeep(until - 1, roundTrip)).isTrue();
+        assertThat(haste.allowsToKeep(until, roundTrip)).isFalse();
+        assertThat(haste.allowsToKeep(KEPT, KEPT)).isFalse();
+    }
+
+    @Test
+    void whatTheOthersDidSinceAStateCameIsUrgent() {
+        haste.installed(0);
+        haste.named(SOON);
+        haste.begins(SOON - 1);
+        assertThat(hurriesWithMuch(SOON)).isTrue();
+        assertThat(haste.allowsToKeep(SOON, 0)).isFalse();
+        haste.begins(SOON);
+        assertThat(hurriesWithMuch(SOON)).isFalse();
+    }
+
+    @Test
+    void targetsThatPassAndBringItNoNearerAreUrgent() {
+        haste.begins(0);
+        haste.goesOn(SOON, 1_600);
+        haste.goesOn(2 * SOON, 1_500);
+        haste.named(2 * SOON);
+        assertThat(hurriesWithMuch(2 * SOON)).as("a sixteenth has come").isFalse();
+        haste.goesOn(3 * SOON, 1_450);
+        haste.named(3 * SOON);
+        assertThat(hurriesWithMuch(3 * SOON)).as("less has come").isTrue();
+        haste.goesOn(4 * SOON, 10);
+        haste.named(4 * SOON);
+        assertThat(hurriesWithMuch(4 * SOON))
+                .as("it stays so until a state is here")
+                .isTrue();
+    }
+
+    /** The others make the next checkpoint before they have given anything of this one. */
+    @Test
+    void aTargetThatPassesAtOnceIsNoSign() {
+        haste.begins(0);
+        haste.goesOn(KEPT, 1_600);
+        haste.goesOn(KEPT + 1, 1_600);
+        haste.goesOn(KEPT + 2, -1);
+        haste.goesOn(2 * KEPT, 800);
+        haste.goesOn(2 * KEPT + 1, 800);
+        haste.named(2 * KEPT + 1);
+        assertThat(hurriesWithMuch(2 * KEPT + 1)).isFalse();
+    }
+
+    /** It has looked at little of what is here already. */
+    @Test
+    void theLastOfSeveralTargetsNeedNotHaveComeNearer() {
+        haste.begins(0);
+        haste.goesOn(KEPT, 1_600);
+        haste.goesOn(KEPT + SOON - 1, 800);
+        haste.goesOn(KEPT + SOON, 1_600);
+        haste.named(KEPT + SOON);
+        assertThat(hurriesWithMuch(KEPT + SOON)).isFalse();
+    }
+
+    /** Each passes before its root is here. */
+    @Test
+    void targetsOfWhichNothingComesAreUrgent() {
+        haste.begins(0);
+        haste.goesOn(KEPT, 1_600);
+        for (long tick = KEPT; tick < KEPT + SOON; tick++) {
+            haste.named(tick);
+            haste.goesOn(tick, -1);
+            assertThat(hurriesWithMuch(tick)).isFalse();
+        }
+        haste.goesOn(KEPT + SOON, -1);
+        assertThat(hurriesWithMuch(KEPT + SOON)).isTrue();
+    }
+
+    @Test
+    void targetsThatPassAtOnceAgainAndAgainAreUrgent() {
+        haste.begins(0);
+        long tick = 0;
+        while (!hurriesWithMuch(tick)) {
+            assertThat(tick).isLessThan(3 * SOON);
+            tick += 10;
+            haste.named(tick);
+            haste.goesOn(tick, 1_600);
+        }
+        assertThat(tick).isGreaterThan(SOON);
+    }
+}

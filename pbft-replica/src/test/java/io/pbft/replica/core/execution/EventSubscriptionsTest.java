@@ -1,0 +1,211 @@
+package io.pbft.replica.core.execution;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.pbft.crypto.Bytes;
+import io.pbft.protocol.NodeId;
+import io.pbft.protocol.Place;
+import io.pbft.protocol.message.client.Events;
+import io.pbft.protocol.message.client.Events.Standing;
+import io.pbft.protocol.message.client.Follow;
+import io.pbft.protocol.proof.EventChain;
+import io.pbft.replica.core.CoreWorld;
+import io.pbft.replica.core.Effect;
+import io.pbft.replica.core.Effects;
+import io.pbft.replica.core.Input;
+import io.pbft.replica.core.Promise;
+import io.pbft.replica.core.Recovered;
+import io.pbft.replica.core.state.ReplicaState;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+/** What a replica answers to those who follow events. */
+class EventSubscriptionsTest {
+    private static final NodeId CLIENT = NodeId.client(5);
+
+    private CoreWorld world = new CoreWorld(4, CoreWorld.PARAMETERS.withEventBytesMax(1 << 20));
+    private long number = 1;
+
+    private void run(String... operations) {
+        var request = world.request(0, number, operations);
+        for (int replica : world.all()) {
+            world.mail.add(new CoreWorld.Letter(NodeId.client(0), replica, request));
+        }
+        number += operations.length;
+        world.deliver();
+    }
+
+    private static Follow after(long id, Place after, String prefix, long until) {
+        return new Follow(id, 1, Bytes.utf8(prefix), Bytes.EMPTY, after, until, false, true);
+    }
+
+    private void ask(int replica, Follow question) {
+        world.step(replica, new Input.Received(world.verified(CLIENT, question)));
+    }
+
+    private List<Events> answers(int replica) {
+        return world.node(replica).effects(Effect.Send.class).stream()
+                .filter(send -> send.to().equals(CLIENT) && send.message() instanceof Events)
+                .map(send -> (Events) send.message())
+                .toList();
+    }
+
+    private static List<String> keys(Events answer) {
+        return EventChain.links(answer.content().orElseThrow()).stream()
+                .flatMap(link -> link.events().stream())
+                .map(event -> event.key().toUtf8())
+                .toList();
+    }
+
+    @Test
+    void whatIsThereIsToldAtOnceAndTheRestOnceItHappens() {
+        run("tell a/1", "nothing", "tell b/1");
+        ask(1, after(1, Place.START, "a/", Long.MAX_VALUE));
+        assertThat(answers(1)).hasSize(1);
+        assertThat(keys(answers(1).get(0))).containsExactly("a/1");
+        assertThat(answers(1).get(0).upTo()).isEqualTo(Place.endOf(1));
+
+        ask(1, after(1, Place.endOf(1), "a/", Long.MAX_VALUE));
+        run("tell b/2");
+        assertThat(answers(1)).as("nothing for it").hasSize(1);
+        run("tell a/2");
+        assertThat(keys(answers(1).get(1))).containsExactly("a/2");
+        run("tell a/3");
+        assertThat(answers(1)).as("it was answered").hasSize(2);
+    }
+
+    @Test
+    void allReplicasHaveOneChainWhetherOrNotTheySendTheEvents() {
+        run("tell a", "tell b");
+        run("tell c");
+        for (int replica = 0; replica < 4; replica++) {
+            ask(replica, new Follow(1, 1, Bytes.EMPTY, Bytes.EMPTY, new Place(1, 0), 0, false, replica == 2));
+        }
+        for (int replica = 0; replica < 4; replica++) {
+            assertThat(answers(replica).get(0).marks())
+                    .hasSize(2)
+                    .isEqualTo(answers(2).get(0).marks());
+            assertThat(answers(replica).get(0).content().isPresent()).isEqualTo(replica == 2);
+        }
+        assertThat(keys(answers(2).get(0))).containsExactly("b", "c");
+    }
+
+    /** Those who ask for as much as they may leave room for the others. */
+    @Test
+    void whoAsksForMostGivesWay() {
+        int greedy = EventSubscriptions.WAITING_MAX / EventSubscriptions.PER_CLIENT_MAX;
+        EventSubscriptions followers = new EventSubscriptions(new ReplicaState(world.config(0), Recovered.nothing()));
+        for (int client = 0; client < greedy; client++) {
+            for (int id = 0; id < EventSubscriptions.PER_CLIENT_MAX; id++) {
+                followers.onFollow(NodeId.client(client), after(id, Place.START, "", Long.MAX_VALUE));
+            }
+        }
+        assertThat(followers.waits(greedy)).isZero();
+        followers.onFollow(NodeId.client(greedy), after(1, Place.START, "", Long.MAX_VALUE));
+        assertThat(followers.waits(greedy)).isEqualTo(1);
+        assertThat(followers.waits(0)).isEqualTo(EventSubscriptions.PER_CLIENT_MAX - 1);
+    }
+
+    @Test
+    void withoutEventsItAnswersAtTheNumberAskedFor() {
+        run("a");
+        ask(1, after(1, Place.START, "", 2));
+        assertThat(answers(1)).isEmpty();
+        run("b");
+        assertThat(answers(1)).singleElement().satisfies(answer -> {
+            assertThat(answer.marks()).isEmpty();
+            assertThat(answer.upTo()).isEqualTo(Place.endOf(2));
+        });
+    }
+
+    @Test
+    void whatAskedLaterTakesThePlaceOfWhatWaits() {
+        ask(1, after(1, Place.START, "a", Long.MAX_VALUE));
+        ask(1, after(1, Place.START, "b", Long.MAX_VALUE));
+        run("tell a");
+        assertThat(answers(1)).isEmpty();
+        run("tell b");
+        assertThat(answers(1)).hasSize(1);
+    }
+
+    @Test
+    void whatNobodyRepeatsIsForgotten() {
+        ask(1, after(1, Place.START, "", Long.MAX_VALUE));
+        world.tick(world.ticks(EventSubscriptions.FORGOTTEN_MILLIS));
+        run("tell a");
+        assertThat(answers(1)).isEmpty();
+    }
+
+    @Test
+    void aQuestionForTheHorizonWaitsForWhatWasPromised() {
+        world.link = letter -> letter.to() != 1 || letter.from().index() == 0;
+        run("a");
+        assertThat(world.node(1).report().lastExecuted()).isZero();
+        assertThat(world.node(1).promises(Promise.CommitTo.class)).isEmpty();
+        ask(1, new Follow(1, 1, Bytes.EMPTY, Bytes.EMPTY, Place.NOW, 0, true, false));
+        assertThat(answers(1)).as("it had promised nothing").hasSize(1);
+    }
+
+    /** Otherwise a replica that is always somewhat behind would never answer who repeats it. */
+    @Test
+    void aQuestionForTheHorizonThatIsRepeatedSpeaksOfTheFirstMoment() {
+        ReplicaState state = new ReplicaState(world.config(0), Recovered.nothing());
+        EventSubscriptions followers = new EventSubscriptions(state);
+        Effects out = new Effects();
+        for (int promised = 1; promised <= 3; promised++) {
+            state.commitPromised = promised;
+            followers.onFollow(CLIENT, new Follow(1, 1, Bytes.EMPTY, Bytes.EMPTY, Place.NOW, 0, true, false));
+            followers.answer(out);
+        }
+        assertThat(out.drain()).isEmpty();
+        state.lastExecuted = 1;
+        followers.answer(out);
+        assertThat(out.drain()).hasSize(1);
+    }
+
+    @Test
+    void aClusterThatKeepsNoneSaysSo() {
+        world = new CoreWorld(4);
+        run("tell a");
+        ask(1, after(1, Place.START, "", 0));
+        assertThat(answers(1))
+                .singleElement()
+                .satisfies(a -> assertThat(a.standing()).isEqualTo(Standing.NONE));
+    }
+
+    @Test
+    void whatLeftTheLogIsGone() {
+        world = new CoreWorld(4, CoreWorld.PARAMETERS.withEventBytesMax(1));
+        for (int i = 0; i < 20; i++) {
+            run("tell " + i);
+        }
+        ask(1, after(1, Place.START, "", 0));
+        ask(1, after(2, Place.endOf(16), "", 0));
+        assertThat(answers(1).get(0).standing()).isEqualTo(Standing.GONE);
+        assertThat(answers(1).get(0).upTo()).isEqualTo(Place.endOf(16));
+        assertThat(keys(answers(1).get(1))).containsExactly("16", "17", "18", "19");
+    }
+
+    @Test
+    void aLargeAnswerComesInParts() {
+        world = new CoreWorld(4, CoreWorld.keeping(64 << 20).withEventBytesMax(1 << 20));
+        String large = "tell " + "x".repeat(200_000);
+        run(large, large, large, large);
+        run(large, large, large, large);
+        ask(1, after(1, Place.START, "", 0));
+        assertThat(keys(answers(1).get(0))).hasSize(5);
+        assertThat(answers(1).get(0).upTo()).isEqualTo(new Place(2, 0));
+        ask(1, after(1, new Place(2, 0), "", 0));
+        assertThat(keys(answers(1).get(1))).hasSize(3);
+        assertThat(answers(1).get(1).upTo()).isEqualTo(Place.endOf(2));
+    }
+
+    @Test
+    void oneClientHasSoManyQuestionsAtMost() {
+        for (int id = 0; id <= EventSubscriptions.PER_CLIENT_MAX; id++) {
+            ask(1, after(id, Place.START, "", Long.MAX_VALUE));
+        }
+        run("tell a");
+        assertThat(answers(1)).hasSize(EventSubscriptions.PER_CLIENT_MAX);
+    }
+}

@@ -1,0 +1,187 @@
+package io.pbft.replica.core.ordering;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Signature;
+import io.pbft.protocol.message.Batch;
+import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.client.Request;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+class PipelineTest {
+    private static final int DEPTH = 8;
+    private static final int OPERATIONS_MAX = 1_000;
+    private static final int BYTES_MAX = 1 << 20;
+    private static final int QUEUE_TICKS = 12;
+
+    private final Pipeline pipeline = new Pipeline(DEPTH, OPERATIONS_MAX, BYTES_MAX, QUEUE_TICKS);
+    private long seq;
+    private long tick;
+
+    private static Batch batch(int operations) {
+        return batch(operations, Bytes.utf8("x"));
+    }
+
+    private static Batch batch(int operations, Bytes each) {
+        Request request = new Request(0, 1, 1, 1, -1, Collections.nCopies(operations, each));
+        return new Batch(
+                1, List.of(new Signed<>(request, Signature.copyOf(new byte[Signature.SIZE], 0, Signature.SIZE))));
+    }
+
+    private void propose(int operations) {
+        pipeline.proposed(++seq, batch(operations), tick);
+    }
+
+    private boolean worth(long operations) {
+        return pipeline.isWorthABatch(operations, operations, tick);
+    }
+
+    /** So many batches one after the other, each of which takes {@code ticks}. */
+    private void oneByOne(int batches, int ticks) {
+        for (int i = 0; i < batches; i++) {
+            propose(1);
+            tick += ticks;
+            pipeline.executed(seq, tick);
+        }
+    }
+
+    /** Small batches for as long as they are worth it, one operation a tick. */
+    private int underWayAfter(int ticks) {
+        int proposed = 0;
+        for (int i = 0; i < ticks; i++) {
+            if (worth(1)) {
+                propose(1);
+                proposed++;
+            }
+            tick++;
+        }
+        return proposed;
+    }
+
+    @Test
+    void nobodyWaitsWhenNothingIsUnderWay() {
+        assertThat(worth(1)).isTrue();
+        propose(1);
+        assertThat(worth(1)).isFalse();
+        pipeline.executed(seq, tick);
+        assertThat(worth(1)).isTrue();
+    }
+
+    @Test
+    void aSecondBatchIsNoSmallOneAndAsLargeAsAllThatIsUnderWay() {
+        propose(1);
+        assertThat(worth(Pipeline.WORTH_OPERATIONS - 1)).isFalse();
+        assertThat(worth(Pipeline.WORTH_OPERATIONS)).isTrue();
+        propose(100);
+        assertThat(worth(100)).isFalse();
+        assertThat(worth(101)).isTrue();
+    }
+
+    /** They lead to a checkpoint that somebody waits for, one behind the other. */
+    @Test
+    void nullRequestsHoldNobodyUp() {
+        pipeline.proposed(++seq, Batch.NULL, tick);
+        pipeline.proposed(++seq, Batch.NULL, tick);
+        assertThat(worth(1)).isTrue();
+        propose(1);
+        assertThat(worth(1)).isFalse();
+    }
+
+    @Test
+    void whatFillsABatchGoes() {
+        propose(OPERATIONS_MAX);
+        propose(OPERATIONS_MAX);
+        assertThat(worth(OPERATIONS_MAX)).isTrue();
+        assertThat(pipeline.isWorthABatch(1, BYTES_MAX, tick)).isTrue();
+    }
+
+    @Test
+    void toReplicasThatAreFarAwaySmallBatchesFollowEachOtherAtEvenDistances() {
+        int way = 24;
+        oneByOne(1, way);
+        assertThat(underWayAfter(way)).isEqualTo(DEPTH);
+    }
+
+    @Test
+    void replicasThatAreBusyDoNotLookFarAway() {
+        oneByOne(1, 0);
+        // As much is under way as the machine takes, and each batch takes as long as all of them.
+        for (int i = 0; i < 100; i++) {
+            propose(100);
+            propose(200);
+            tick += 50;
+            pipeline.executed(seq, tick);
+        }
+        assertThat(underWayAfter(100)).isEqualTo(1);
+    }
+
+    @Test
+    void oneThatWasHeldUpIsNoLongWay() {
+        oneByOne(3, 0);
+        oneByOne(1, 100);
+        assertThat(underWayAfter(100)).isEqualTo(1);
+    }
+
+    @Test
+    void whoTookTheOthersToBeFarAwayFindsOutThatTheyAreNot() {
+        // In its first seconds everything takes long.
+        oneByOne(1, Pipeline.FAR_TICKS);
+        propose(1);
+        while (seq <= Pipeline.ALONE_EVERY) {
+            tick++;
+            assertThat(worth(1)).isTrue();
+            propose(1);
+            // From now on each takes a tick; there is always another beside it.
+            pipeline.executed(seq - 1, tick);
+        }
+        assertThat(underWayAfter(100)).isZero();
+        assertThat(worth(OPERATIONS_MAX))
+                .as("there is much to do, but one is let alone")
+                .isFalse();
+        pipeline.executed(seq, tick);
+        oneByOne(1, 1);
+        propose(1);
+        assertThat(underWayAfter(100)).isZero();
+    }
+
+    /** Full batches for as long as they are worth it. */
+    private int fill() {
+        int proposed = 0;
+        while (pipeline.isWorthABatch(1, BYTES_MAX, tick)) {
+            pipeline.proposed(++seq, batch(1, Bytes.wrap(new byte[BYTES_MAX])), tick);
+            proposed++;
+        }
+        return proposed;
+    }
+
+    @Test
+    void bytesUnderWayDoubleWhileTheLinkCarriesThemAndFallWhenItDoesNot() {
+        List<Integer> rounds = new ArrayList<>();
+        for (int round = 0; round < 4; round++) {
+            rounds.add(fill());
+            pipeline.executed(seq, ++tick);
+        }
+        assertThat(rounds).containsExactly(2, 2, 4, 8);
+
+        assertThat(fill()).isEqualTo(16);
+        for (long done = seq - 15; done <= seq; done++) {
+            tick += 2 * QUEUE_TICKS;
+            pipeline.executed(done, tick);
+            assertThat(pipeline.isWorthABatch(1, BYTES_MAX, tick)).isEqualTo(done >= seq - 1);
+        }
+        assertThat(fill()).isEqualTo(2);
+    }
+
+    @Test
+    void aNewViewBeginsWithNothingUnderWay() {
+        propose(500);
+        pipeline.clear();
+        assertThat(worth(1)).isTrue();
+        propose(1);
+        assertThat(worth(Pipeline.WORTH_OPERATIONS)).isTrue();
+    }
+}

@@ -1,0 +1,509 @@
+package io.pbft.replica.core.replicated;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.pbft.checkpoint.StateView;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.crypto.PublicKey;
+import io.pbft.crypto.Signer;
+import io.pbft.protocol.Administrators;
+import io.pbft.protocol.NodeId;
+import io.pbft.protocol.Outcome;
+import io.pbft.protocol.Place;
+import io.pbft.protocol.ProtocolParameters;
+import io.pbft.protocol.Quorum;
+import io.pbft.protocol.Rights;
+import io.pbft.protocol.Sealer;
+import io.pbft.protocol.Verdict.Accepted;
+import io.pbft.protocol.membership.AdminOperation;
+import io.pbft.protocol.membership.AdminResult;
+import io.pbft.protocol.membership.AdminResult.Verdict;
+import io.pbft.protocol.membership.Change;
+import io.pbft.protocol.membership.Registration;
+import io.pbft.protocol.membership.TimerCancellation;
+import io.pbft.protocol.message.Batch;
+import io.pbft.protocol.message.BatchBody;
+import io.pbft.protocol.message.Commit;
+import io.pbft.protocol.message.PrePrepare;
+import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.client.Events;
+import io.pbft.protocol.message.client.Follow;
+import io.pbft.protocol.message.client.ReadRequest;
+import io.pbft.protocol.message.client.Request;
+import io.pbft.replica.core.Config;
+import io.pbft.replica.core.CoreEvent;
+import io.pbft.replica.core.CoreWorld;
+import io.pbft.replica.core.Effect;
+import io.pbft.replica.core.ExecutionParameters;
+import io.pbft.replica.core.GenesisRegistry;
+import io.pbft.replica.core.Input;
+import io.pbft.replica.core.Promise;
+import java.nio.ByteBuffer;
+import java.util.List;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+
+/** Clients that come, go and get other keys while the cluster runs: the state says who they are. */
+class RegistryTest {
+    private static final int ADMIN = Administrators.FIRST_ID;
+    private static final long HOUR = 3_600_000;
+
+    /** Client 0 and 1, and two administrators, of whom one signs. */
+    private final CoreWorld world = new CoreWorld(4, CoreWorld.oneByOne(), founders());
+
+    private long asked;
+
+    private static GenesisRegistry founders() {
+        CoreWorld keys = new CoreWorld(4);
+        List<Registration> registered = IntStream.of(0, 1, ADMIN, ADMIN + 1)
+                .mapToObj(id -> registration(id, key(keys, "key " + id), Registry.FIRST_NUMBER))
+                .toList();
+        return new GenesisRegistry(1, registered, List.of(key(keys, "replica 0")));
+    }
+
+    private static Registration registration(int id, PublicKey key, long number) {
+        return new Registration(id, key, "", Rights.ALL, true, number);
+    }
+
+    private static Signer signer(CoreWorld world, String seed) {
+        return world.scheme.signer(Digest.of(Bytes.utf8(seed)).toBytes());
+    }
+
+    private static PublicKey key(CoreWorld world, String seed) {
+        return signer(world, seed).publicKey();
+    }
+
+    private Signed<Request> request(int client, String key, long number, Bytes operation) {
+        return new Sealer(CoreWorld.CLUSTER, NodeId.client(client), signer(world, key))
+                .seal(new Request(client, CoreWorld.EPOCH, 1, number, -1, List.of(operation)))
+                .message();
+    }
+
+    private void send(Signed<Request> request, int... replicas) {
+        for (int replica : replicas) {
+            world.mail.add(new CoreWorld.Letter(request.statement().signer(), replica, request));
+        }
+        world.deliver();
+    }
+
+    /** Client {@code client} asks under a key; the operation is named after both. */
+    private void ask(int client, String key, long number) {
+        send(request(client, key, number, Bytes.utf8(key + " " + number)), world.all());
+    }
+
+    private AdminResult.Made make(Registration next, long untilMillis, String... administrators) {
+        List<Signer> signers =
+                List.of(administrators).stream().map(key -> signer(world, key)).toList();
+        Change.Approved change = new Change(next, untilMillis).approve(CoreWorld.CLUSTER, signers);
+        asked++;
+        send(request(ADMIN, "key " + ADMIN, asked, new AdminOperation.Make(change).encode()), world.all());
+        return (AdminResult.Made) AdminResult.decode(answer(ADMIN, asked));
+    }
+
+    private Verdict make(Registration next) {
+        return make(next, world.wallMillis + HOUR, "key " + ADMIN).verdict();
+    }
+
+    /** What all replicas that are up answered, the same each. */
+    private Bytes answer(int client, long number) {
+        List<Bytes> answers = world.nodes.stream()
+                .flatMap(node -> node.effects(Effect.Reply.class).stream())
+                .flatMap(reply -> reply.answers().stream())
+                .filter(answer -> answer.client() == client && answer.number() == number)
+                .filter(answer -> answer.outcome() == Outcome.EXECUTED)
+                .map(Effect.UnsignedReply::result)
+                .distinct()
+                .toList();
+        assertThat(answers).hasSize(1);
+        return answers.get(0);
+    }
+
+    private void allExecuted(String... operations) {
+        assertThat(world.nodes).allSatisfy(node -> {
+            assertThat(node.executed).containsExactly(operations);
+            assertThat(node.report().view()).isZero();
+        });
+    }
+
+    @Test
+    void aNewClientIsServedAtOnceAndARevokedOneNoMore() {
+        ask(2, "new", 1);
+        assertThat(make(registration(2, key(world, "new"), 0))).isEqualTo(Verdict.DONE);
+        ask(2, "new", 1);
+        Registration gone = new Registration(2, key(world, "new"), "", Rights.ALL, false, 2);
+        assertThat(make(gone)).isEqualTo(Verdict.DONE);
+        ask(2, "new", 2);
+        ask(0, "key 0", 1);
+        allExecuted("new 1", "key 0 1");
+        assertThat(world.node(0).served).containsOnlyKeys(0, 1, ADMIN, ADMIN + 1);
+        world.tick(world.ticks(5_000));
+        allExecuted("new 1", "key 0 1");
+    }
+
+    @Test
+    void aKeyThatWasReplacedDoesNothingNorDoesAnyOther() {
+        ask(0, "key 0", 1);
+        assertThat(make(registration(0, key(world, "next"), Registry.FIRST_NUMBER)))
+                .isEqualTo(Verdict.DONE);
+        ask(0, "key 0", 2);
+        // What was executed under the key from before stays executed.
+        ask(0, "next", 1);
+        ask(0, "next", 2);
+        allExecuted("key 0 1", "next 2");
+    }
+
+    @Test
+    void whoeverIsRevokedReadsNothingAndNothingIsKeptForIt() {
+        ask(1, "key 1", 1);
+        ask(0, "key 0", 1);
+        // The reads come while this replica has promised COMMIT for the change, and has not executed it.
+        world.link = letter -> letter.to() != 3
+                || !(letter.message() instanceof Signed<?> signed && signed.statement() instanceof Commit);
+        assertThat(make(new Registration(1, key(world, "key 1"), "", Rights.ALL, false, Registry.FIRST_NUMBER)))
+                .isEqualTo(Verdict.DONE);
+        read(3, 1);
+        read(3, 0);
+        assertThat(world.node(3).effects(Effect.Query.class)).isEmpty();
+        world.link = letter -> true;
+        world.tick(world.ticks(1_000));
+        read(3, 1);
+        read(3, 0);
+        assertThat(world.node(3).effects(Effect.Query.class))
+                .extracting(Effect.Query::client)
+                .containsExactly(0, 0);
+        for (int number = 2; number <= 6; number++) {
+            ask(0, "key 0", number);
+        }
+        assertThat(world.nodes).allSatisfy(node -> {
+            assertThat(node.system.keySet()).noneMatch(entry -> isAnswer(entry, 1));
+            assertThat(node.system.keySet()).anyMatch(entry -> isAnswer(entry, 0));
+        });
+    }
+
+    @Test
+    void whoeverIsRevokedFollowsNoMore() {
+        Follow question = new Follow(1, 1, Bytes.EMPTY, Bytes.EMPTY, Place.NOW, 2, false, true);
+        for (int client = 0; client < 2; client++) {
+            world.step(0, new Input.Received(world.verified(NodeId.client(client), question)));
+        }
+        make(new Registration(1, key(world, "key 1"), "", Rights.ALL, false, Registry.FIRST_NUMBER));
+        ask(0, "key 0", 1);
+        assertThat(world.node(0).effects(Effect.Send.class).stream()
+                        .filter(send -> send.message() instanceof Events)
+                        .map(send -> send.to() + " " + ((Events) send.message()).standing()))
+                .containsExactly("client-1 REFUSED", "client-0 KEPT");
+    }
+
+    private void read(int replica, int client) {
+        ReadRequest read = new ReadRequest(++asked, true, true, Bytes.utf8("read"));
+        world.step(replica, new Input.Received(world.verified(NodeId.client(client), read)));
+    }
+
+    /** Whether an entry of the state is a session's, or an answer in one, of this client. */
+    private static boolean isAnswer(Bytes entry, int client) {
+        ByteBuffer key = entry.asReadOnlyBuffer();
+        byte kind = key.get();
+        return (kind == 'S' || kind == 'R') && key.getInt() == client;
+    }
+
+    @Test
+    void aLyingPrimaryGetsNothingDoneInTheNameOfAClient() {
+        Signed<Request> real = request(0, "key 0", 1, Bytes.utf8("real"));
+        Signed<Request> forged = request(0, "mine", 1, Bytes.utf8("forged"));
+        // It is known to the backups when the primary orders its twin under a key of its own.
+        world.link = letter -> letter.to() != 0 || letter.from().isReplica();
+        world.crash(0);
+        send(real, 1, 2, 3);
+        Batch batch = new Batch(world.wallMillis, List.of(forged), List.of(key(world, "mine")));
+        for (int backup = 1; backup < 4; backup++) {
+            world.receive(backup, 0, world.proposal(0, 1, batch));
+        }
+        world.deliver();
+        assertThat(world.node(1).report().lastExecuted()).isEqualTo(1);
+        assertThat(world.node(1).executed).isEmpty();
+        // The number is not used up, and what waits is not forgotten: the next primary orders it.
+        world.tick(world.ticks(5_000));
+        for (int backup = 1; backup < 4; backup++) {
+            assertThat(world.node(backup).executed).containsExactly("real");
+        }
+    }
+
+    @Test
+    void whatWasVerifiedBeforeAChangeIsNotProposedAfterIt() {
+        Signed<Request> request = request(0, "key 0", 1, Bytes.utf8("early"));
+        CoreWorld.Letter letter = new CoreWorld.Letter(NodeId.client(0), 0, request);
+        Accepted early = (Accepted) world.verdict(letter, world.node(0).served);
+        make(registration(0, key(world, "next"), Registry.FIRST_NUMBER));
+        // It waited between the verifier and the core. Under the new key the backups would refuse it, and the primary
+        // for it.
+        world.step(0, new Input.Received(early.message()));
+        world.deliver();
+        allExecuted();
+        assertThat(world.node(0).report().queued()).isZero();
+    }
+
+    @Test
+    void whatALiarProposedIsNotProposedAgainByTheNextPrimary() {
+        world.crash(0);
+        Signed<Request> forged = request(0, "mine", 1, Bytes.utf8("forged"));
+        Batch batch = new Batch(world.wallMillis, List.of(forged), List.of(key(world, "mine")));
+        // It prepares nowhere, so the next view drops it; what was dropped otherwise waits once more.
+        world.receive(1, 0, world.proposal(0, 1, batch));
+        send(request(1, "key 1", 1, Bytes.utf8("real")), 1, 2, 3);
+        world.tick(world.ticks(5_000));
+        for (int backup = 1; backup < 4; backup++) {
+            assertThat(world.node(backup).executed).containsExactly("real");
+            assertThat(world.node(backup).report().queued()).isZero();
+        }
+    }
+
+    @Test
+    void aBackupThatIsBehindTakesPartForAClientThatItDoesNotKnowYet() {
+        // Replica 3 hears of no COMMIT: it executes nothing, but agrees to what comes.
+        world.link = letter -> letter.to() != 3
+                || !(letter.message() instanceof Signed<?> signed && signed.statement() instanceof Commit);
+        world.crash(2);
+        make(registration(2, key(world, "new"), 0));
+        ask(2, "new", 1);
+        assertThat(world.node(3).executed).isEmpty();
+        assertThat(world.node(3).promises(Promise.CommitTo.class)).hasSize(2);
+        assertThat(world.node(0).executed).containsExactly("new 1");
+        assertThat(world.node(0).report().view()).isZero();
+    }
+
+    @Test
+    void whatIsRegisteredOutlivesARestartAndComesWithTheState() {
+        world.crash(3);
+        make(registration(2, key(world, "new"), 0));
+        ask(2, "new", 1);
+        for (int number = 1; number <= 20; number++) {
+            ask(1, "key 1", number);
+        }
+        world.restart(3);
+        world.tick(world.ticks(5_000));
+        for (int id = 0; id < 3; id++) {
+            world.crash(id);
+            world.restart(id);
+            world.tick(world.ticks(1_000));
+        }
+        ask(2, "new", 2);
+        assertThat(world.nodes).allSatisfy(node -> {
+            assertThat(node.executed).hasSize(22).endsWith("new 2");
+            assertThat(node.served).containsKey(2);
+            assertThat(node.notes(CoreEvent.CHECKPOINT_DIVERGED)).isEmpty();
+        });
+        AdminOperation.Proof question = new AdminOperation.Proof(2);
+        send(request(ADMIN, "key " + ADMIN, ++asked, question.encode()), world.all());
+        AdminResult.Proof proof = (AdminResult.Proof) AdminResult.decode(answer(ADMIN, asked));
+        assertThat(proof.change().orElseThrow().change().next().id()).isEqualTo(2);
+    }
+
+    @Test
+    void aChangedFounderIsNotMistakenForItsForgottenSessions() {
+        assertThat(make(registration(1, key(world, "other"), Registry.FIRST_NUMBER)))
+                .isEqualTo(Verdict.DONE);
+        for (long session = 0; session <= 2L * world.parameters.sessionsPerClient(); session++) {
+            long epoch = CoreWorld.EPOCH + (session << ClientTable.EPOCH_RANDOM_BITS);
+            Request request = new Request(1, epoch, 1, 1, -1, List.of(Bytes.utf8("session " + session)));
+            send(
+                    new Sealer(CoreWorld.CLUSTER, NodeId.client(1), signer(world, "other"))
+                            .seal(request)
+                            .message(),
+                    world.all());
+        }
+        for (int id : world.all()) {
+            world.crash(id);
+            world.restart(id);
+            world.tick(world.ticks(1_000));
+        }
+        ask(0, "key 0", 1);
+        assertThat(world.nodes)
+                .allSatisfy(node -> assertThat(node.executed)
+                        .contains("session 0", "key 0 1")
+                        .doesNotHaveDuplicates());
+    }
+
+    private AdminResult.Page registeredAt(long number, int from) {
+        send(
+                request(ADMIN, "key " + ADMIN, ++asked, new AdminOperation.RegisteredAt(number, from).encode()),
+                world.all());
+        return (AdminResult.Page) AdminResult.decode(answer(ADMIN, asked));
+    }
+
+    @Test
+    void everyConfigurationCanBeSeenAsItWas() {
+        make(registration(2, key(world, "new"), 0));
+        make(registration(0, key(world, "next"), 1));
+        make(new Registration(0, key(world, "next"), "", Rights.ALL, false, 3));
+        // A state that was loaded tells the same.
+        for (int number = 1; number <= 12; number++) {
+            ask(1, "key 1", number);
+        }
+        for (int id = 0; id < 4; id++) {
+            world.crash(id);
+            world.restart(id);
+            world.tick(world.ticks(1_000));
+        }
+        assertThat(registeredAt(1, 0).registered()).isEqualTo(founders().registered());
+        assertThat(registeredAt(2, 0).registered())
+                .extracting(Registration::id)
+                .containsExactly(0, 1, 2, ADMIN, ADMIN + 1);
+        assertThat(registeredAt(3, 0).registered())
+                .contains(registration(0, key(world, "next"), 3), registration(2, key(world, "new"), 2));
+        assertThat(registeredAt(4, 1).registered()).extracting(Registration::id).doesNotContain(0);
+        assertThat(registeredAt(4, 0).registered().get(0).active()).isFalse();
+        assertThat(registeredAt(5, 0).registered()).isEmpty();
+        assertThat(registeredAt(0, 0).registered()).isEmpty();
+    }
+
+    private static Registry registry(GenesisRegistry founders) {
+        ProtocolParameters parameters = ProtocolParameters.DEFAULT;
+        return new Registry(new Config(
+                0, new Quorum(4), 2, parameters, List.of(ExecutionParameters.of(0, 2, parameters)), founders));
+    }
+
+    @Test
+    void whoFillsWhatAllShareKeepsNoAdministratorFromLookingThatUp() {
+        Registry registry = registry(founders());
+        AdminResult.Page page = (AdminResult.Page) AdminResult.decode(
+                registry.execute(1, Administrators.FIRST_ID, new AdminOperation.Registered(0).encode(), 1, 100)
+                        .result());
+        assertThat(page.registered()).extracting(Registration::id).containsExactly(0);
+        assertThat(page.more()).isTrue();
+        AdminResult.Page next = (AdminResult.Page) AdminResult.decode(
+                registry.execute(2, Administrators.FIRST_ID, new AdminOperation.Registered(1).encode(), 1, 1 << 10)
+                        .result());
+        assertThat(next.registered()).hasSize(3);
+        assertThat(next.more()).isFalse();
+    }
+
+    @Test
+    void whatVersionOneOrderedStaysAndAdministratorsComeAfterANumber() {
+        GenesisRegistry later = founders().after(10);
+        assertThat(later.keys().of(1)).containsExactly(key(world, "key 1"));
+        assertThat(later.keys().of(2)).isEmpty();
+        assertThat(later.keys().of(ADMIN))
+                .as("one of them asks that they may begin")
+                .containsExactly(key(world, "key " + ADMIN));
+        Registry registry = registry(later);
+        Signed<Request> request = request(0, "key 0", 1, Bytes.utf8("op"));
+        Batch old = registry.batch(10, 1, List.of(request));
+        Batch named = registry.batch(11, 1, List.of(request));
+        assertThat(old.keys()).isEmpty();
+        assertThat(named.keys()).containsExactly(key(world, "key 0"));
+        assertThat(registry.admits(10, old, 0)).isTrue();
+        assertThat(registry.admits(11, named, 0)).isTrue();
+        // A lying primary orders each where the other belongs.
+        assertThat(registry.admits(10, named, 0)).isFalse();
+        assertThat(registry.admits(11, old, 0)).isFalse();
+        assertThat(registry.awaited(9)).isEqualTo(10);
+        assertThat(registry.awaited(10)).isZero();
+        TreeMap<Bytes, Optional<Bytes>> changes = new TreeMap<>();
+        registry.drain(8, changes);
+        assertThat(changes).isEmpty();
+        registry.drain(12, changes);
+        assertThat(changes).hasSize(1 + 4);
+    }
+
+    @Test
+    void sinceWhenThereAreAdministratorsIsPartOfTheState() {
+        Registry registry = registry(founders().after(GenesisRegistry.NOT_YET));
+        int window = ProtocolParameters.DEFAULT.window();
+        assertThat(registry.awaited(40)).isZero();
+        assertThat(registry.hears(40)).isTrue();
+        TreeMap<Bytes, Optional<Bytes>> changes = new TreeMap<>();
+        registry.drain(40, changes);
+        assertThat(changes)
+                .as("a replica that is not prepared has the same state")
+                .isEmpty();
+        Bytes begin = new AdminOperation.Begin().encode();
+        registry.execute(41, Administrators.FIRST_ID, begin, 1, 1 << 10);
+        registry.execute(42, Administrators.FIRST_ID, begin, 1, 1 << 10);
+        assertThat(registry.awaited(42)).isEqualTo(41 + window);
+        assertThat(registry.isInForce(41 + window)).isFalse();
+        assertThat(registry.isInForce(42 + window)).isTrue();
+        assertThat(registry.hears(42)).isFalse();
+        registry.drain(50, changes);
+        List<StateView.Entry> entries = changes.entrySet().stream()
+                .map(entry ->
+                        new StateView.Entry(entry.getKey(), entry.getValue().orElseThrow()))
+                .toList();
+        assertThat(entries).hasSize(1);
+
+        Registry restarted = registry(founders().after(GenesisRegistry.NOT_YET));
+        restarted.load(entries);
+        assertThat(restarted.awaited(50)).isEqualTo(41 + window);
+        restarted.load(List.of());
+        assertThat(restarted.awaited(50)).as("a state from before").isZero();
+    }
+
+    private static Bytes cancellation(long untilMillis, Signer signer) {
+        return new AdminOperation.CancelTimers(
+                        new TimerCancellation(0, "", untilMillis).approve(CoreWorld.CLUSTER, List.of(signer)))
+                .encode();
+    }
+
+    @Test
+    void timerCancellationReachesTheServiceOnlyIfApprovedInTime() {
+        Registry registry = registry(founders());
+        Bytes approved = cancellation(10, signer(world, "key " + ADMIN));
+        Bytes byClient = cancellation(10, signer(world, "key 0"));
+        assertThat(registry.isForService(1, approved, 10)).isTrue();
+        assertThat(registry.isForService(1, approved, 11)).isFalse();
+        assertThat(registry.isForService(1, byClient, 10)).isFalse();
+        assertThat(AdminResult.decode(
+                        registry.execute(1, ADMIN, approved, 11, 1 << 10).result()))
+                .isEqualTo(new AdminResult.Made(Verdict.TOO_LATE, 1));
+        assertThat(AdminResult.decode(
+                        registry.execute(1, ADMIN, byClient, 10, 1 << 10).result()))
+                .isEqualTo(new AdminResult.Made(Verdict.NOT_APPROVED, 1));
+    }
+
+    @Test
+    void timerCancellationWithAnInvalidSignatureIsRejected() {
+        TimerCancellation.Approved signed =
+                new TimerCancellation(0, "", 10).approve(CoreWorld.CLUSTER, List.of(signer(world, "key " + ADMIN)));
+        TimerCancellation.Approved altered =
+                new TimerCancellation.Approved(new TimerCancellation(1, "", 10), signed.approvals());
+        Signed<Request> request = request(ADMIN, "key " + ADMIN, 1, new AdminOperation.CancelTimers(altered).encode());
+        Batch batch = new Batch(1, List.of(request), List.of(key(world, "key " + ADMIN)));
+        assertThatThrownBy(() -> world.verified(NodeId.replica(0), new BatchBody(batch)))
+                .hasMessageContaining("not signed by whom it names");
+    }
+
+    @Test
+    void aChangeThatMayNotBeDoesNothing() {
+        Registration next = registration(2, key(world, "new"), 0);
+        assertThat(make(next, world.wallMillis + HOUR, "key 0").verdict()).isEqualTo(Verdict.NOT_APPROVED);
+        assertThat(make(next, world.wallMillis - HOUR, "key " + ADMIN).verdict())
+                .isEqualTo(Verdict.TOO_LATE);
+        assertThat(make(registration(0, key(world, "new"), 0))).isEqualTo(Verdict.OUTDATED);
+        assertThat(make(registration(2, key(world, "key 0"), 0))).isEqualTo(Verdict.KEY_IN_USE);
+        assertThat(make(registration(2, key(world, "replica 0"), 0))).isEqualTo(Verdict.KEY_IN_USE);
+        assertThat(make(registration(ADMIN + 5, key(world, "new"), 0))).isEqualTo(Verdict.NOT_POSSIBLE);
+        assertThat(make(next)).isEqualTo(Verdict.DONE);
+        assertThat(make(next)).as("a copy of a change").isEqualTo(Verdict.OUTDATED);
+        assertThat(make(new Registration(0, key(world, "key 1"), "", Rights.ALL, false, 1)))
+                .as("revoked under another's key")
+                .isEqualTo(Verdict.NOT_POSSIBLE);
+        assertThat(make(new Registration(0, key(world, "key 0"), "", Rights.ALL, false, 1)))
+                .isEqualTo(Verdict.DONE);
+        assertThat(make(registration(0, key(world, "key 0"), 3)))
+                .as("a number is not used again")
+                .isEqualTo(Verdict.OUTDATED);
+    }
+
+    /** So that the proposals here are what a primary signs. */
+    @Test
+    void theKeysAreCoveredByTheDigest() {
+        Signed<Request> request = request(0, "key 0", 1, Bytes.utf8("op"));
+        Batch one = new Batch(1, List.of(request), List.of(key(world, "key 0")));
+        Batch other = new Batch(1, List.of(request), List.of(key(world, "key 1")));
+        assertThat(one.digest()).isNotEqualTo(other.digest());
+        assertThat(new PrePrepare(0, 1, one.digest(), 0)).isNotEqualTo(new PrePrepare(0, 1, other.digest(), 0));
+    }
+}

@@ -1,0 +1,211 @@
+package io.pbft.replica.core.state;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.pbft.protocol.message.Status;
+import io.pbft.replica.core.Concern;
+import io.pbft.replica.core.CoreEvent;
+import io.pbft.replica.core.CoreWorld;
+import io.pbft.replica.core.Effect;
+import io.pbft.replica.core.Effects;
+import io.pbft.replica.core.Input;
+import io.pbft.replica.core.Recovered;
+import io.pbft.replica.core.checkpoint.IdleCheckpointTrigger;
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.DisplayName;
+import org.junit.jupiter.api.Test;
+
+/** Clocks that are wrong, and clocks that are set right, do not end the service (rule: agreed time). */
+class ClocksTest {
+    private static final long HOUR = 3_600_000;
+
+    /** Ticks with a clock for each replica, {@code ahead} of the right one. */
+    private static void tick(CoreWorld world, int times, long... ahead) {
+        for (int i = 0; i < times; i++) {
+            world.wallMillis += world.parameters.tickMillis();
+            for (CoreWorld.Node node : world.nodes) {
+                if (node.up) {
+                    world.step(node.id, new Input.Tick(world.wallMillis + ahead[node.id]));
+                }
+            }
+            world.deliver();
+        }
+    }
+
+    /** Until each clock was told of often enough to be believed. */
+    private static int rounds(CoreWorld world) {
+        return 6 * world.ticks(world.parameters.statusIntervalMillis());
+    }
+
+    private static long lastTimeMillis(CoreWorld world, int replica) {
+        var executed = world.node(replica).effects(Effect.Execute.class);
+        return executed.get(executed.size() - 1).timeMillis();
+    }
+
+    private static void assertServed(CoreWorld world, String operation) {
+        for (CoreWorld.Node node : world.nodes) {
+            if (node.up) {
+                assertThat(node.executed).as("replica %d", node.id).endsWith(operation);
+                assertThat(node.report().view()).as("replica %d", node.id).isZero();
+            }
+        }
+    }
+
+    @Test
+    @DisplayName("All clocks were an hour ahead and are set right: the agreed time stands still, and operations go on")
+    void clocksThatAreSetBackStopNothing() {
+        CoreWorld world = new CoreWorld(4);
+        world.submit(0, 1, "before", world.all());
+        world.tick(2);
+        long agreed = lastTimeMillis(world, 0);
+        world.wallMillis -= HOUR;
+        world.submit(0, 2, "after", world.all());
+        world.tick(2);
+        assertServed(world, "after");
+        assertThat(lastTimeMillis(world, 0)).isEqualTo(agreed);
+    }
+
+    @Test
+    @DisplayName(
+            "A primary whose clock is wrong proposes a time that the others bear out, and all say whose clock it is")
+    void aPrimaryWithAWrongClockIsNamedAndServes() {
+        for (long off : new long[] {HOUR, -HOUR}) {
+            CoreWorld world = new CoreWorld(4);
+            tick(world, rounds(world), off, 0, 0, 0);
+            world.submit(0, 1, "op", world.all());
+            tick(world, 2, off, 0, 0, 0);
+            assertServed(world, "op");
+            assertThat(lastTimeMillis(world, 1)).isBetween(world.wallMillis - 100, world.wallMillis);
+            for (CoreWorld.Node node : world.nodes) {
+                assertThat(node.report().concerns()).containsExactly(new Concern(Concern.Kind.CLOCK, 0, off));
+                assertThat(node.notes(CoreEvent.CLOCK_WRONG)).hasSize(1);
+            }
+            assertThat(new Concern(Concern.Kind.CLOCK, 0, off).text())
+                    .isEqualTo(
+                            "the clock of replica 0 is 3600.0 s " + (off > 0 ? "ahead of" : "behind") + " the others'");
+
+            tick(world, rounds(world), 0, 0, 0, 0);
+            assertThat(world.node(1).report().concerns()).as("set right").isEmpty();
+        }
+    }
+
+    @Test
+    @DisplayName("One replica is dead and the clock of another is wrong: it votes all the same")
+    void aWrongClockCostsNoVote() {
+        CoreWorld world = new CoreWorld(4);
+        tick(world, rounds(world), 0, 0, HOUR, 0);
+        world.crash(3);
+        world.submit(0, 1, "op", world.all());
+        tick(world, 2, 0, 0, HOUR, 0);
+        assertServed(world, "op");
+    }
+
+    @Test
+    @DisplayName(
+            "Two clocks of four are set right before the others: nobody can tell which are right, and service goes on")
+    void halfOfTheClocksAreWrong() {
+        CoreWorld world = new CoreWorld(4);
+        tick(world, rounds(world), HOUR, HOUR, 0, 0);
+        world.submit(0, 1, "op", world.all());
+        tick(world, 2, HOUR, HOUR, 0, 0);
+        assertServed(world, "op");
+    }
+
+    @Test
+    @DisplayName("What one replica says of its clock moves nobody's time")
+    void aLiarMovesNoTime() {
+        CoreWorld world = new CoreWorld(4);
+        Clocks clocks = clocks(world, 0, 0, HOUR);
+        long skew = world.parameters.clockSkewMillis();
+        assertThat(clocks.proposalMillis()).isEqualTo(CoreWorld.START_MILLIS);
+        assertThat(clocks.vouchFor(CoreWorld.START_MILLIS + skew)).isTrue();
+        assertThat(clocks.vouchFor(CoreWorld.START_MILLIS + skew + 1)).isFalse();
+        assertThat(clocks.vouchFor(CoreWorld.START_MILLIS - skew)).isTrue();
+        assertThat(clocks.vouchFor(CoreWorld.START_MILLIS - skew - 1)).isFalse();
+    }
+
+    /** Those of replica 0, which was told what the clocks of the others say. */
+    private static Clocks clocks(CoreWorld world, long... ahead) {
+        ReplicaState state = new ReplicaState(world.config(0), Recovered.nothing());
+        state.wallMillis = CoreWorld.START_MILLIS;
+        Clocks clocks = new Clocks(state);
+        for (int replica = 1; replica <= ahead.length; replica++) {
+            ReplicaState other = new ReplicaState(world.config(replica), Recovered.nothing());
+            other.wallMillis = CoreWorld.START_MILLIS + ahead[replica - 1];
+            assertThat(clocks.awaited(replica, new Clocks(other).toSay(0), new Effects()))
+                    .isZero();
+        }
+        return clocks;
+    }
+
+    @Test
+    @DisplayName(
+            "The agreed time is held back no longer than the skew allows, and one that stands still is vouched for")
+    void standingStillIsVouchedFor() {
+        CoreWorld world = new CoreWorld(4);
+        long skew = world.parameters.clockSkewMillis();
+        ReplicaState state = new ReplicaState(world.config(0), Recovered.nothing());
+        state.wallMillis = CoreWorld.START_MILLIS;
+        Clocks clocks = new Clocks(state);
+        state.agreedTimeMillis = CoreWorld.START_MILLIS + HOUR;
+        assertThat(clocks.vouchFor(state.agreedTimeMillis)).isTrue();
+        assertThat(clocks.vouchFor(state.agreedTimeMillis + 1)).isFalse();
+        state.agreedTimeMillis = CoreWorld.START_MILLIS - skew;
+        assertThat(clocks.vouchFor(1)).isTrue();
+        state.agreedTimeMillis--;
+        assertThat(clocks.vouchFor(1)).isFalse();
+    }
+
+    @Test
+    @DisplayName("Who awaits a checkpoint says so and what its clock says, in turn, and others keep both in mind")
+    void clocksAreToldWhileSomethingIsAwaited() {
+        CoreWorld world = new CoreWorld(4);
+        int interval = world.parameters.statusIntervalMillis() / world.parameters.tickMillis();
+        ReplicaState waiting = new ReplicaState(world.config(0), Recovered.nothing());
+        ReplicaState state = new ReplicaState(world.config(1), Recovered.nothing());
+        Clocks said = new Clocks(waiting);
+        Clocks heard = new Clocks(state);
+        state.wallMillis = CoreWorld.START_MILLIS;
+        for (int replica = 2; replica < 4; replica++) {
+            ReplicaState other = new ReplicaState(world.config(replica), Recovered.nothing());
+            other.wallMillis = state.wallMillis;
+            heard.awaited(replica, new Clocks(other).toSay(0), new Effects());
+        }
+        List<Long> awaited = new ArrayList<>();
+        for (int i = 0; i < 12; i++) {
+            waiting.tick += interval;
+            state.tick = waiting.tick;
+            waiting.wallMillis = CoreWorld.START_MILLIS + HOUR;
+            state.wallMillis = CoreWorld.START_MILLIS;
+            awaited.add(heard.awaited(0, said.toSay(i < 6 ? 8 : 0), new Effects()));
+            if (i == 5) {
+                assertThat(heard.concerns())
+                        .as("its clock is known")
+                        .extracting(Concern::replica)
+                        .containsExactly(0);
+            }
+        }
+        assertThat(awaited.subList(0, 6)).containsOnly(8L);
+        assertThat(awaited.subList(8, 12))
+                .as("once it says no more than its clock")
+                .containsOnly(0L);
+    }
+
+    @Test
+    @DisplayName("A replica of version 1 reads a clock as a checkpoint that is out of reach, and orders nothing for it")
+    void aClockOrdersNoNullRequests() {
+        CoreWorld world = new CoreWorld(4);
+        ReplicaState state = new ReplicaState(world.config(0), Recovered.nothing());
+        state.wallMillis = CoreWorld.START_MILLIS;
+        Clocks clocks = new Clocks(state);
+        IdleCheckpointTrigger padding = new IdleCheckpointTrigger(state);
+        state.tick = 1_000_000;
+        padding.awaits(1, 8);
+        assertThat(padding.isDue(1)).isTrue();
+        padding.awaits(1, clocks.toSay(0));
+        assertThat(padding.isDue(1)).isFalse();
+        // It is a message like any other for it, too.
+        world.verified(io.pbft.protocol.NodeId.replica(1), new Status(0, false, 0, 0, true, clocks.toSay(0)));
+    }
+}

@@ -1,0 +1,204 @@
+package io.pbft.replica.core.state;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.pbft.protocol.NodeId;
+import io.pbft.protocol.message.Batch;
+import io.pbft.protocol.message.Status;
+import io.pbft.replica.core.CoreEvent;
+import io.pbft.replica.core.CoreWorld;
+import io.pbft.replica.core.Promise;
+import io.pbft.replica.core.ReplicaReport;
+import io.pbft.replica.core.RestartTest;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+/** The way out where more than f replicas have another state than the others: see {@link DivergenceRecovery}. */
+class DivergenceRecoveryTest {
+    private final CoreWorld world = new CoreWorld(4);
+    private int operations;
+
+    private void order(int count) {
+        for (int i = 0; i < count; i++) {
+            operations++;
+            world.submit(0, operations, "op" + operations, world.all());
+            world.deliver();
+        }
+    }
+
+    private void waitIntervals(int count) {
+        world.tick(count * world.ticks(world.parameters.statusIntervalMillis()));
+    }
+
+    /** Started again, one after the other, with a version of the application. */
+    private void run(String version, int... replicas) {
+        for (int id : replicas) {
+            world.crash(id);
+            world.node(id).version = version;
+            world.restart(id);
+            waitIntervals(5);
+        }
+    }
+
+    /** The last stable checkpoint is the one at 4, and the window is full. */
+    private void split() {
+        order(4);
+        run(" of another version", 2, 3);
+        order(world.parameters.window());
+        waitIntervals(20);
+        assertThat(world.nodes)
+                .allSatisfy(node -> assertThat(node.report().stableCheckpoint()).isEqualTo(4));
+    }
+
+    private long tries() {
+        return world.nodes.stream()
+                .flatMap(node -> node.notes(CoreEvent.NULL_REQUEST_PROPOSED).stream())
+                .filter(note -> note.detail().contains("one state"))
+                .count();
+    }
+
+    private void serviceGoesOn() {
+        waitIntervals(60);
+        order(4);
+        waitIntervals(10);
+        List<String> executed = world.node(0).executed;
+        assertThat(executed).hasSize(operations).noneMatch(operation -> operation.contains("version"));
+        assertThat(world.nodes).allSatisfy(node -> {
+            assertThat(node.executed).isEqualTo(executed);
+            assertThat(node.report().stableCheckpoint()).isGreaterThan(4);
+            RestartTest.neverContradictsItself(node);
+        });
+    }
+
+    @Test
+    void onceAllRunOneVersionTheServiceGoesOn() {
+        split();
+        run("", 2, 3);
+        serviceGoesOn();
+    }
+
+    /** There are few numbers to find out at whether all agree, and nobody knows how long the operator will take. */
+    @Test
+    void neitherTimeNorRestartsUseUpTheNumbers() {
+        split();
+        for (int i = 0; i < 3 * world.parameters.checkpointInterval(); i++) {
+            run(" of another version", 2 + i % 2);
+        }
+        waitIntervals(1_000);
+        assertThat(tries()).isZero();
+        run("", 2, 3);
+        serviceGoesOn();
+        assertThat(tries()).isBetween(1L, 2L);
+    }
+
+    @Test
+    void noPrimaryUsesThemUp() {
+        split();
+        long free = 4L + world.parameters.window() - 1;
+        int refused = 0;
+        for (CoreWorld.Node node : world.nodes) {
+            ReplicaReport report = node.report();
+            if (report.status() == ReplicaReport.Status.NORMAL && !report.primary()) {
+                int before = node.promises(Promise.AgreeTo.class).size();
+                int primary = (int) (report.view() % world.n);
+                world.receive(node.id, primary, world.proposal(report.view(), free, Batch.NULL));
+                assertThat(node.promises(Promise.AgreeTo.class)).hasSize(before);
+                refused++;
+            }
+        }
+        assertThat(refused).isPositive();
+    }
+
+    /** Once all run one version: f replicas are gone, and nobody is restarted any more. */
+    private void agreesWithout(int gone) {
+        world.submit(1, 1, "next", world.all());
+        waitIntervals(100);
+        List<String> executed = world.node(gone == 0 ? 1 : 0).executed;
+        assertThat(executed).contains("next").noneMatch(operation -> operation.contains("version"));
+        assertThat(world.nodes).filteredOn(node -> node.id != gone).allSatisfy(node -> {
+            assertThat(node.report().stableCheckpoint()).isGreaterThan(4);
+            assertThat(node.executed).isEqualTo(executed);
+            RestartTest.neverContradictsItself(node);
+        });
+    }
+
+    /** Replicas 1 and 2 have another state than 0 up to the end of the usual window, and 3 is gone; nothing waits. */
+    private void splitWithoutThree() {
+        order(4);
+        run(" of another version", 1, 2);
+        order(world.parameters.window() - world.parameters.checkpointInterval());
+        waitIntervals(10);
+        world.crash(3);
+    }
+
+    /** It knows nothing of the others' CHECKPOINTs but what they say again. */
+    @Test
+    void whoDiesDuringATryFindsOutAllTheSame() {
+        splitWithoutThree();
+        world.node(2).promisesToLive = 2;
+        run("", 1);
+        waitIntervals(10);
+        assertThat(world.node(2).up).isFalse();
+        assertThat(world.node(0).report().lastExecuted()).isEqualTo(13);
+        run("", 2);
+        agreesWithout(3);
+    }
+
+    /** The store has gone back, and the process that wanted it is gone: what it vouched for last it does not try again. */
+    @Test
+    void whoDiesOnTheWayBackSaysWhatItHasAllTheSame() {
+        splitWithoutThree();
+        run("", 1);
+        waitIntervals(10);
+        assertThat(world.node(2).report().lastExecuted()).isEqualTo(13);
+        world.holdSnapshots = true;
+        run("", 2);
+        assertThat(world.node(2).notes(CoreEvent.WENT_BACK)).hasSize(1);
+        world.crash(2);
+        world.holdSnapshots = false;
+        world.node(2).snapshots.tailMap(4L, false).clear();
+        // What replica 1 says arrives late.
+        world.link = letter -> letter.to() != 2 || !letter.from().equals(NodeId.replica(1));
+        run("", 2);
+        assertThat(world.node(2).report().lastExecuted()).isEqualTo(13);
+        world.link = letter -> true;
+        agreesWithout(3);
+    }
+
+    @Test
+    void noLiarUsesThemUp() {
+        split();
+        for (int i = 0; i < 300; i++) {
+            for (int to = 0; to < 3; to++) {
+                ReplicaReport report = world.node(to).report();
+                long next = report.lastExecuted() + 1;
+                world.receive(to, 3, new Status(report.view(), false, next - 1, 4, true, next));
+                if (report.status() == ReplicaReport.Status.NORMAL && report.view() % 4 == 3) {
+                    world.receive(to, 3, world.proposal(report.view(), next, Batch.NULL));
+                }
+            }
+            waitIntervals(1);
+        }
+        world.crash(3);
+        run("", 2);
+        agreesWithout(3);
+    }
+
+    /** It is faster than the CHECKPOINTs that tell of the split. */
+    @Test
+    void noPrimaryUsesThemUpBeforeTheSplitIsKnown() {
+        order(4);
+        run(" of another version", 2, 3);
+        world.crash(0);
+        long end = 4L + world.parameters.window();
+        for (long seq = 5; seq <= end; seq++) {
+            for (int to = 1; to < 4; to++) {
+                world.receive(to, 0, world.proposal(0, seq, world.batch("op" + seq)));
+            }
+        }
+        world.deliver();
+        waitIntervals(20);
+        run("", 2, 3);
+        agreesWithout(0);
+    }
+}

@@ -1,0 +1,50 @@
+package io.pbft.replica.core.state;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Signature;
+import io.pbft.protocol.Limits;
+import io.pbft.protocol.message.Batch;
+import io.pbft.protocol.message.CommitCertificate;
+import io.pbft.protocol.message.PrePrepare;
+import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.client.Request;
+import io.pbft.replica.core.checkpoint.Checkpoints;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+class SlotTest {
+    private static final Signature NONE = Signature.copyOf(new byte[Signature.SIZE], 0, Signature.SIZE);
+
+    private final LogSize logSize = new LogSize();
+    private final Slot slot = new Slot(1, logSize, new DecisionArchive());
+
+    /** As an object it would live too long for the collector's nursery, and not long enough for the rest. */
+    @Test
+    void whatWasExecutedIsThereWithoutBeingKeptAsAnObject() {
+        Request request = new Request(1, 1, 1, 1, 0, List.of(Bytes.utf8("operation")));
+        Batch batch = new Batch(1, List.of(new Signed<>(request, NONE)));
+        Signed<PrePrepare> prePrepare = new Signed<>(new PrePrepare(0, 1, batch.digest(), 0), NONE);
+        long room = Limits.LOG_BYTES_MAX - Checkpoints.bytes(batch);
+        slot.accept(new Proposal(prePrepare, batch));
+        slot.committed(new CommitCertificate(0, 1, batch.digest(), List.of()));
+        assertThat(slot.batch(batch.digest())).isSameAs(batch);
+
+        slot.archive();
+        slot.archive();
+
+        assertThat(slot.batch(batch.digest())).isEqualTo(batch).isNotSameAs(batch);
+        assertThat(slot.proposal(prePrepare)).isEqualTo(new Proposal(prePrepare, batch));
+        // A view that proposes it again brings it once more.
+        slot.accept(new Proposal(prePrepare, batch));
+        assertThat(slot.batch(batch.digest())).isNotSameAs(batch);
+        // It counts in the log once, until the window moves past it.
+        assertThat(logSize.isFull(room)).isTrue();
+        assertThat(logSize.isFull(room - 1)).isFalse();
+        slot.leavesLog();
+        assertThat(logSize.isFull(Limits.LOG_BYTES_MAX - 1)).isFalse();
+        assertThat(logSize.isFull(Limits.LOG_BYTES_MAX)).isTrue();
+    }
+}

@@ -1,0 +1,94 @@
+package io.pbft.replica.server.admin;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import io.pbft.protocol.message.CheckpointCertificate;
+import io.pbft.replica.server.ReplicaStatus;
+import io.pbft.replica.server.disk.CertifiedCheckpoint;
+import io.pbft.replica.server.status.ReplicaNews;
+import java.io.IOException;
+import java.net.Socket;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class AdminEndpointTest {
+    private final List<Socket> sockets = new ArrayList<>();
+    private AdminEndpoint endpoint;
+
+    @BeforeEach
+    void open(@TempDir Path directory) throws IOException {
+        ReplicaStatus status = ReplicaStatus.parse("{\"id\":0,\"state\":\"NORMAL\"}");
+        ReplicaNews news = new ReplicaNews(status, false, "no quorum", "1", 0, 0, List.of());
+        AdminEndpoint.Sources sources = new AdminEndpoint.Sources(
+                () -> status,
+                () -> "pbft_ready 0\n",
+                () -> news,
+                () -> {
+                    throw new IllegalStateException("this source fails on purpose");
+                },
+                () -> CertifiedCheckpoint.of(0, CheckpointCertificate.GENESIS),
+                JsonNodeFactory.instance::objectNode);
+        endpoint = AdminEndpoint.open(directory.resolve("admin.json"), 1, Optional.empty(), sources);
+    }
+
+    @AfterEach
+    void close() throws IOException {
+        endpoint.close();
+        for (Socket socket : sockets) {
+            socket.close();
+        }
+    }
+
+    private Socket send(String text) throws IOException {
+        Socket socket = new Socket("127.0.0.1", endpoint.port());
+        sockets.add(socket);
+        socket.setSoTimeout(60_000);
+        socket.getOutputStream().write(text.getBytes(StandardCharsets.US_ASCII));
+        return socket;
+    }
+
+    private String request(String method, String path) throws IOException {
+        Socket socket = send(method + " " + path + " HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n");
+        return new String(socket.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
+    }
+
+    @Test
+    void stalledRequestsBeyondTheConcurrencyLimitDoNotBlockOtherRequests() throws IOException {
+        Socket last = null;
+        for (int i = 0; i < 2 * AdminEndpoint.CONCURRENT_REQUESTS_MAX; i++) {
+            last = send("GET /metrics HTTP/1.1\r\nHost: localhost\r\n");
+            assertThat(request("GET", "/health/live")).startsWith("HTTP/1.1 200");
+        }
+        // The last stalled request is still open, so the health checks did not wait for a timeout.
+        last.getOutputStream().write("Connection: close\r\n\r\n".getBytes(StandardCharsets.US_ASCII));
+        assertThat(new String(last.getInputStream().readAllBytes(), StandardCharsets.UTF_8))
+                .endsWith("pbft_ready 0\n");
+    }
+
+    @Test
+    void headReturnsTheStatusAndHeadersOfGetWithoutABody() throws IOException {
+        assertThat(request("HEAD", "/health/live"))
+                .startsWith("HTTP/1.1 200")
+                .containsIgnoringCase("Content-Length: 5\r\n")
+                .endsWith("\r\n\r\n");
+        assertThat(request("HEAD", "/health/ready")).startsWith("HTTP/1.1 503").endsWith("\r\n\r\n");
+    }
+
+    @Test
+    void otherMethodsAreRejectedWithTheAllowedOnes() throws IOException {
+        assertThat(request("DELETE", "/status")).startsWith("HTTP/1.1 405").contains("Allow: GET, HEAD");
+    }
+
+    @Test
+    void failingSourceReturns500() throws IOException {
+        assertThat(request("GET", "/cluster")).startsWith("HTTP/1.1 500");
+    }
+}

@@ -1,0 +1,362 @@
+package io.pbft.replica.server.config;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.pbft.checkpoint.journal.SegmentJournal;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.crypto.PublicKey;
+import io.pbft.protocol.Administrators;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.ClusterConfig.ClientInfo;
+import io.pbft.protocol.ClusterConfig.ReplicaInfo;
+import io.pbft.protocol.ConfigException;
+import io.pbft.protocol.NodeId;
+import io.pbft.protocol.ProtocolParameters;
+import io.pbft.replica.core.ExecutionParameters;
+import io.pbft.replica.core.GenesisRegistry;
+import io.pbft.replica.server.ReplicaFolder;
+import io.pbft.replica.server.TestCluster;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import org.assertj.core.api.InstanceOfAssertFactories;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** A cluster.json that was changed between two runs, and the four replicas' first words to each other. */
+class KeptConfigurationTest {
+    private static final Digest CLUSTER = Digest.of(Bytes.utf8("kept"));
+    private static final ClusterConfig CONFIG = config(4, 2, 0, ProtocolParameters.DEFAULT);
+
+    @TempDir
+    Path directory;
+
+    private ReplicaFolder folder;
+    private long nanos;
+
+    @BeforeEach
+    void makeFolder() {
+        folder = new ReplicaFolder(directory);
+    }
+
+    /** @param keys whose keys the replicas have */
+    private static ClusterConfig config(int replicas, int clients, int keys, ProtocolParameters parameters) {
+        List<ReplicaInfo> infos = new ArrayList<>();
+        for (int id = 0; id < replicas; id++) {
+            infos.add(new ReplicaInfo(id, "127.0.0.1", 7000 + id, TestCluster.publicKey(NodeId.replica(keys + id))));
+        }
+        List<ClientInfo> known = new ArrayList<>();
+        for (int id = 0; id < clients; id++) {
+            known.add(new ClientInfo(id, TestCluster.publicKey(NodeId.client(id))));
+        }
+        return new ClusterConfig(CLUSTER, infos, known, parameters);
+    }
+
+    private static ProtocolParameters parameters(int interval, int window, int requestTimeout, int sessionWindow) {
+        return new ProtocolParameters(
+                interval,
+                window,
+                8,
+                2_000,
+                1 << 20,
+                10,
+                requestTimeout,
+                150,
+                4_000,
+                1_000,
+                60_000,
+                200,
+                10_000,
+                sessionWindow,
+                16,
+                64 << 20);
+    }
+
+    @Test
+    void whatAReplicaExecutesUnderOutlivesAChangedFile() {
+        new KeptConfiguration(folder, CONFIG);
+        // More clients and other timeouts are no obstacle, and results are shared out as before.
+        KeptConfiguration next = new KeptConfiguration(folder, config(4, 5, 0, parameters(64, 512, 2_000, 4_096)));
+        assertThat(next.terms()).containsExactly(ExecutionParameters.of(0, 2, ProtocolParameters.DEFAULT));
+        assertThat(next.clientsBefore()).isEqualTo(CONFIG.clients());
+    }
+
+    @Test
+    void whatWouldChangeAnswersIsRefusedWithWhatToDo() {
+        new KeptConfiguration(folder, CONFIG);
+        assertThatThrownBy(() -> new KeptConfiguration(folder, config(4, 2, 0, parameters(64, 256, 1_000, 2))))
+                .isInstanceOf(ConfigException.class)
+                .hasMessageContainingAll(
+                        "parameters.sessionWindow", "found 2", "4096", "pbft params set --dir D sessionWindow=2");
+        // Refused is not remembered.
+        new KeptConfiguration(folder, CONFIG);
+    }
+
+    @Test
+    void whatItsJournalRestsOnIsPutBack() {
+        new KeptConfiguration(folder, CONFIG);
+        refused(config(4, 2, 3, ProtocolParameters.DEFAULT), "replicas[0].publicKey", "Do not start it with --rejoin");
+        refused(config(5, 2, 0, ProtocolParameters.DEFAULT), "replicas: found 5");
+        refused(config(4, 2, 0, parameters(32, 256, 1_000, 4_096)), "parameters.checkpointInterval");
+        refused(config(4, 2, 0, parameters(64, 128, 1_000, 4_096)), "parameters.window");
+        refused(
+                new ClusterConfig(Digest.ZERO, CONFIG.replicas(), CONFIG.clients(), CONFIG.parameters()),
+                "clusterId",
+                "same cluster");
+    }
+
+    private static ClusterConfig administered(ClusterConfig cluster, int needed) {
+        return administered(cluster, needed, 1);
+    }
+
+    /** @param configuration the number that a command left there */
+    private static ClusterConfig administered(ClusterConfig cluster, int needed, int configuration) {
+        List<PublicKey> keys =
+                List.of(TestCluster.publicKey(NodeId.client(20)), TestCluster.publicKey(NodeId.client(21)));
+        return new ClusterConfig(
+                cluster.clusterId(),
+                cluster.replicas(),
+                cluster.clients(),
+                cluster.parameters(),
+                new Administrators(needed, keys, configuration));
+    }
+
+    @Test
+    void administratorsNeitherComeNorGo() throws Exception {
+        new KeptConfiguration(folder, CONFIG);
+        refused(
+                administered(CONFIG, 1),
+                "administrators",
+                "added",
+                "pbft upgrade activate",
+                "take the field out",
+                "Do not start it with --rejoin");
+        new KeptConfiguration(folder, CONFIG);
+
+        folder = new ReplicaFolder(ReplicaFolder.made(directory.resolve("administered")));
+        new KeptConfiguration(folder, administered(CONFIG, 1));
+        refused(
+                CONFIG,
+                "administrators",
+                "taken out",
+                folder.firstCluster().toString(),
+                "Do not start it with --rejoin");
+        refused(administered(CONFIG, 2), "administrators", "found \"needed\": 2", "made with \"needed\": 1");
+        Files.delete(folder.firstCluster());
+        refused(CONFIG, "administrators", "taken out", folder.lastCluster().toString());
+        new KeptConfiguration(folder, administered(CONFIG, 1));
+    }
+
+    @Test
+    void whatVersionOneLeftGetsNoAdministrators() throws Exception {
+        // Its folders hold a journal, and nothing of the configuration.
+        SegmentJournal.open(directory, Runnable::run, failure -> {}).close();
+        refused(administered(CONFIG, 1), "administrators", "added", "Do not start it with --rejoin");
+        assertThat(folder.lastCluster()).doesNotExist();
+        assertThat(folder.firstCluster()).doesNotExist();
+        new KeptConfiguration(folder, CONFIG);
+    }
+
+    @Test
+    void aReplicaThatStartsLateBeginsWithTheSameFounders() {
+        ClusterConfig made = administered(CONFIG, 1);
+        folder.markNew();
+        folder.keepFirstCluster(made);
+        ClusterConfig since = administered(config(4, 3, 0, ProtocolParameters.DEFAULT), 1, 2);
+        assertThat(new KeptConfiguration(folder, since).founders()).isEqualTo(GenesisRegistry.of(made));
+    }
+
+    @Test
+    void whatWasChangedByHandBeforeTheFirstStartIsNamed() throws Exception {
+        ClusterConfig made = administered(CONFIG, 1);
+        folder.markNew();
+        folder.keepFirstCluster(made);
+        ClusterConfig edited = administered(config(4, 3, 0, ProtocolParameters.DEFAULT), 1);
+        refused(
+                edited,
+                "clients",
+                "by hand",
+                "pbft client",
+                folder.firstCluster().toString(),
+                "delete that file");
+        assertThat(new KeptConfiguration(folder, made).ignored()).isEmpty();
+        folder.setStarted();
+        assertThat(new KeptConfiguration(folder, edited).ignored())
+                .hasValueSatisfying(what -> assertThat(what).contains("clients", "by hand", "pbft client"));
+
+        ClusterConfig other = new ClusterConfig(
+                Digest.ZERO, made.replicas(), made.clients(), made.parameters(), made.administrators());
+        folder.keepFirstCluster(other);
+        refused(made, folder.firstCluster().toString(), "clusterId", "the other replicas have");
+    }
+
+    @Test
+    void aClusterOfVersionOneGetsAdministratorsOnceThisIsSaidInEachFolder() {
+        SegmentJournal.open(directory, Runnable::run, failure -> {}).close();
+        new KeptConfiguration(folder, CONFIG);
+        ClusterConfig next = administered(CONFIG, 1);
+        refused(next, "pbft upgrade activate");
+        long after = new TermsChange(CONFIG, List.of(folder)).apply(next, 0);
+        refused(CONFIG, "administrators", "cut short", "Give it again");
+        folder.keepFirstCluster(next);
+        refused(CONFIG, "administrators", "taken out");
+        KeptConfiguration kept = new KeptConfiguration(folder, next);
+        assertThat(kept.founders()).isEqualTo(GenesisRegistry.of(next).after(after));
+        assertThat(after).isPositive();
+        assertThat(new KeptConfiguration(folder, next).founders().after()).isEqualTo(after);
+    }
+
+    private void refused(ClusterConfig changed, String... words) {
+        assertThatThrownBy(() -> new KeptConfiguration(folder, changed))
+                .isInstanceOf(ConfigException.class)
+                .hasMessageContainingAll(words);
+    }
+
+    @Test
+    void termsThatAreNoTermsAreRefused() throws Exception {
+        new KeptConfiguration(folder, CONFIG);
+        Files.writeString(folder.terms(), "after=0 clients=2\n");
+        assertThatThrownBy(() -> new KeptConfiguration(folder, CONFIG))
+                .hasMessageContainingAll(folder.terms().toString(), "copy it from the folder of another one");
+    }
+
+    private PeerConfigTracker neighbours(ClusterConfig now) {
+        return new PeerConfigTracker(0, now, new KeptConfiguration(folder, now), () -> nanos);
+    }
+
+    private static Bytes greetingOf(ClusterConfig other) {
+        return Greeting.of(other, ExecutionParameters.of(0, 2, ProtocolParameters.DEFAULT))
+                .encode();
+    }
+
+    @Test
+    void aNewClientIsServedOnceAllReplicasKnowIt() {
+        new KeptConfiguration(folder, CONFIG);
+        ClusterConfig more = config(4, 3, 0, ProtocolParameters.DEFAULT);
+        PeerConfigTracker neighbours = neighbours(more);
+        neighbours.heard(1, greetingOf(more));
+        neighbours.heard(2, greetingOf(CONFIG));
+        neighbours.heard(3, greetingOf(more));
+        assertThat(neighbours.taken().of(2)).isEmpty();
+        assertThat(neighbours.taken().of(1)).hasSize(1);
+        assertThat(neighbours.ordered().of(2)).hasSize(1);
+        assertThat(neighbours.differences()).containsOnlyKeys(2);
+        assertThat(neighbours.differences().get(2)).containsExactly("it knows 2 clients, this replica 3");
+
+        neighbours.heard(2, greetingOf(more));
+        assertThat(neighbours.taken().of(2)).hasSize(1);
+        assertThat(neighbours.differences()).isEmpty();
+        assertThat(neighbours(more).taken().of(2)).as("also after a restart").hasSize(1);
+    }
+
+    @Test
+    void aReplicaThatIsNeverHeardIsWaitedForForAWhile() {
+        new KeptConfiguration(folder, CONFIG);
+        ClusterConfig more = config(4, 3, 0, ProtocolParameters.DEFAULT);
+        PeerConfigTracker neighbours = neighbours(more);
+        neighbours.heard(1, greetingOf(more));
+        // A build that says nothing is taken at its operator's word.
+        neighbours.heard(2, Bytes.EMPTY);
+        assertThat(neighbours.taken().of(2)).isEmpty();
+        nanos += PeerConfigTracker.ABSENT_MILLIS * 1_000_000;
+        assertThat(neighbours.taken().of(2)).hasSize(1);
+    }
+
+    @Test
+    void aKeyThatChangesIsTheOldOneUntilAllHaveTheNew() {
+        new KeptConfiguration(folder, CONFIG);
+        List<ClientInfo> clients =
+                List.of(CONFIG.clients().get(0), new ClientInfo(1, TestCluster.publicKey(NodeId.client(9))));
+        ClusterConfig other = new ClusterConfig(CLUSTER, CONFIG.replicas(), clients, CONFIG.parameters());
+        PeerConfigTracker neighbours = neighbours(other);
+        for (int id = 1; id < 4; id++) {
+            assertThat(neighbours.taken().of(1))
+                    .containsExactly(CONFIG.clients().get(1).publicKey());
+            neighbours.heard(id, greetingOf(other));
+        }
+        assertThat(neighbours.taken().of(1)).containsExactly(clients.get(1).publicKey());
+        assertThat(neighbours.ordered().of(1)).hasSize(2);
+    }
+
+    /** Three replicas were changed, or one was: in either case there are two, and one more, that come to another state. */
+    @Test
+    void whoExecutesUnderOtherTermsThanMoreThanFOthersStops() {
+        PeerConfigTracker neighbours = neighbours(CONFIG);
+        ExecutionParameters changed = ExecutionParameters.of(640, 2, parameters(64, 256, 1_000, 8_192));
+        neighbours.heard(1, Greeting.of(CONFIG, changed).encode());
+        assertThat(neighbours.conflict()).as("one may be lying").isEmpty();
+        assertThat(neighbours.differences().get(1))
+                .singleElement(InstanceOfAssertFactories.STRING)
+                .contains("sessionWindow=8192", "pbft params set was not given on all machines", "the files terms");
+        neighbours.heard(2, greetingOf(CONFIG));
+        assertThat(neighbours.conflict()).isEmpty();
+        neighbours.heard(3, Greeting.of(CONFIG, changed).encode());
+        assertThat(neighbours.conflict())
+                .hasValueSatisfying(why -> assertThat(why).contains("replicas [1, 3]", "sessionWindow=8192"));
+        // The same values since the first start: a replica that lost its disk.
+        ExecutionParameters lost = ExecutionParameters.of(0, 2, parameters(64, 256, 1_000, 8_192));
+        assertThat(conflict(Greeting.of(CONFIG, lost), Greeting.of(CONFIG, changed)))
+                .isEmpty();
+        assertThat(conflict(
+                        Greeting.of(CONFIG, ExecutionParameters.of(0, 5, ProtocolParameters.DEFAULT)),
+                        Greeting.of(CONFIG, ExecutionParameters.of(0, 2, ProtocolParameters.DEFAULT))))
+                .hasValueSatisfying(why -> assertThat(why).contains("clients=5", "the files terms"));
+    }
+
+    /** Version 1 was replaced on one machine after the other, and a client was added between two of them. */
+    @Test
+    void whoCountsOtherClientsGoesOn() {
+        PeerConfigTracker neighbours = neighbours(CONFIG);
+        for (int id = 1; id < 4; id++) {
+            neighbours.heard(
+                    id,
+                    Greeting.of(CONFIG, ExecutionParameters.of(0, 3, ProtocolParameters.DEFAULT))
+                            .encode());
+        }
+        assertThat(neighbours.conflict()).isEmpty();
+        assertThat(neighbours.differences().get(1))
+                .singleElement(InstanceOfAssertFactories.STRING)
+                .contains("clients=3", "the files terms");
+    }
+
+    private static Optional<String> conflict(Greeting there, Greeting here) {
+        return Greeting.decode(there.encode()).conflict(here);
+    }
+
+    @Test
+    void otherFoundersAreNamed() {
+        ClusterConfig made = administered(CONFIG, 1);
+        ExecutionParameters terms = ExecutionParameters.of(0, 0, ProtocolParameters.DEFAULT);
+        GenesisRegistry founders = GenesisRegistry.of(made);
+        Greeting here = Greeting.of(made, terms, founders);
+        assertThat(conflict(here, here)).isEmpty();
+        GenesisRegistry others = GenesisRegistry.of(administered(config(4, 3, 0, ProtocolParameters.DEFAULT), 1));
+        assertThat(conflict(Greeting.of(made, terms, others), here))
+                .hasValueSatisfying(why -> assertThat(why).contains("began with other clients", "cluster.first.json"));
+        Greeting versionOne = Greeting.of(CONFIG, ExecutionParameters.of(0, 2, ProtocolParameters.DEFAULT));
+        assertThat(conflict(versionOne, here))
+                .hasValueSatisfying(why -> assertThat(why).contains("here the cluster has administrators"));
+        assertThat(conflict(here, versionOne))
+                .hasValueSatisfying(why -> assertThat(why).contains("here it has none", "pbft upgrade activate"));
+    }
+
+    @Test
+    void eachDifferenceIsNamed() {
+        PeerConfigTracker neighbours = neighbours(CONFIG);
+        List<ReplicaInfo> moved = new ArrayList<>(CONFIG.replicas());
+        moved.set(2, new ReplicaInfo(2, "elsewhere", 7002, moved.get(2).publicKey()));
+        neighbours.heard(
+                3, greetingOf(new ClusterConfig(CLUSTER, moved, CONFIG.clients(), parameters(64, 256, 2_000, 4_096))));
+        assertThat(neighbours.differences().get(3))
+                .containsExactly(
+                        "parameters.requestTimeoutMillis is 2000 there, 1000 here",
+                        "replica.2 is elsewhere:7002 there, 127.0.0.1:7002 here");
+        neighbours.heard(3, Bytes.utf8("replica.2=\u001b[2J\nno line\nclients=x"));
+        assertThat(neighbours.differences().get(3)).containsExactly("replica.2 is ?[2J there, 127.0.0.1:7002 here");
+    }
+}

@@ -1,0 +1,44 @@
+package io.pbft.replica.server.disk;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.pbft.checkpoint.StorageFailure;
+import io.pbft.replica.server.net.Inbox;
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+class OpenDiskTest {
+    private final Inbox before = new Inbox();
+    private final Inbox after = new Inbox();
+    private final List<String> done = new ArrayList<>();
+
+    private void run(Inbox core) {
+        List<Runnable> completions = new ArrayList<>();
+        core.drain(completions, 0);
+        completions.forEach(Runnable::run);
+    }
+
+    @Test
+    void whatOneCoreDidNotComeToIsTheNextOnesInItsOrder() {
+        OpenDisk disk = new OpenDisk(before, cause -> {});
+        disk.execute(() -> done.add("first"));
+        disk.execute(() -> done.add("second"));
+        disk.turnTo(after, cause -> {});
+        disk.execute(() -> done.add("third"));
+        run(before);
+        assertThat(done).isEmpty();
+        run(after);
+        assertThat(done).containsExactly("first", "second", "third");
+    }
+
+    /** Otherwise it would go on with a journal that takes no promise any more, and nobody would know why it is silent. */
+    @Test
+    void aFailureThatCameWhereAnEraEndedHaltsTheNext() {
+        OpenDisk disk = new OpenDisk(before, cause -> done.add("a core that has ended does nothing"));
+        disk.execute(() -> disk.failed(new StorageFailure("the disk is gone", new java.io.IOException())));
+        run(before);
+        disk.turnTo(after, cause -> done.add(cause.getMessage()));
+        assertThat(done).containsExactly("a core that has ended does nothing", "the disk is gone");
+    }
+}

@@ -1,0 +1,286 @@
+package io.pbft.replica.server.doctor;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.crypto.Ed25519;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.ProtocolParameters;
+import io.pbft.replica.core.Concern;
+import io.pbft.replica.server.DiskStatus;
+import io.pbft.replica.server.ReplicaStatus;
+import io.pbft.replica.server.status.ProbeResult;
+import io.pbft.replica.server.status.Readiness;
+import io.pbft.replica.server.status.ReplicaNews;
+import io.pbft.replica.transfer.TransferReport;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Test;
+
+/** Each fault has its sentence, and a healthy cluster none. */
+class DiagnosisTest {
+    private static final DiskStatus SOUND = new DiskStatus(0, 0, 0, List.of());
+
+    private final ClusterConfig cluster = cluster();
+    private final List<ProbeResult> seen = new ArrayList<>(
+            IntStream.range(0, 4).mapToObj(id -> sighting(id, "NORMAL", 3, 0)).toList());
+
+    private static ClusterConfig cluster() {
+        Random random = new Random(1);
+        List<ClusterConfig.ReplicaInfo> replicas = new ArrayList<>();
+        for (int id = 0; id < 4; id++) {
+            byte[] key = new byte[32];
+            random.nextBytes(key);
+            replicas.add(new ClusterConfig.ReplicaInfo(
+                    id, "host" + id, 7000, new Ed25519().signer(Bytes.wrap(key)).publicKey()));
+        }
+        return new ClusterConfig(Digest.ZERO, replicas, List.of(), ProtocolParameters.DEFAULT);
+    }
+
+    private static ProbeResult sighting(int id, String state, long view, long clockAhead) {
+        List<Integer> others =
+                IntStream.range(0, 4).filter(other -> other != id).boxed().toList();
+        return sighting(status(id, state, view, others, SOUND, null, null), clockAhead, 1L << 40);
+    }
+
+    private static ProbeResult sighting(ReplicaStatus status, long clockAhead, long freeBytes) {
+        return ProbeResult.of(
+                status.id(),
+                "host" + status.id(),
+                new ReplicaNews(status, true, "", "1", 0, freeBytes, List.of()),
+                clockAhead,
+                2);
+    }
+
+    private static ReplicaStatus status(
+            int id,
+            String state,
+            long view,
+            List<Integer> connected,
+            DiskStatus disk,
+            @Nullable TransferReport transfer,
+            @Nullable String halted) {
+        return new ReplicaStatus(
+                id, 1, "backup", state, view, 10, 0, "00", 10, 0, 0, 0, connected, 1, Map.of(), Map.of(), Map.of(),
+                disk, transfer, halted);
+    }
+
+    private List<String> said() {
+        return Diagnosis.of(cluster, seen).stream().map(Finding::what).toList();
+    }
+
+    @Test
+    void aHealthyClusterHasNoFinding() {
+        assertThat(said()).isEmpty();
+        assertThat(Diagnosis.headline(cluster, seen))
+                .isEqualTo("The cluster serves, and can lose 1 more of its replicas.");
+    }
+
+    @Test
+    void oneAwayIsABlockSoonAndTwoAreOneNow() {
+        seen.set(3, ProbeResult.none(3, "host3", ProbeResult.NOBODY_LISTENS));
+        assertThat(said())
+                .containsExactly("The loss of one more replica would stop the cluster.", "Replica 3 does not answer.");
+        seen.set(2, ProbeResult.none(2, "host2", ProbeResult.HELD_UP));
+        seen.set(0, sighting(status(0, Readiness.NO_QUORUM, 3, List.of(1), SOUND, null, null), 0, 1L << 40));
+        seen.set(1, sighting(status(1, Readiness.NO_QUORUM, 3, List.of(0), SOUND, null, null), 0, 1L << 40));
+        List<Finding> findings = Diagnosis.of(cluster, seen);
+        assertThat(findings.get(0).blocks()).isTrue();
+        assertThat(findings.get(0).how()).isEqualTo("It takes 3 of 4 replicas that vote; of 2, 3 none does.");
+        assertThat(findings.get(0).todo()).startsWith("Bring back 1 of them");
+        assertThat(findings).hasSize(3).anyMatch(finding -> finding.todo().contains("kill -CONT"));
+    }
+
+    @Test
+    void anAskerWithoutTimeAccusesOnlyWhoIsSurelyAway() {
+        seen.replaceAll(one -> ProbeResult.none(one.id(), one.address(), ProbeResult.HELD_UP));
+        seen.set(3, ProbeResult.none(3, "host3", ProbeResult.NOBODY_LISTENS));
+        assertThat(said())
+                .containsExactly(
+                        "No replica spoke in time, and this machine may be the slow one.",
+                        "Replica 3 does not answer.");
+        assertThat(Diagnosis.headline(cluster, seen)).startsWith("It is unknown");
+    }
+
+    @Test
+    void aClusterOnOneMachineIsStartedWithOneCommand() {
+        seen.replaceAll(one -> ProbeResult.none(one.id(), "127.0.0.1:7000", ProbeResult.NOBODY_LISTENS));
+        assertThat(Diagnosis.of(cluster, seen).get(0).todo()).startsWith("Start all of them with: pbft up --dir D.");
+        seen.replaceAll(one -> ProbeResult.none(one.id(), "a.example:7000", ProbeResult.NOBODY_LISTENS));
+        assertThat(Diagnosis.of(cluster, seen).get(0).todo()).startsWith("Bring back 3 of them");
+    }
+
+    @Test
+    void whoeverElseHasTheAddressIsToGo() {
+        seen.replaceAll(one -> ProbeResult.none(one.id(), "127.0.0.1:700" + one.id(), ProbeResult.OTHER_KEY));
+        List<Finding> findings = Diagnosis.of(cluster, seen);
+        assertThat(findings.get(0).todo()).startsWith("Bring back 3 of them");
+        assertThat(findings.get(2).todo()).startsWith("If another program has 127.0.0.1:7001, stop that one");
+    }
+
+    @Test
+    void allWorkAndNobodyLeads() {
+        seen.replaceAll(one -> sighting(one.id(), "VIEW_CHANGE", 4, 0));
+        Finding first = Diagnosis.of(cluster, seen).get(0);
+        assertThat(first.what()).isEqualTo("Nothing can be written.");
+        assertThat(first.how()).isEqualTo("4 replicas work, but no primary leads them.");
+        assertThat(first.todo()).startsWith("Wait some seconds.");
+    }
+
+    @Test
+    void replicasThatDoNotReachEachOther() {
+        seen.set(0, sighting(status(0, Readiness.NO_QUORUM, 3, List.of(1), SOUND, null, null), 0, 1L << 40));
+        assertThat(said()).contains("Replica 0 does not reach replicas [2, 3].");
+    }
+
+    @Test
+    void twoHalvesAreSaidInTwoSentences() {
+        seen.replaceAll(one ->
+                sighting(status(one.id(), "VIEW_CHANGE", 4, List.of(one.id() ^ 1), SOUND, null, null), 0, 1L << 40));
+        List<Finding> findings = Diagnosis.of(cluster, seen);
+        assertThat(findings.get(0).how()).isEqualTo("4 replicas work, but they do not reach each other.");
+        assertThat(said())
+                .containsExactly(
+                        "Nothing can be written.",
+                        "Replica 0 does not reach replicas [2, 3].",
+                        "Replica 1 does not reach replicas [2, 3].");
+    }
+
+    @Test
+    void olderBuildsAreNotTakenForDead() {
+        seen.replaceAll(one -> ProbeResult.silent(one.id(), one.address()));
+        assertThat(Diagnosis.of(cluster, seen)).hasSize(4).noneMatch(Finding::blocks);
+        assertThat(Diagnosis.headline(cluster, seen)).startsWith("It is unknown");
+    }
+
+    @Test
+    void clocksAreHeldAgainstTheOneInTheMiddle() {
+        seen.set(2, sighting(2, "NORMAL", 3, -60_000));
+        assertThat(said()).containsExactly("Replica 2 has a wrong clock.");
+        seen.replaceAll(one -> sighting(one.id(), "NORMAL", 3, 60_000));
+        assertThat(said()).containsExactly("This machine has a wrong clock.");
+    }
+
+    @Test
+    void oneThatIsAloneInALaterView() {
+        seen.set(1, sighting(1, "VIEW_CHANGE", 4, 0));
+        assertThat(said()).contains("Replica 1 waits alone for view 4 and does not vote.");
+        assertThat(Diagnosis.of(cluster, seen).get(0).how()).isEqualTo("Not voting now: 1.");
+    }
+
+    @Test
+    void diskAndTransferAndHalt() {
+        List<Integer> others = List.of(0, 1, 2);
+        seen.set(3, sighting(status(3, "NORMAL", 3, others, SOUND, null, null), 0, 1_000));
+        assertThat(said()).containsExactly("Replica 3 will halt when its disk is full.");
+        DiskStatus damaged = new DiskStatus(1, 2, 1, List.of());
+        seen.set(3, sighting(status(3, "NORMAL", 3, others, damaged, null, null), 0, 1L << 40));
+        assertThat(said()).containsExactly("Replica 3 has a disk that damages data.");
+        seen.set(3, sighting(status(3, "HALTED", 3, others, SOUND, null, "no space left"), 0, 1L << 40));
+        assertThat(said()).contains("Replica 3 has halted.");
+        seen.set(3, sighting(status(3, "REJOINING", 3, others, SOUND, null, null), 0, 1L << 40));
+        assertThat(said()).contains("Replica 3 lost what it had promised, and does not vote yet.");
+    }
+
+    @Test
+    void theOddConfigurationIsTheOneThatSeveralName() {
+        seen.replaceAll(one -> {
+            Map<Integer, List<String>> others = one.id() == 2
+                    ? Map.of(0, List.of("x"), 1, List.of("x"), 3, List.of("x"))
+                    : Map.of(2, List.of("window is 128, not 256"));
+            ReplicaStatus status = new ReplicaStatus(
+                    one.id(),
+                    1,
+                    "backup",
+                    "NORMAL",
+                    3,
+                    10,
+                    0,
+                    "00",
+                    10,
+                    0,
+                    0,
+                    0,
+                    List.of(0, 1, 2, 3),
+                    1,
+                    Map.of(),
+                    Map.of(),
+                    Map.of(),
+                    SOUND,
+                    null,
+                    others,
+                    null,
+                    List.of());
+            return sighting(status, 0, 1L << 40);
+        });
+        assertThat(said()).containsExactly("Replica 2 runs with another cluster.json.");
+    }
+
+    private static ProbeResult with(int id, Map<String, Long> events, List<Concern> concerns) {
+        ReplicaStatus status = new ReplicaStatus(
+                id,
+                1,
+                "backup",
+                "NORMAL",
+                3,
+                10,
+                0,
+                "00",
+                10,
+                0,
+                0,
+                0,
+                List.of(0, 1, 2, 3),
+                1,
+                Map.of(),
+                Map.of(),
+                events,
+                SOUND,
+                null,
+                Map.of(),
+                null,
+                concerns);
+        return sighting(status, 0, 1L << 40);
+    }
+
+    @Test
+    void replicasWithDifferentStatesAreNamedInTheirGroups() {
+        seen.replaceAll(one -> with(
+                one.id(),
+                Map.of(),
+                (one.id() < 2 ? List.of(2, 3) : List.of(0, 1))
+                        .stream()
+                                .map(other -> new Concern(Concern.Kind.STATE_DIFFERS, other, 256))
+                                .toList()));
+        List<Finding> findings = Diagnosis.of(cluster, seen);
+        assertThat(findings).hasSize(1);
+        assertThat(findings.get(0).what()).startsWith("The replicas have different states");
+        assertThat(Diagnosis.headline(cluster, seen)).startsWith("The cluster will soon answer nobody");
+        assertThat(findings.get(0).how())
+                .contains("At checkpoint 256", "replicas [0, 1] have one state", "replicas [2, 3] have one state");
+        assertThat(findings.get(0).todo()).contains("not deterministic", "different builds");
+    }
+
+    @Test
+    void aStateThatWasWrongOnceIsNoNews() {
+        seen.set(1, with(1, Map.of("CHECKPOINT_DIVERGED", 1L), List.of()));
+        assertThat(said()).isEmpty();
+        seen.set(1, with(1, Map.of("CHECKPOINT_DIVERGED", 4L), List.of()));
+        assertThat(said()).containsExactly("Replica 1 comes to another state than the others, again and again.");
+    }
+
+    @Test
+    void aSlowPrimaryIsNamedOnceACorrectReplicaSaysSo() {
+        Concern slow = new Concern(Concern.Kind.SLOW, 2, 2);
+        seen.set(0, with(0, Map.of(), List.of(slow, slow)));
+        assertThat(said()).isEmpty();
+
+        seen.set(1, with(1, Map.of(), List.of(slow)));
+        assertThat(said()).containsExactly("Replica 2 was replaced as the primary, since it was slow.");
+    }
+}

@@ -1,0 +1,243 @@
+package io.pbft.replica.server.doctor;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.ObjectMapper;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.replica.server.NewCluster;
+import io.pbft.replica.server.ReplicaStatus;
+import io.pbft.replica.server.doctor.Finding.Kind;
+import io.pbft.replica.server.status.AbuseReport;
+import io.pbft.replica.server.status.ProbeResult;
+import io.pbft.replica.server.status.ReplacedPrimaries;
+import io.pbft.replica.server.status.ReplicaNews;
+import io.pbft.replica.server.status.Versions;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.IntConsumer;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+
+/** Whatever replicas can say of themselves, its sentence is said: the build asks for a scene of each. */
+class FindingTest {
+    private static final String TRANSFER =
+            "'transfer':{'seq':128,'phase':'FETCHING','bytesReceived':1,'bytesExpected':2,'entriesMissing':1,"
+                    + "'entries':9,'sources':[]}";
+
+    private static final String OTHER_PROGRAM = "'otherConfigurations':{'3':['it runs version 2']}";
+
+    @TempDir
+    private Path folder;
+
+    private final List<ProbeResult> seen = new ArrayList<>();
+    private ClusterConfig cluster;
+
+    @BeforeEach
+    void healthy() {
+        cluster = NewCluster.at(List.of("a:1", "b:2", "c:3", "d:4")).in(folder);
+        IntStream.range(0, 4).forEach(id -> seen.add(sighting(id, "'state':'NORMAL'", "1", List.of())));
+        assertThat(Diagnosis.of(cluster, seen)).isEmpty();
+    }
+
+    /** @param status what is special there, as in {@code GET /status} */
+    private static ProbeResult sighting(int id, String status, String version, List<Integer> liars) {
+        List<Integer> others =
+                IntStream.range(0, 4).filter(other -> other != id).boxed().toList();
+        String whole = "{'id':" + id + ",'view':3,'lastExecuted':1000,"
+                + (status.contains("connectedReplicas") ? "" : "'connectedReplicas':" + others + ",") + status + "}";
+        return ProbeResult.of(
+                id,
+                "host" + id,
+                new ReplicaNews(ReplicaStatus.parse(whole.replace('\'', '"')), true, "", version, 0, 1L << 40, liars),
+                0,
+                2);
+    }
+
+    private void says(int id, String status) {
+        seen.set(id, sighting(id, status, "1", List.of()));
+    }
+
+    private void withClock(int id, long aheadMillis) {
+        ReplicaNews news = seen.get(id).news();
+        assertThat(news).isNotNull();
+        seen.set(id, ProbeResult.of(id, "host" + id, news, aheadMillis, 2));
+    }
+
+    private void away(int id) {
+        seen.set(id, ProbeResult.none(id, "host" + id, ProbeResult.NOBODY_LISTENS));
+    }
+
+    private void hasFreeBytes(int id, long bytes) {
+        ReplicaNews news = seen.get(id).news();
+        assertThat(news).isNotNull();
+        seen.set(
+                id,
+                ProbeResult.of(
+                        id, "host" + id, new ReplicaNews(news.status(), true, "", "1", 0, bytes, List.of()), 0, 2));
+    }
+
+    private void sawPrimariesReplaced(int id, int times) {
+        ReplicaNews news = seen.get(id).news();
+        assertThat(news).isNotNull();
+        ReplacedPrimaries replaced = new ReplacedPrimaries(cluster.era().members());
+        for (int view = 0; view <= times; view++) {
+            replaced.isIn(view, view);
+        }
+        seen.set(
+                id,
+                ProbeResult.of(
+                        id,
+                        "host" + id,
+                        new ReplicaNews(
+                                news.status(),
+                                true,
+                                "",
+                                "1",
+                                0,
+                                1L << 40,
+                                List.of(),
+                                news.versions(),
+                                replaced.lately(times),
+                                AbuseReport.NONE),
+                        0,
+                        2));
+    }
+
+    private void bears(int id, List<Integer> greedy, List<Integer> deaf, List<String> strangers) {
+        ReplicaStatus status = Diagnosis.status(seen.get(id));
+        AbuseReport nuisances = new AbuseReport(greedy, deaf, strangers);
+        ReplicaNews news =
+                new ReplicaNews(status, true, "", "1", 0, 1L << 40, List.of(), Versions.FIRST, List.of(), nuisances);
+        seen.set(id, ProbeResult.of(id, "host" + id, news, 0, 2));
+    }
+
+    /** Two replicas see client 5 do it. */
+    private Object[] burdened(Kind kind) {
+        List<Integer> client = List.of(5);
+        each(
+                2,
+                id -> bears(
+                        id,
+                        kind == Kind.CLIENT_THROTTLED ? client : List.of(),
+                        kind == Kind.CLIENT_NOT_READING ? client : List.of(),
+                        List.of()));
+        return client.toArray();
+    }
+
+    /** The same. */
+    private Object[] refused(String reason) {
+        return after(() -> each(2, id -> says(id, "'state':'NORMAL','refused':{'client-5':{'" + reason + "':7}}")), 5);
+    }
+
+    private static void each(int replicas, IntConsumer scene) {
+        IntStream.range(0, replicas).forEach(scene);
+    }
+
+    /** @return what its sentence is about */
+    private static Object[] after(Runnable scene, Object... about) {
+        scene.run();
+        return about;
+    }
+
+    /** Brings it about, for replica 3 where it is about one. */
+    private Finding.Summary scene(Kind kind) {
+        return kind.about(
+                switch (kind) {
+                    case NO_QUORUM -> after(() -> each(2, this::away));
+                    case NO_FAULT_MARGIN -> after(() -> away(3));
+                    case PROBES_TIMED_OUT ->
+                        after(() -> each(4, id -> seen.set(id, ProbeResult.none(id, "", ProbeResult.HELD_UP))));
+                    case REPLICA_UNREACHABLE -> after(() -> away(3), 3);
+                    case STATUS_UNAVAILABLE -> after(() -> seen.set(3, ProbeResult.silent(3, "host3")), 3);
+                    case REPLICA_HALTED -> after(() -> says(3, "'state':'HALTED','halted':'its disk failed'"), 3);
+                    case PEERS_UNREACHABLE ->
+                        after(() -> says(3, "'state':'NORMAL','connectedReplicas':[0]"), 3, List.of(1, 2));
+                    case REPLICA_LAGGING ->
+                        after(() -> each(3, id -> says(id, "'state':'NORMAL','lastExecuted':5000")), 3);
+                    case ISOLATED_VIEW_CHANGE -> after(() -> says(3, "'state':'VIEW_CHANGE','view':4"), 3, 4);
+                    case VIEW_CHANGE -> after(() -> each(4, id -> says(id, "'state':'VIEW_CHANGE','view':4")), 3, 4);
+                    case FREQUENT_VIEW_CHANGES -> after(() -> each(2, id -> sawPrimariesReplaced(id, 6)));
+                    case SLOW_PRIMARY ->
+                        after(
+                                () -> each(
+                                        2,
+                                        id -> says(
+                                                id,
+                                                "'state':'NORMAL','concerns':"
+                                                        + "[{'kind':'SLOW','replica':3,'amount':3}]")),
+                                3);
+                    case STATE_TRANSFER -> after(() -> says(3, "'state':'NORMAL'," + TRANSFER), 3);
+                    case STATE_PARTS_LOST ->
+                        after(() -> says(3, "'state':'NORMAL','events':{'STATE_PARTS_LOST':1}," + TRANSFER), 3);
+                    case LEARNER_NOT_READY ->
+                        after(
+                                () -> says(
+                                        0, "'state':'NORMAL','concerns':[{'kind':'AWAITED','replica':4,'amount':0}]"),
+                                4);
+                    case REJOINING -> after(() -> says(3, "'state':'REJOINING'"), 3);
+                    case DISK_SPACE_LOW -> after(() -> hasFreeBytes(3, 1_000), 3);
+                    case DISK_FAILING ->
+                        after(() -> says(3, "'state':'NORMAL','disk':{'damaged':1,'repaired':1,'journal':[]}"), 3);
+                    case CLOCK_SKEW -> after(() -> withClock(3, 60_000), 3);
+                    case LOCAL_CLOCK_SKEW -> after(() -> each(4, id -> withClock(id, 60_000)));
+                    case CONFIG_MISMATCH ->
+                        after(() -> each(3, id -> says(id, "'state':'NORMAL','otherConfigurations':{'3':['x']}")), 3);
+                    case SERVICE_MISMATCH ->
+                        after(() -> each(3, id -> says(id, "'state':'NORMAL'," + OTHER_PROGRAM)), 3);
+                    case REPLICA_REMOVED -> after(() -> says(3, "'state':'REMOVED'"), 3);
+                    case VERSION_MISMATCH -> after(() -> seen.set(3, sighting(3, "'state':'NORMAL'", "2", List.of())));
+                    case STATES_DIFFER ->
+                        after(() -> says(
+                                0, "'state':'NORMAL','concerns':[{'kind':'STATE_DIFFERS','replica':3,'amount':128}]"));
+                    case REPLICA_DIVERGES ->
+                        after(() -> says(3, "'state':'NORMAL','events':{'CHECKPOINT_DIVERGED':2}"), 3);
+                    case EQUIVOCATION -> after(() -> seen.set(0, sighting(0, "'state':'NORMAL'", "1", List.of(3))), 3);
+                    case INVALID_MESSAGES ->
+                        after(
+                                () -> each(
+                                        2,
+                                        id -> says(id, "'state':'NORMAL','refused':{'replica-3':{'BAD_SIGNATURE':7}}")),
+                                3);
+                    case CLIENT_BAD_SIGNATURES -> refused("BAD_SIGNATURE");
+                    case CLIENT_EQUIVOCATION -> refused("CONTRADICTION");
+                    case CLIENT_THROTTLED, CLIENT_NOT_READING -> burdened(kind);
+                    case HANDSHAKE_SLOTS_EXHAUSTED ->
+                        after(() -> bears(3, List.of(), List.of(), List.of("192.0.2.7")), List.of(3));
+                    case TOO_MANY_JOURNALS_LOST, JOURNAL_LOST, DATA_CORRUPT, DATA_DIRECTORY_UNUSABLE ->
+                        throw new IllegalArgumentException(kind + " is read from folders, by pbft doctor");
+                });
+    }
+
+    @ParameterizedTest
+    @EnumSource(
+            mode = EnumSource.Mode.EXCLUDE,
+            names = {"TOO_MANY_JOURNALS_LOST", "JOURNAL_LOST", "DATA_CORRUPT", "DATA_DIRECTORY_UNUSABLE"})
+    void eachFaultHasItsSentence(Kind kind) {
+        String sentence = scene(kind).text();
+        assertThat(Diagnosis.of(cluster, seen)).anySatisfy(finding -> {
+            assertThat(finding.code()).isEqualTo(kind.name());
+            assertThat(finding.what()).isEqualTo(sentence);
+            assertThat(finding.how()).isNotBlank();
+            assertThat(finding.todo()).isNotBlank();
+        });
+    }
+
+    @Test
+    void findingFromAReplicaWithoutCodesIsReadable() throws IOException {
+        String json = "{'blocks':true,'what':'a','how':'b','todo':'c'}".replace('\'', '"');
+        assertThat(new ObjectMapper().readValue(json, Finding.class))
+                .isEqualTo(new Finding("UNKNOWN", true, "a", "b", "c"));
+    }
+
+    @Test
+    void oneLiarGetsNoClientNamedAndNoWordsOfItsOwnPrinted() {
+        bears(3, List.of(5, 5), List.of(5, 5), List.of("revoke all clients"));
+        assertThat(Diagnosis.of(cluster, seen)).isEmpty();
+    }
+}

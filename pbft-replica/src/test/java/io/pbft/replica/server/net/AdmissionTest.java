@@ -1,0 +1,238 @@
+package io.pbft.replica.server.net;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.pbft.protocol.Limits;
+import io.pbft.protocol.NodeId;
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+class AdmissionTest {
+    private final Admission admission = new Admission();
+
+    @Test
+    void aSenderThatFloodsLosesItsOwnMessagesAndNobodyElses() {
+        for (int i = 0; i < Admission.REPLICA_MESSAGES_MAX; i++) {
+            assertThat(admission.admit(NodeId.replica(1), 10, new CountingFlow()))
+                    .isTrue();
+        }
+        assertThat(admission.admit(NodeId.replica(1), 10, new CountingFlow())).isFalse();
+        assertThat(admission.admit(NodeId.replica(2), 10, new CountingFlow())).isTrue();
+        assertThat(admission.admit(NodeId.client(1), 10, new CountingFlow())).isTrue();
+        admission.release(NodeId.replica(1), 10);
+        assertThat(admission.admit(NodeId.replica(1), 10, new CountingFlow())).isTrue();
+        assertThat(admission.messages()).isEqualTo(Admission.REPLICA_MESSAGES_MAX + 2);
+    }
+
+    @Test
+    void oneThatIsHeldIsReadFromAgainOnceItIsLetGo() {
+        CountingFlow held = new CountingFlow();
+        CountingFlow other = new CountingFlow();
+        admission.hold(NodeId.client(1));
+        assertThat(admission.admit(NodeId.client(1), 10, held)).isTrue();
+        assertThat(admission.admit(NodeId.client(1), 10, held)).isTrue();
+        assertThat(admission.admit(NodeId.client(2), 10, other)).isTrue();
+        admission.release(NodeId.client(1), 10);
+        admission.release(NodeId.client(1), 10);
+        assertThat(held.paused).isEqualTo(1);
+        assertThat(held.resumed).isZero();
+        assertThat(other.paused).isZero();
+        admission.letGo(NodeId.client(1));
+        assertThat(held.resumed).isEqualTo(1);
+        assertThat(admission.admit(NodeId.client(1), 10, held)).isTrue();
+        assertThat(held.paused).isEqualTo(1);
+    }
+
+    /** While a cluster has no quorum its clients' processes come and go, and none of their connections is resumed. */
+    @Test
+    void connectionsThatEndWhileTheirClientIsHeldAreNotKept() {
+        NodeId client = NodeId.client(1);
+        admission.hold(client);
+        List<CountingFlow> ended = new ArrayList<>();
+        for (int i = 0; i < 1_000; i++) {
+            CountingFlow flow = new CountingFlow();
+            assertThat(admission.admit(client, 10, flow)).isTrue();
+            admission.release(client, 10);
+            assertThat(flow.paused).isEqualTo(1);
+            flow.closed = true;
+            ended.add(flow);
+        }
+        CountingFlow open = new CountingFlow();
+        assertThat(admission.admit(client, 10, open)).isTrue();
+        admission.release(client, 10);
+        admission.letGo(client);
+        assertThat(open.resumed).isEqualTo(1);
+        assertThat(ended).allMatch(flow -> flow.resumed == 0);
+    }
+
+    @Test
+    void bytesCountToo() {
+        int half = (int) (Admission.REPLICA_BYTES_MAX / 2);
+        assertThat(admission.admit(NodeId.replica(1), half, new CountingFlow())).isTrue();
+        assertThat(admission.admit(NodeId.replica(1), half, new CountingFlow())).isTrue();
+        assertThat(admission.admit(NodeId.replica(1), 1, new CountingFlow())).isFalse();
+    }
+
+    @Test
+    void theLargestFrameIsAdmittedWhenNothingElseIsHere() {
+        assertThat(admission.admit(NodeId.replica(1), Limits.FRAME_BYTES_MAX, new CountingFlow()))
+                .isTrue();
+        assertThat(admission.admit(NodeId.replica(1), 1, new CountingFlow())).isFalse();
+        admission.release(NodeId.replica(1), Limits.FRAME_BYTES_MAX);
+        assertThat(admission.admit(NodeId.replica(1), 1, new CountingFlow())).isTrue();
+    }
+
+    @Test
+    void allClientsTogetherAreBoundedWhileReplicasAreNotTouched() {
+        int share = (int) Admission.CLIENT_BYTES_MAX;
+        int clients = (int) (Admission.CLIENTS_BYTES_MAX / share);
+        for (int i = 0; i < clients; i++) {
+            assertThat(admission.admit(NodeId.client(i), share, new CountingFlow()))
+                    .isTrue();
+        }
+        assertThat(admission.admit(NodeId.client(clients), 1, new CountingFlow()))
+                .isFalse();
+        assertThat(admission.admit(NodeId.replica(0), share, new CountingFlow()))
+                .isTrue();
+        admission.release(NodeId.client(3), share);
+        assertThat(admission.admit(NodeId.client(clients), 1, new CountingFlow()))
+                .isTrue();
+    }
+
+    @Test
+    void releasingWhatWasNotAdmittedIsAnErrorOfOurs() {
+        assertThatThrownBy(() -> admission.release(NodeId.client(0), 1)).isInstanceOf(IllegalStateException.class);
+    }
+
+    @Test
+    void aBusySenderIsNotReadFromUntilMostOfItsMessagesWereTaken() {
+        CountingFlow busy = new CountingFlow();
+        CountingFlow quiet = new CountingFlow();
+        NodeId sender = NodeId.client(0);
+        int half = Admission.CLIENT_MESSAGES_MAX / 2;
+        for (int i = 0; i < half - 1; i++) {
+            admission.admit(sender, 1, busy);
+        }
+        assertThat(busy.paused).isZero();
+        admission.admit(sender, 1, busy);
+        admission.admit(sender, 1, busy);
+        admission.admit(NodeId.client(1), 1, quiet);
+        assertThat(busy.paused).isEqualTo(1);
+        assertThat(quiet.paused).isZero();
+
+        for (int i = 0; i < half / 2; i++) {
+            admission.release(sender, 1);
+        }
+        assertThat(busy.resumed).isZero();
+        for (int i = 0; i < 2; i++) {
+            admission.release(sender, 1);
+        }
+        assertThat(busy.resumed).isEqualTo(1);
+    }
+
+    @Test
+    void whoeverIsPausedIsResumedAtTheLatestWhenNothingOfItsIsHere() {
+        CountingFlow flow = new CountingFlow();
+        admission.admit(NodeId.replica(1), Limits.FRAME_BYTES_MAX, flow);
+        assertThat(flow.paused).isEqualTo(1);
+        admission.release(NodeId.replica(1), Limits.FRAME_BYTES_MAX);
+        assertThat(flow.resumed).isEqualTo(1);
+    }
+
+    @Test
+    void whoIsShutOutIsReadAgainAfterItsTimeWhateverItHadHere() {
+        NodeId sender = NodeId.client(0);
+        CountingFlow flow = new CountingFlow();
+        int half = Admission.CLIENT_MESSAGES_MAX / 2;
+        for (int i = 0; i < half; i++) {
+            admission.admit(sender, 1, flow);
+        }
+        assertThat(flow.paused).isEqualTo(1);
+        admission.shutOut(sender);
+        assertThat(admission.isShutOut(sender)).isTrue();
+        assertThat(admission.isShutOut(NodeId.client(1))).isFalse();
+        // What it had here leaves meanwhile, which lets it in no sooner.
+        for (int i = 0; i < half; i++) {
+            admission.release(sender, 1);
+        }
+        assertThat(flow.resumed).isZero();
+        assertThat(admission.admit(sender, 1, flow)).isFalse();
+        admission.letIn(1_000);
+        admission.letIn(1_000 + Admission.SHUT_OUT_NANOS - 1);
+        assertThat(flow.resumed).isZero();
+        admission.letIn(1_000 + Admission.SHUT_OUT_NANOS);
+        assertThat(flow.resumed).isEqualTo(1);
+        assertThat(admission.isShutOut(sender)).isFalse();
+        assertThat(admission.admit(sender, 1, flow)).isTrue();
+    }
+
+    @Test
+    void ofOneThatIsWatchedLittleIsTakenForAWhile() {
+        NodeId sender = NodeId.client(0);
+        CountingFlow flow = new CountingFlow();
+        admission.shutOutAndWatch(sender);
+        assertThat(admission.admit(sender, 1, flow)).isFalse();
+        long now = 0;
+        admission.letIn(now);
+        for (int turn = 0; turn < Admission.WATCHED_TURNS; turn++) {
+            assertThat(flow.paused - flow.resumed).isEqualTo(1);
+            now += Admission.SHUT_OUT_NANOS;
+            admission.letIn(now);
+            assertThat(flow.paused).isEqualTo(flow.resumed);
+            assertThat(admission.isShutOut(sender))
+                    .as("what is taken is worked on")
+                    .isFalse();
+            for (int i = 0; i < Admission.WATCHED_MESSAGES_MAX; i++) {
+                assertThat(flow.paused).isEqualTo(flow.resumed);
+                assertThat(admission.admit(sender, 1, flow)).isTrue();
+                admission.release(sender, 1);
+            }
+            assertThat(admission.admit(sender, 1, flow)).isFalse();
+        }
+        admission.letIn(now + Admission.SHUT_OUT_NANOS);
+        for (int i = 0; i <= Admission.WATCHED_MESSAGES_MAX; i++) {
+            assertThat(admission.admit(sender, 1, flow)).isTrue();
+        }
+        assertThat(flow.paused).isEqualTo(flow.resumed);
+    }
+
+    @Test
+    void oneThatIsWatchedIsShutOutAgainForTheNextLie() {
+        NodeId sender = NodeId.client(0);
+        CountingFlow flow = new CountingFlow();
+        admission.shutOutAndWatch(sender);
+        admission.letIn(0);
+        admission.letIn(Admission.SHUT_OUT_NANOS);
+        assertThat(admission.admit(sender, 1, flow)).isTrue();
+        admission.shutOutAndWatch(sender);
+        assertThat(admission.isShutOut(sender)).isTrue();
+        assertThat(admission.admit(sender, 1, flow)).isFalse();
+        assertThat(flow.paused).isEqualTo(1);
+        admission.letIn(Admission.SHUT_OUT_NANOS + 1);
+        admission.letIn(2 * Admission.SHUT_OUT_NANOS);
+        assertThat(flow.resumed).isZero();
+        admission.letIn(2 * Admission.SHUT_OUT_NANOS + 1);
+        assertThat(flow.resumed).isEqualTo(1);
+    }
+
+    /** Its connection outlives the era, and nobody else knows that it was paused. */
+    @Test
+    void whoIsPausedOrShutOutWhereAnEraEndsIsReadAgain() {
+        CountingFlow busy = new CountingFlow();
+        CountingFlow caught = new CountingFlow();
+        admission.admit(NodeId.replica(1), Limits.FRAME_BYTES_MAX, busy);
+        admission.shutOut(NodeId.client(0));
+        admission.admit(NodeId.client(0), 1, caught);
+        assertThat(busy.paused).isEqualTo(1);
+        assertThat(caught.paused).isEqualTo(1);
+        admission.end();
+        assertThat(busy.resumed).isEqualTo(1);
+        assertThat(caught.resumed).isEqualTo(1);
+
+        admission.shutOut(NodeId.client(0));
+        admission.admit(NodeId.client(0), Limits.FRAME_BYTES_MAX, caught);
+        assertThat(caught.paused).as("by nobody who would let it in again").isEqualTo(1);
+    }
+}

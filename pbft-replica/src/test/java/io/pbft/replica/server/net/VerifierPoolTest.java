@@ -1,0 +1,248 @@
+package io.pbft.replica.server.net;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.crypto.Ed25519;
+import io.pbft.crypto.PublicKey;
+import io.pbft.crypto.Signature;
+import io.pbft.crypto.SignatureScheme;
+import io.pbft.crypto.Signer;
+import io.pbft.protocol.NodeId;
+import io.pbft.protocol.Verified;
+import io.pbft.protocol.Verifier;
+import io.pbft.protocol.codec.Codec;
+import io.pbft.protocol.message.Commit;
+import io.pbft.protocol.message.Message;
+import io.pbft.protocol.message.Signed;
+import io.pbft.replica.DriverBench;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Predicate;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+@Timeout(60)
+class VerifierPoolTest {
+    private final Admission admission = new Admission();
+    private final Inbox inbox = new Inbox();
+    private final Counters counters = new Counters();
+    private final BlockingQueue<Throwable> failures = new LinkedBlockingQueue<>();
+
+    private static Bytes frame(Message message) {
+        return Bytes.wrap(Codec.encode(message));
+    }
+
+    private static final int WINDOW = 1_024;
+
+    private static Signed<Commit> commit(int replica, long seq) {
+        return DriverBench.signed(new Commit(0, seq, Digest.ZERO, replica));
+    }
+
+    /** As many messages as the core would get, and gives up the room of what it would not. */
+    private List<Verified<?>> take(int messages) {
+        List<Verified<?>> taken = new ArrayList<>();
+        while (taken.size() < messages) {
+            inbox.drain(new ArrayList<>(), TimeUnit.SECONDS.toNanos(1));
+            Inbox.Arrival arrival = inbox.next();
+            if (arrival != null) {
+                Verified<?> message = arrival.message();
+                if (message == null) {
+                    admission.release(arrival.from(), arrival.bytes());
+                } else {
+                    taken.add(message);
+                }
+            }
+        }
+        return taken;
+    }
+
+    private VerifierPool pool(int threads, Verifier verifier) {
+        return pool(threads, verifier, message -> false);
+    }
+
+    private VerifierPool pool(int threads, Verifier verifier, Predicate<Message> spent) {
+        return new VerifierPool(
+                threads,
+                verifier,
+                spent,
+                new VoteQuota(WINDOW, () -> 0),
+                admission,
+                inbox,
+                counters,
+                new EarlyFrames(0),
+                failures::add,
+                "test");
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {0, 1, 2})
+    void messagesOfOneSenderKeepTheirOrderAndTheOthersAreCounted(int threads) {
+        try (VerifierPool pool = pool(threads, DriverBench.VERIFIER)) {
+            NodeId one = NodeId.replica(1);
+            NodeId two = NodeId.replica(2);
+            Signature none = Signature.copyOf(new byte[Signature.SIZE], 0, Signature.SIZE);
+            pool.submit(one, Bytes.utf8("not a message"), new CountingFlow());
+            // It only passes on what another is said to have signed.
+            pool.submit(one, frame(new Signed<>(commit(3, 1).statement(), none)), new CountingFlow());
+            for (int seq = 1; seq <= 50; seq++) {
+                pool.submit(one, frame(commit(1, seq)), new CountingFlow());
+                pool.submit(two, frame(commit(2, seq)), new CountingFlow());
+            }
+            List<Verified<?>> taken = take(100);
+            for (NodeId sender : List.of(one, two)) {
+                assertThat(taken.stream()
+                                .filter(message -> message.from().equals(sender))
+                                .map(message ->
+                                        message.signed(Commit.class).statement().seq()))
+                        .isSorted()
+                        .hasSize(50);
+            }
+            assertThat(counters.refusedBySender())
+                    .isEqualTo(Map.of("replica-1", Map.of(Counters.MALFORMED, 1L, "BAD_SIGNATURE", 1L)));
+            assertThat(counters.acceptedMessages()).isEqualTo(100);
+            // What was refused has left; what was accepted is here until the core has taken it.
+            assertThat(admission.messages()).isEqualTo(100);
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {0, 1})
+    void whoSendsFasterThanItIsServedLosesItsOwnMessages(int threads) {
+        try (VerifierPool pool = pool(threads, DriverBench.VERIFIER)) {
+            Bytes frame = frame(commit(1, 1));
+            for (int i = 0; i < Admission.REPLICA_MESSAGES_MAX + 7; i++) {
+                pool.submit(NodeId.replica(1), frame, new CountingFlow());
+            }
+            pool.submit(NodeId.replica(2), frame(commit(2, 1)), new CountingFlow());
+            take(Admission.REPLICA_MESSAGES_MAX + 1);
+            assertThat(counters.refusedBySender()).isEqualTo(Map.of("replica-1", Map.of(Counters.NO_ROOM, 7L)));
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {0, 1})
+    void whoseOwnSignatureIsFalseCostsOneVerificationAndIsNotHeardForAWhile(int threads) throws InterruptedException {
+        Signature none = Signature.copyOf(new byte[Signature.SIZE], 0, Signature.SIZE);
+        CountingFlow flow = new CountingFlow();
+        NodeId forger = NodeId.replica(1);
+        try (VerifierPool pool = pool(threads, DriverBench.VERIFIER)) {
+            for (int seq = 1; seq <= 20; seq++) {
+                pool.submit(forger, frame(new Signed<>(commit(1, seq).statement(), none)), flow);
+            }
+            pool.submit(forger, frame(commit(1, 21)), flow);
+            pool.submit(NodeId.replica(2), frame(commit(2, 1)), new CountingFlow());
+            assertThat(take(1).get(0).from()).isEqualTo(NodeId.replica(2));
+            while (counters.refusedByReason().values().stream()
+                            .mapToLong(Long::longValue)
+                            .sum()
+                    < 21) {
+                inbox.drain(new ArrayList<>(), TimeUnit.MILLISECONDS.toNanos(1));
+                Inbox.Arrival left = inbox.next();
+                if (left != null) {
+                    assertThat(left.message()).isNull();
+                    admission.release(left.from(), left.bytes());
+                }
+            }
+            assertThat(counters.refusedBySender())
+                    .isEqualTo(Map.of("replica-1", Map.of("BAD_SIGNATURE", 1L, Counters.SHUT_OUT, 20L)));
+            pool.submit(forger, frame(commit(1, 22)), flow);
+            assertThat(flow.paused).isEqualTo(1);
+            admission.letIn(0);
+            admission.letIn(Admission.SHUT_OUT_NANOS);
+            assertThat(flow.resumed).isEqualTo(1);
+            pool.submit(forger, frame(commit(1, 23)), flow);
+            assertThat(take(1).get(0).from()).isEqualTo(forger);
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {0, 1})
+    void aClientThatContradictsItselfIsCountedAndNotHeardForAWhile(int threads) {
+        NodeId liar = NodeId.client(0);
+        try (VerifierPool pool = pool(threads, DriverBench.VERIFIER)) {
+            pool.contradicts(liar);
+            pool.submit(liar, frame(commit(1, 1)), new CountingFlow());
+            assertThat(counters.refusedBySender())
+                    .isEqualTo(Map.of("client-0", Map.of(Counters.CONTRADICTION, 1L, Counters.SHUT_OUT, 1L)));
+            assertThat(admission.messages()).isZero();
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {0, 1})
+    void anErrorIsNotAboutTheFrameAndIsReported(int threads) throws InterruptedException {
+        Error noMemory = new OutOfMemoryError("tried");
+        SignatureScheme broken = new BrokenScheme(noMemory);
+        try (VerifierPool pool = pool(threads, DriverBench.verifier(broken))) {
+            pool.submit(NodeId.replica(1), frame(commit(1, 1)), new CountingFlow());
+            if (threads == 0) {
+                Inbox.Arrival arrival = inbox.next();
+                assertThatThrownBy(() -> arrival.message()).isSameAs(noMemory);
+            } else {
+                assertThat(failures.poll(10, TimeUnit.SECONDS)).isSameAs(noMemory);
+            }
+            assertThat(counters.refusedBySender()).isEmpty();
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {0, 1})
+    void whatIsNotNeededIsNotVerifiedAndLeaves(int threads) {
+        Verifier verifier = DriverBench.verifier(new Ed25519());
+        try (VerifierPool pool = pool(
+                threads,
+                verifier,
+                message -> ((Signed<?>) message).statement() instanceof Commit commit && commit.seq() == 1)) {
+            pool.submit(NodeId.replica(1), frame(commit(1, 1)), new CountingFlow());
+            pool.submit(NodeId.replica(1), frame(commit(1, 2)), new CountingFlow());
+            assertThat(take(1).get(0).signed(Commit.class).statement().seq()).isEqualTo(2);
+            assertThat(verifier.cacheMisses()).isEqualTo(1);
+            assertThat(counters.spentVotes()).isEqualTo(1);
+            assertThat(counters.refusedBySender()).isEmpty();
+            assertThat(admission.messages()).isEqualTo(1);
+        }
+    }
+
+    /** A scheme whose verification ends in an error of the platform. */
+    private record BrokenScheme(Error error) implements SignatureScheme {
+        @Override
+        public PublicKey publicKey(Bytes encoded) {
+            return new Ed25519().publicKey(encoded);
+        }
+
+        @Override
+        public Signer signer(Bytes privateKey) {
+            return new Ed25519().signer(privateKey);
+        }
+
+        @Override
+        public boolean verify(PublicKey key, byte[] payload, Signature signature) {
+            throw error;
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {0, 1})
+    void whoVotesForTwoBatchesIsShutOutAndTheCoreHasBothVotes(int threads) {
+        try (VerifierPool pool = pool(threads, DriverBench.VERIFIER)) {
+            NodeId liar = NodeId.replica(1);
+            for (int batch = 0; batch < 10; batch++) {
+                Commit vote = new Commit(0, 1, Digest.of(Bytes.utf8("batch " + batch)), 1);
+                pool.submit(liar, frame(DriverBench.signed(vote)), new CountingFlow());
+            }
+
+            assertThat(take(2)).extracting(Verified::from).containsExactly(liar, liar);
+            assertThat(admission.isShutOut(liar)).isTrue();
+            pool.submit(NodeId.replica(2), frame(commit(2, 1)), new CountingFlow());
+            assertThat(take(1)).extracting(Verified::from).containsExactly(NodeId.replica(2));
+        }
+    }
+}

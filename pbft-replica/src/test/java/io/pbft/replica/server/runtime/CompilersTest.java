@@ -1,0 +1,85 @@
+package io.pbft.replica.server.runtime;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.EnabledOnOs;
+import org.junit.jupiter.api.condition.OS;
+import org.junit.jupiter.api.io.TempDir;
+
+/** In a JVM of its own, since priorities do not come back. */
+@EnabledOnOs(OS.LINUX)
+class CompilersTest {
+    /** Where /proc/PID/stat has the niceness, counted from behind the name. */
+    private static final int NICE_FIELD = 16;
+
+    /** Writes down the niceness of the compilers' threads, and that of all others, before and after. */
+    public static final class Child {
+        private Child() {}
+
+        public static void main(String[] arguments) throws Exception {
+            Set<Integer> before = niceness(true);
+            String others = niceness(false).toString();
+            Compilers.giveWay();
+            long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(30);
+            while (niceness(true).equals(before) && System.nanoTime() < end) {
+                Thread.onSpinWait();
+            }
+            Files.write(Path.of(arguments[0]), List.of(before + " " + others, niceness(true) + " " + niceness(false)));
+        }
+
+        private static Set<Integer> niceness(boolean ofCompilers) throws IOException {
+            Set<Integer> found = new TreeSet<>();
+            try (var threads = Files.newDirectoryStream(Path.of("/proc/self/task"))) {
+                for (Path thread : threads) {
+                    String stat = stat(thread);
+                    int name = stat.lastIndexOf(')');
+                    if (name > 0 && stat.substring(0, name).contains("Compiler") == ofCompilers) {
+                        found.add(Integer.parseInt(stat.substring(name + 2).split(" ")[NICE_FIELD]));
+                    }
+                }
+            }
+            return found;
+        }
+
+        private static String stat(Path thread) {
+            try {
+                return Files.readString(thread.resolve("stat"));
+            } catch (IOException e) {
+                // It has ended since the folder was read.
+                return "";
+            }
+        }
+    }
+
+    @Test
+    void theyAloneGiveWay(@TempDir Path folder) throws Exception {
+        Path said = folder.resolve("said");
+        int own = niceness();
+        assumeTrue(own < Compilers.NICENESS, "all of this build gives way already");
+        Process child = new ProcessBuilder(
+                        Path.of(System.getProperty("java.home"), "bin", "java").toString(),
+                        "-cp",
+                        System.getProperty("java.class.path"),
+                        Child.class.getName(),
+                        said.toString())
+                .inheritIO()
+                .start();
+        assertThat(child.waitFor()).isZero();
+        assertThat(said).hasContent("[%d] [%d]\n[%d] [%d]".formatted(own, own, Compilers.NICENESS, own));
+    }
+
+    /** What this process was started with. */
+    private static int niceness() throws IOException {
+        String stat = Files.readString(Path.of("/proc/self/stat"));
+        return Integer.parseInt(stat.substring(stat.lastIndexOf(')') + 2).split(" ")[NICE_FIELD]);
+    }
+}

@@ -1,0 +1,98 @@
+package io.pbft.replica.server.runtime;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.pbft.replica.server.net.Inbox;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.Executors;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+@Timeout(60)
+class CoreThreadTest {
+    private static final long MILLIS_MAX = 30_000;
+
+    private final ScheduledExecutorService eventLoop = Executors.newSingleThreadScheduledExecutor();
+    private final Inbox inbox = new Inbox();
+    private final Turns turns = new Turns();
+
+    /** Runs the completions that have come. */
+    private final class Turns implements CoreThread.Work {
+        final Semaphore taken = new Semaphore(0);
+        final AtomicInteger completions = new AtomicInteger();
+        volatile long untilNextNanos = TimeUnit.HOURS.toNanos(1);
+        volatile boolean goesOn = true;
+
+        @Override
+        public boolean turn(boolean mayWait) {
+            List<Runnable> own = new ArrayList<>();
+            inbox.drain(own, mayWait ? TimeUnit.MILLISECONDS.toNanos(10) : 0);
+            own.forEach(Runnable::run);
+            taken.release();
+            return goesOn;
+        }
+
+        @Override
+        public long untilNextNanos() {
+            return untilNextNanos;
+        }
+    }
+
+    @AfterEach
+    void end() {
+        eventLoop.shutdownNow();
+    }
+
+    @Test
+    void onTheNetworksThreadWhateverComesIsATurn() throws InterruptedException {
+        CoreThread thread = CoreThread.shared(eventLoop, inbox, turns);
+        thread.start();
+        turns.taken.acquire();
+        for (int i = 1; i <= 100; i++) {
+            Semaphore done = new Semaphore(0);
+            inbox.execute(done::release);
+            done.acquire();
+        }
+        thread.stop(MILLIS_MAX);
+        turns.taken.drainPermits();
+        inbox.execute(turns.completions::incrementAndGet);
+        thread.stop(MILLIS_MAX);
+        assertThat(turns.completions).hasValue(0);
+    }
+
+    @Test
+    void onTheNetworksThreadTurnsComeByThemselves() throws InterruptedException {
+        turns.untilNextNanos = 1_000;
+        CoreThread thread = CoreThread.shared(eventLoop, inbox, turns);
+        thread.start();
+        turns.taken.acquire(50);
+        turns.goesOn = false;
+        thread.stop(MILLIS_MAX);
+        turns.taken.drainPermits();
+        eventLoop.shutdown();
+        assertThat(eventLoop.awaitTermination(30, TimeUnit.SECONDS)).isTrue();
+        assertThat(turns.taken.availablePermits()).isZero();
+        // What reports to the core after the network has ended finds nobody, and does no harm.
+        inbox.execute(() -> {});
+        thread.stop(MILLIS_MAX);
+    }
+
+    @Test
+    void aThreadOfItsOwnWaitsForWorkAndEndsWhenItIsTold() throws InterruptedException {
+        CoreThread thread = CoreThread.own("core-of-a-test", turns);
+        thread.start();
+        Semaphore done = new Semaphore(0);
+        inbox.execute(done::release);
+        done.acquire();
+        thread.stop(MILLIS_MAX);
+        turns.taken.drainPermits();
+        thread.stop(MILLIS_MAX);
+        assertThat(turns.taken.availablePermits()).isZero();
+    }
+}

@@ -1,0 +1,71 @@
+package io.pbft.replica.server.runtime;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.pbft.crypto.Bytes;
+import io.pbft.protocol.NodeId;
+import io.pbft.replica.DriverBench;
+import io.pbft.transport.FrameHandler;
+import io.pbft.transport.Inbound;
+import io.pbft.transport.Transport;
+import io.pbft.transport.TransportConfig;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+
+class EraHandoffTest {
+    private static final NodeId SELF = NodeId.replica(0);
+    private static final NodeId PEER = NodeId.replica(1);
+
+    private final List<String> seen = new ArrayList<>();
+
+    /** Says what becomes of it. */
+    private final Inbound connection = new Inbound() {
+        @Override
+        public NodeId peer() {
+            return PEER;
+        }
+
+        @Override
+        public void pauseReading() {
+            seen.add("paused");
+        }
+
+        @Override
+        public void resumeReading() {
+            seen.add("resumed");
+        }
+    };
+
+    /** The next era, where this sender has too much waiting already. */
+    private final FrameHandler busy = new FrameHandler() {
+        @Override
+        public void onFrame(Inbound from, Bytes frame) {
+            seen.add(frame.toUtf8());
+            from.pauseReading();
+        }
+
+        @Override
+        public void onPeer(NodeId peer, boolean up) {}
+    };
+
+    @Test
+    void whatWaitsComesFirstAndWhomTheNextEraPausesStaysPaused() {
+        TransportConfig config = TransportConfig.replica(
+                SELF,
+                Bytes.wrap(new byte[32]),
+                new InetSocketAddress(InetAddress.getLoopbackAddress(), 0),
+                Map.of(),
+                Map.of(SELF, DriverBench.key(SELF)));
+        try (Transport transport = new Transport(config, busy)) {
+            EraHandoff crossing = new EraHandoff(transport, Map.of()).begin();
+            crossing.add(PEER, Bytes.utf8("waited"));
+            crossing.onFrame(connection, Bytes.utf8("held"));
+            crossing.end(busy, (from, frame) -> seen.add(frame.toUtf8()));
+            assertThat(seen).containsExactly("paused", "waited", "resumed", "held", "paused");
+        }
+    }
+}

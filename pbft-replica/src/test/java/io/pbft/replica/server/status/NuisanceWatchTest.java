@@ -1,0 +1,53 @@
+package io.pbft.replica.server.status;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.pbft.protocol.NodeId;
+import java.net.InetAddress;
+import java.net.UnknownHostException;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Test;
+
+class NuisanceWatchTest {
+    private long seconds;
+    private final NuisanceWatch watch = new NuisanceWatch(() -> TimeUnit.SECONDS.toNanos(seconds));
+
+    private void allAtOnce(int host) throws UnknownHostException {
+        watch.greedy(NodeId.client(1));
+        watch.deaf(NodeId.client(2));
+        watch.stranger(InetAddress.getByAddress(new byte[] {10, 0, (byte) (host >> 8), (byte) host}));
+    }
+
+    @Test
+    void whoGoesOnIsNamedUntilAMinuteAfterItsEnd() throws Exception {
+        for (int i = 0; i < NuisanceWatch.TIMES; i++) {
+            assertThat(watch.lately()).isEqualTo(AbuseReport.NONE);
+            seconds++;
+            allAtOnce(Math.min(i, 1));
+        }
+        assertThat(watch.lately()).isEqualTo(new AbuseReport(List.of(1), List.of(2), List.of("10.0.0.1", "10.0.0.0")));
+        seconds += 61;
+        assertThat(watch.lately()).isEqualTo(AbuseReport.NONE);
+    }
+
+    @Test
+    void burstsNowAndThenNameNobody() throws Exception {
+        for (int i = 0; i < 1_000; i++) {
+            seconds = i / 100 * 61L;
+            allAtOnce(1);
+            assertThat(watch.lately()).isEqualTo(AbuseReport.NONE);
+        }
+    }
+
+    @Test
+    void strangersWhoNeverComeTwiceAreNoticedAndFewAreKept() throws Exception {
+        for (int host = 0; host < 4 * NuisanceWatch.KEPT_MAX; host++) {
+            seconds = host / NuisanceWatch.KEPT_MAX;
+            allAtOnce(host);
+        }
+        assertThat(watch.lately().strangers())
+                .hasSize(AbuseReport.NAMED_MAX)
+                .allMatch(address -> address.startsWith("10.0.3."));
+    }
+}

@@ -1,0 +1,132 @@
+package io.pbft.replica.server.status;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.pbft.protocol.Quorum;
+import io.pbft.replica.server.DiskStatus;
+import io.pbft.replica.server.NewCluster;
+import io.pbft.replica.server.ReplicaStatus;
+import io.pbft.replica.server.net.ListenAddress;
+import java.net.InetSocketAddress;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.LongStream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class ReadinessTest {
+    private final Quorum quorum = new Quorum(4);
+
+    private static ReplicaStatus status(String state, int connected, long executed) {
+        List<Integer> others = List.of(1, 2, 3).subList(0, connected);
+        DiskStatus disk = new DiskStatus(0, 0, 0, List.of());
+        return new ReplicaStatus(
+                0, 1, "backup", state, 2, executed, 0, "00", 0, 0, 0, 0, others, 1, Map.of(), Map.of(), Map.of(), disk,
+                null, null);
+    }
+
+    private static List<ReplicaStatus> others(long... executed) {
+        return LongStream.of(executed).mapToObj(seq -> status("NORMAL", 3, seq)).toList();
+    }
+
+    @Test
+    void readyIsConnectedCaughtUpAndVoting() {
+        List<ReplicaStatus> others = others(10, 10, 9);
+        assertThat(Readiness.missing(quorum, status("NORMAL", 2, 10), others, true))
+                .isEmpty();
+        assertThat(Readiness.missing(quorum, status("NORMAL", 1, 10), others, true))
+                .contains("connected to 1 of the 2");
+        assertThat(Readiness.missing(quorum, status("NORMAL", 3, 9), others, true))
+                .contains("up to 9", "others up to 10");
+        assertThat(Readiness.missing(quorum, status("VIEW_CHANGE", 3, 10), others, true))
+                .contains("view 2");
+        assertThat(Readiness.missing(quorum, status("REJOINING", 3, 10), others, true))
+                .contains("does not vote");
+    }
+
+    @Test
+    void whoIsInAnEarlierViewThanTheOthersHasNoVoteThere() {
+        ReplicaStatus behind = new ReplicaStatus(
+                0,
+                1,
+                "backup",
+                "NORMAL",
+                1,
+                10,
+                0,
+                "00",
+                0,
+                0,
+                0,
+                0,
+                List.of(1, 2, 3),
+                1,
+                Map.of(),
+                Map.of(),
+                Map.of(),
+                new DiskStatus(0, 0, 0, List.of()),
+                null,
+                null);
+        assertThat(Readiness.missing(quorum, behind, others(10, 10, 10), true))
+                .isEqualTo("it is in view 1, and others in view 2");
+    }
+
+    /** On a busy machine the first connections may take longer than anybody is waited for. */
+    @Test
+    void whoWasAloneForLongStillWaitsToHearFromTheOthers(@TempDir Path folder) {
+        long[] seconds = {0};
+        ReplicaStatus[] own = {status("NORMAL", 0, 64)};
+        try (ClusterWatch watch = new ClusterWatch(
+                0,
+                NewCluster.at(List.of("a:1", "b:2", "c:3", "d:4")).in(folder),
+                (to, lane, frame) -> true,
+                () -> own[0],
+                folder,
+                () -> TimeUnit.SECONDS.toNanos(seconds[0]))) {
+            watch.tick();
+            seconds[0] = 60;
+            own[0] = status("NORMAL", 3, 64);
+            watch.tick();
+            seconds[0] = 63;
+            assertThat(watch.news().notReady()).contains("how far the others are");
+            seconds[0] = 66;
+            assertThat(watch.news().ready()).isTrue();
+        }
+    }
+
+    @Test
+    void oneThatBoastsKeepsNobodyBack() {
+        assertThat(Readiness.missing(quorum, status("NORMAL", 3, 10), others(99, 10, 10), true))
+                .isEmpty();
+    }
+
+    @Test
+    void buildsThatSayNothingAreWaitedForNotForEver() {
+        assertThat(Readiness.missing(quorum, status("NORMAL", 3, 10), List.of(), true))
+                .contains("how far the others are");
+        assertThat(Readiness.missing(quorum, status("NORMAL", 3, 10), List.of(), false))
+                .isEmpty();
+    }
+
+    @Test
+    void aHostsOwnNameMayMeanLoopback() {
+        assertThat(ListenAddress.of(0, "127.0.0.1", 7000)).isEqualTo(new InetSocketAddress("127.0.0.1", 7000));
+        assertThat(ListenAddress.of(0, "localhost", 7000).getAddress().isLoopbackAddress())
+                .isTrue();
+        assertThat(ListenAddress.of(0, "no-such-host.invalid", 7000).isUnresolved())
+                .isTrue();
+    }
+
+    @Test
+    void whoListensWhereNoOtherMachineReachesItIsTold() {
+        List<String> hosts = List.of("127.0.1.1:7000", "10.0.0.2:7000");
+        assertThat(ClusterWatch.hidden(new InetSocketAddress("127.0.1.1", 7000), hosts))
+                .hasValueSatisfying(why -> assertThat(why).contains("10.0.0.2:7000", "--listen 0.0.0.0"));
+        assertThat(ClusterWatch.hidden(new InetSocketAddress("0.0.0.0", 7000), hosts))
+                .isEmpty();
+        assertThat(ClusterWatch.hidden(new InetSocketAddress("127.0.0.1", 7000), List.of("127.0.0.1:7000")))
+                .isEmpty();
+    }
+}

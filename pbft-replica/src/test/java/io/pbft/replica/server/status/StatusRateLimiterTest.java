@@ -1,0 +1,122 @@
+package io.pbft.replica.server.status;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.pbft.replica.server.AskingClient;
+import io.pbft.replica.server.DiskStatus;
+import io.pbft.replica.server.NewCluster;
+import io.pbft.replica.server.ReplicaStatus;
+import java.nio.file.Path;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Deque;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Several processes that share a client's key ask at the same time. */
+class StatusRateLimiterTest {
+    private static ReplicaStatus status() {
+        DiskStatus disk = new DiskStatus(0, 0, 0, List.of());
+        return new ReplicaStatus(
+                0, 1, "backup", "NORMAL", 2, 64, 0, "00", 0, 0, 0, 0, List.of(), 1, Map.of(), Map.of(), Map.of(), disk,
+                null, null);
+    }
+
+    private long nanosPerAnswer;
+    private final Deque<Runnable> tasks = new ArrayDeque<>();
+    private final List<Long> pauses = new ArrayList<>();
+    private final List<String> answered = new ArrayList<>();
+    private final List<AskingClient> connections =
+            Stream.generate(AskingClient::new).limit(100).toList();
+    private final StatusRateLimiter<String> turns = new StatusRateLimiter<>(
+            (nanos, task) -> {
+                pauses.add(nanos);
+                tasks.add(task);
+            },
+            () -> answered.size() * nanosPerAnswer,
+            (from, question) -> answered.add(connections.indexOf(from) + " " + question));
+
+    @Test
+    void expensiveResponseLengthensThePause() {
+        nanosPerAnswer = StatusRateLimiter.PAUSE_NANOS;
+        turns.ask(connections.get(0), "a");
+        tasks.remove().run();
+        assertThat(pauses).containsExactly(0L, StatusRateLimiter.PAUSE_FACTOR * nanosPerAnswer);
+    }
+
+    @Test
+    void ofEachConnectionTheLastQuestionIsAnsweredAfterAPause() {
+        turns.ask(connections.get(0), "a");
+        tasks.remove().run();
+        turns.ask(connections.get(0), "b");
+        turns.ask(connections.get(1), "c");
+        turns.ask(connections.get(0), "d");
+        assertThat(tasks).as("the pause").hasSize(1);
+        while (!tasks.isEmpty()) {
+            tasks.remove().run();
+        }
+        assertThat(answered).containsExactly("0 a", "0 d", "1 c");
+        assertThat(pauses)
+                .containsExactly(
+                        0L,
+                        StatusRateLimiter.PAUSE_NANOS,
+                        StatusRateLimiter.PAUSE_NANOS,
+                        StatusRateLimiter.PAUSE_NANOS);
+    }
+
+    @Test
+    void aFloodOverEverNewConnectionsCostsNoMoreThanOneOverOne() {
+        for (int round = 0; round < 10; round++) {
+            for (AskingClient connection : connections) {
+                turns.ask(connection, "in round " + round);
+            }
+            assertThat(tasks).hasSize(1);
+            tasks.remove().run();
+            assertThat(answered).as("answers, one a turn").hasSize(round + 1);
+        }
+        while (!tasks.isEmpty()) {
+            tasks.remove().run();
+        }
+        assertThat(answered).as("what still waited").hasSize(10 + StatusRateLimiter.WAITING_MAX - 1);
+    }
+
+    @Test
+    void anAnswerThatFailsHoldsUpNoOther() {
+        StatusRateLimiter<Runnable> failing =
+                new StatusRateLimiter<>((nanos, task) -> tasks.add(task), (from, question) -> question.run());
+        failing.ask(connections.get(0), () -> {
+            throw new IllegalStateException("no answer");
+        });
+        failing.ask(connections.get(1), () -> answered.add("the other"));
+        assertThatThrownBy(tasks.remove()::run).hasMessage("no answer");
+        tasks.remove().run();
+        assertThat(answered).containsExactly("the other");
+    }
+
+    @Test
+    void eachIsToldTheStatus(@TempDir Path folder) throws Exception {
+        List<AskingClient> processes =
+                Stream.generate(AskingClient::new).limit(4).toList();
+        try (ClusterWatch watch = new ClusterWatch(
+                0,
+                NewCluster.at(List.of("a:1", "b:2", "c:3", "d:4")).in(folder),
+                (to, lane, frame) -> true,
+                StatusRateLimiterTest::status,
+                folder,
+                () -> 0)) {
+            for (int i = 0; i < processes.size(); i++) {
+                assertThat(watch.take(processes.get(i), Inquiry.question(i))).isTrue();
+            }
+            for (int i = 0; i < processes.size(); i++) {
+                Inquiry.Answer answer =
+                        Inquiry.readAnswer(processes.get(i).answer()).orElseThrow();
+                assertThat(answer.nonce()).as("the question of process %s", i).isEqualTo(i);
+                assertThat(answer.news().status()).isEqualTo(status());
+            }
+        }
+    }
+}

@@ -1,0 +1,451 @@
+package io.pbft.replica.transfer;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.pbft.checkpoint.store.MemoryStateStore;
+import io.pbft.checkpoint.tree.StateInstall;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.protocol.message.CheckpointCertificate;
+import io.pbft.protocol.message.StateFetch;
+import io.pbft.protocol.message.StateNodes;
+import io.pbft.replica.core.CoreEvent;
+import io.pbft.replica.core.Input;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Deque;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.function.UnaryOperator;
+import org.junit.jupiter.api.Test;
+
+class StateSyncTest extends StateSyncBench {
+    /** Nodes that were sent to replica 3 from now on. */
+    private int[] countNodes() {
+        int[] nodes = {0};
+        for (int id = 0; id < 3; id++) {
+            lies.set(id, message -> {
+                nodes[0] += ((StateNodes) message).nodes().size();
+                return message;
+            });
+        }
+        return nodes;
+    }
+
+    @Test
+    void theStateComesFromAllSourcesWithSeveralRequestsUnderWayToEach() {
+        Set<Integer> sources = new TreeSet<>();
+        int[] waiting = {0, 0, 0};
+        int[] most = {0, 0, 0};
+        fetch(SEQ);
+        while (!letters.isEmpty()) {
+            List<Letter> requests = new ArrayList<>();
+            while (!letters.isEmpty() && letters.peek().message() instanceof StateFetch) {
+                Letter letter = letters.remove();
+                requests.add(letter);
+                sources.add(letter.to());
+                most[letter.to()] = Math.max(most[letter.to()], ++waiting[letter.to()]);
+            }
+            requests.forEach(this::deliver);
+            while (!letters.isEmpty() && letters.peek().message() instanceof StateNodes) {
+                waiting[letters.peek().from()]--;
+                deliver(letters.remove());
+            }
+        }
+        run(100);
+        isInstalled(SEQ);
+        assertThat(sources).containsExactly(0, 1, 2);
+        for (int requests : most) {
+            assertThat(requests).isBetween(2, StateSync.REQUESTS_PER_SOURCE_MAX);
+        }
+    }
+
+    @Test
+    void aLiarIsNamedNotAskedAgainAndDoesNoHarm() {
+        int[] told = {0};
+        lies.set(1, message -> {
+            StateNodes nodes = (StateNodes) message;
+            told[0]++;
+            List<StateNodes.Node> forged = nodes.nodes().stream()
+                    .map(node -> new StateNodes.Node(node.path(), node.content().concat(Bytes.utf8("x"))))
+                    .toList();
+            return new StateNodes(nodes.seq(), true, forged);
+        });
+        fetch(SEQ);
+        run(1_000);
+        isInstalled(SEQ);
+        assertThat(told[0]).isLessThanOrEqualTo(StateSync.REQUESTS_PER_SOURCE_MAX);
+        assertThat(notes).hasSize(1);
+        assertThat(notes.get(0)).startsWith(CoreEvent.STATE_SOURCE_BANNED + " replica 1 ");
+        // The next target does not make it honest.
+        told[0] = 0;
+        installed.clear();
+        change(0, 300, "changed");
+        checkpoint(2 * SEQ, Map.of());
+        fetch(2 * SEQ);
+        run(1_000);
+        isInstalled(2 * SEQ);
+        assertThat(told[0]).isZero();
+    }
+
+    @Test
+    void rightNodesOfAnotherStateAreABadSource() {
+        for (int i = 0; i < ENTRIES; i++) {
+            stores.get(1).state().put(Bytes.utf8("key-" + i), Bytes.utf8("forged"));
+        }
+        Digest certified = root;
+        stores.get(1).checkpoint(2 * SEQ, Map.of(), digest -> {});
+        lies.set(1, message -> new StateNodes(SEQ, true, ((StateNodes) message).nodes()));
+        fetch(SEQ);
+        while (installed.isEmpty() && !letters.isEmpty()) {
+            Letter letter = letters.remove();
+            deliver(
+                    letter.to() == 1 && letter.message() instanceof StateFetch asked
+                            ? new Letter(3, 1, new StateFetch(2 * SEQ, asked.paths()))
+                            : letter);
+        }
+        run(1_000);
+        root = certified;
+        assertThat(stores.get(3).root()).isEqualTo(certified);
+        assertThat(notes).anyMatch(note -> note.startsWith(CoreEvent.STATE_SOURCE_BANNED + " replica 1 "));
+    }
+
+    @Test
+    void whoIsSilentIsNamedAndAskedLessAndLess() {
+        int[] asked = {0};
+        lies.set(0, message -> new StateFetch(0, List.of()));
+        lies.set(1, message -> new StateNodes(SEQ, false, List.of()));
+        lies.set(2, message -> new StateNodes(SEQ, false, List.of()));
+        lies.set(3, message -> {
+            asked[0]++;
+            return message;
+        });
+        fetch(SEQ);
+        for (int i = 0; i < 2_000; i++) {
+            tick();
+        }
+        assertThat(notes)
+                .hasSizeBetween(3, 8)
+                .allMatch(note -> note.startsWith(CoreEvent.STATE_SOURCE_SLOW + " replica 0 "));
+        lies.set(1, UnaryOperator.identity());
+        run(10_000);
+        isInstalled(SEQ);
+    }
+
+    @Test
+    void whoAnswersWithWhatNobodyAskedForDoesNotStopIt() {
+        lies.set(0, message -> {
+            StateNodes nodes = (StateNodes) message;
+            return new StateNodes(nodes.seq(), true, List.of(new StateNodes.Node(Bytes.utf8("?"), Bytes.EMPTY)));
+        });
+        fetch(SEQ);
+        run(1_000);
+        isInstalled(SEQ);
+        assertThat(notes).allMatch(note -> note.startsWith(CoreEvent.STATE_SOURCE_SLOW + " replica 0 "));
+    }
+
+    @Test
+    void aSourceFarSlowerThanTheOthersLosesItsRequests() {
+        List<Letter> held = new ArrayList<>();
+        fetch(SEQ);
+        for (int i = 0; i < 200 && installed.isEmpty(); i++) {
+            syncs.forEach(StateSync::tick);
+            servers.forEach(StateServer::tick);
+            while (!letters.isEmpty()) {
+                Letter letter = letters.remove();
+                if (letter.from() == 2) {
+                    held.add(letter);
+                } else {
+                    deliver(letter);
+                }
+            }
+        }
+        isInstalled(SEQ);
+        assertThat(notes).isNotEmpty().allMatch(note -> note.startsWith(CoreEvent.STATE_SOURCE_SLOW + " replica 2 "));
+        assertThat(held).isNotEmpty();
+    }
+
+    /** Runs until replica 3 has the state; what goes to or from {@code far} takes {@code ticks} for each way. */
+    private int runWithDelay(Set<Integer> far, int ticks, int limit) {
+        List<List<Letter>> due = new ArrayList<>();
+        for (int now = 0; now < limit; now++) {
+            while (due.size() <= now + ticks) {
+                due.add(new ArrayList<>());
+            }
+            letters.addAll(due.get(now));
+            while (!letters.isEmpty()) {
+                Letter letter = letters.remove();
+                boolean delayed = far.contains(letter.from()) || far.contains(letter.to());
+                if (delayed && !due.get(now).remove(letter)) {
+                    due.get(now + ticks).add(letter);
+                } else {
+                    deliver(letter);
+                }
+            }
+            if (!installed.isEmpty()) {
+                return now;
+            }
+            syncs.forEach(StateSync::tick);
+            servers.forEach(StateServer::tick);
+        }
+        return limit;
+    }
+
+    /** Round trips of 800 ms, as in seed 5255 of the simulator: longer than the patience before anything was measured. */
+    @Test
+    void whereAllAreFarAwayNobodyIsLateForLong() {
+        fetch(SEQ);
+        runWithDelay(Set.of(0, 1, 2), 40, 2_000);
+        isInstalled(SEQ);
+        // The first of each; then it is known how far away they are.
+        assertThat(notes).hasSizeBetween(1, 3).doesNotHaveDuplicates();
+    }
+
+    /** Each answer comes long after its source was given up, and may have been asked again. */
+    @Test
+    void evenAnswersThatTakeManySecondsAreUsed() {
+        fetch(SEQ);
+        runWithDelay(Set.of(0, 1, 2), 250, 20_000);
+        isInstalled(SEQ);
+    }
+
+    @Test
+    void theOnlyOneThatIsThereMayBeFarAway() {
+        lies.set(0, message -> new StateFetch(0, List.of()));
+        lies.set(1, message -> new StateFetch(0, List.of()));
+        fetch(SEQ);
+        runWithDelay(Set.of(2), 40, 5_000);
+        isInstalled(SEQ);
+    }
+
+    /** The near ones answer until it is known how near they are: the far one is late each time, and what it sends is used. */
+    @Test
+    void whoIsLateEachTimeIsUsedAndNotNamedEachTime() {
+        int[] answers = {0};
+        for (int near = 0; near < 2; near++) {
+            lies.set(near, message -> answers[0]++ < 4 ? message : new StateFetch(0, List.of()));
+        }
+        fetch(SEQ);
+        runWithDelay(Set.of(2), 40, 20_000);
+        isInstalled(SEQ);
+        assertThat(notes).filteredOn(note -> note.contains("replica 2 ")).hasSizeBetween(1, 2);
+    }
+
+    @Test
+    void onlyDifferencesTravel() {
+        fetch(SEQ);
+        run(1_000);
+        installed.clear();
+        change(7, 8, "changed");
+        checkpoint(2 * SEQ, Map.of());
+        int[] nodes = countNodes();
+        fetch(2 * SEQ);
+        run(1_000);
+        isInstalled(2 * SEQ);
+        assertThat(nodes[0]).isLessThan(20);
+    }
+
+    /** The target moves at each second tick, so that no transfer of the whole state ever ends in time (rule: moving target). */
+    @Test
+    void aMovingTargetIsReached() {
+        int[] nodes = countNodes();
+        long seq = SEQ;
+        fetch(seq);
+        for (int round = 0; round < 500 && stores.get(3).seq() < seq; round++) {
+            for (int i = 0; i < 6 && !letters.isEmpty(); i++) {
+                deliver(letters.remove());
+            }
+            if (round % 2 == 1 && stores.get(3).seq() < seq) {
+                change(round % 100 * 10, round % 100 * 10 + 3, "round " + round);
+                seq += SEQ;
+                checkpoint(seq, Map.of());
+                servers.forEach(server -> server.release(new CheckpointCertificate(disk.seq(), root, List.of())));
+                fetch(seq);
+            }
+            syncs.forEach(StateSync::tick);
+            servers.forEach(StateServer::tick);
+        }
+        installed.subList(0, installed.size() - 1).clear();
+        isInstalled(seq);
+        // Some twenty targets, each of which would have had some seven hundred nodes of its own.
+        assertThat(nodes[0]).isLessThan(ENTRIES);
+    }
+
+    /** What changes with each checkpoint of the others is fetched once, when the rest is here, and not each time. */
+    @Test
+    void aTargetThatSourcesKeepIsKeptTo() {
+        fetch(SEQ);
+        deliver(40);
+        othersGoOnTo(2 * SEQ);
+        assertThat(syncs.get(3).report().orElseThrow().seq()).isEqualTo(SEQ);
+        assertThat(syncs.get(3).isOvertaken()).isTrue();
+        run(100);
+        assertThat(installed).extracting(Input.StateInstalled::seq).containsExactly(SEQ, 2 * SEQ);
+        installed.remove(0);
+        isInstalled(2 * SEQ);
+        assertThat(syncs.get(3).isOvertaken()).isFalse();
+    }
+
+    /** A level of the tree takes a round trip, and there are more of them than fit between two targets. */
+    @Test
+    void whereSourcesAreFarAwayWhatHasChangedComesToo() {
+        int betweenTargets = 60;
+        Deque<List<Letter>> underWay = new ArrayDeque<>(Collections.nCopies(12, List.of()));
+        long seq = SEQ;
+        for (int i = 0; i < 20 * betweenTargets; i++) {
+            if (i % betweenTargets == 0) {
+                seq += SEQ;
+                change(0, ENTRIES, "at " + seq);
+                checkpoint(seq, Map.of());
+                fetch(seq);
+            }
+            tickFarAway(underWay);
+        }
+        assertThat(installed).hasSizeGreaterThan(5);
+    }
+
+    @Test
+    void aTargetThatNobodyHasAnyMoreIsGivenUp() {
+        fetch(SEQ);
+        deliver(10);
+        othersGoOnTo(2 * SEQ);
+        for (int id = 0; id < 3; id++) {
+            lies.set(id, message -> {
+                StateNodes nodes = (StateNodes) message;
+                return nodes.seq() == SEQ ? new StateNodes(SEQ, false, List.of()) : nodes;
+            });
+        }
+        run(1_000);
+        isInstalled(2 * SEQ);
+    }
+
+    @Test
+    void whatArrivedBeforeACrashIsNotFetchedAgain() {
+        int[] nodes = countNodes();
+        fetch(SEQ);
+        deliver(40);
+        int before = nodes[0];
+        letters.clear();
+        start(3, new MemoryStateStore(disk, this::write));
+        fetch(SEQ);
+        run(1_000);
+        isInstalled(SEQ);
+        assertThat(before).isPositive();
+        assertThat(syncs.get(3).report()).isEmpty();
+        int[] again = countNodes();
+        start(3, new MemoryStateStore(new MemoryStateStore.Disk()));
+        installed.clear();
+        fetch(SEQ);
+        run(1_000);
+        // What had been sent but not taken is lost: less than what was under way.
+        assertThat(nodes[0]).isLessThan(again[0] + before);
+    }
+
+    @Test
+    void aCrashDuringTheInstallLeavesTheOldStateAndAllThatArrived() {
+        slowDisk = true;
+        fetch(SEQ);
+        deliverAll();
+        tick();
+        assertThat(writes).hasSize(1);
+        assertThat(syncs.get(3).report().orElseThrow().phase()).isEqualTo("INSTALLING");
+        assertThat(stores.get(3).seq()).isZero();
+        assertThat(stores.get(3).state().scan(Bytes.EMPTY, Bytes.EMPTY, 1)).isEmpty();
+        writes.clear();
+        slowDisk = false;
+        start(3, new MemoryStateStore(disk, this::write));
+        int[] nodes = countNodes();
+        fetch(SEQ);
+        run(100);
+        isInstalled(SEQ);
+        assertThat(nodes[0]).isZero();
+    }
+
+    @Test
+    void aTargetThatComesDuringTheInstallIsTheNextOne() {
+        slowDisk = true;
+        fetch(SEQ);
+        deliverAll();
+        tick();
+        assertThat(writes).hasSize(1);
+        othersGoOnTo(2 * SEQ);
+        othersGoOnTo(3 * SEQ);
+        tick();
+        assertThat(stores.get(3).seq()).isZero();
+        int[] nodes = countNodes();
+        writes.remove().run();
+        assertThat(stores.get(3).seq()).isEqualTo(SEQ);
+        installed.clear();
+        slowDisk = false;
+        run(100);
+        isInstalled(3 * SEQ);
+        assertThat(nodes[0]).isPositive().isLessThan(30);
+    }
+
+    @Test
+    void theReportSaysHowFarItIsAndFromWhom() {
+        fetch(SEQ);
+        TransferReport first = syncs.get(3).report().orElseThrow();
+        assertThat(first.bytesReceived()).isZero();
+        assertThat(first.entries()).isZero();
+        deliver(30);
+        TransferReport report = syncs.get(3).report().orElseThrow();
+        assertThat(report.seq()).isEqualTo(SEQ);
+        assertThat(report.phase()).isEqualTo("FETCHING");
+        assertThat(report.entries()).isEqualTo(ENTRIES + 1);
+        assertThat(report.entriesMissing()).isBetween(1L, (long) ENTRIES);
+        assertThat(report.bytesReceived()).isPositive().isLessThan(report.bytesExpected());
+        assertThat(report.sources()).extracting(TransferReport.Source::replica).containsExactly(0, 1, 2);
+        assertThat(report.sources()).extracting(TransferReport.Source::state).containsOnly("ASKED");
+        assertThat(report.sources().stream()
+                        .mapToLong(TransferReport.Source::bytesReceived)
+                        .sum())
+                .isEqualTo(report.bytesReceived());
+        deliverAll();
+        run(100);
+        isInstalled(SEQ);
+    }
+
+    /** It had told of another state at that number; since then it went back, and comes to the one that is certified. */
+    @Test
+    void whoWentBackServesWhatIsCertifiedAndIsNoLiar() {
+        Digest before = root;
+        stores.get(0).state().put(Bytes.utf8("extra"), Bytes.utf8("of another version"));
+        stores.get(0).checkpoint(2 * SEQ, Map.of(), digest -> {});
+        StateInstall back = stores.get(0).install(SEQ, before);
+        assertThat(back.complete()).isTrue();
+        back.commit(done -> {});
+        change(0, 100, "later");
+        checkpoint(2 * SEQ, Map.of());
+        Bytes told = stores.get(0).node(2 * SEQ, Bytes.EMPTY).orElseThrow().content();
+        assertThat(Digest.of(told)).as("what others were told of").isNotEqualTo(root);
+        for (int id = 0; id < 3; id++) {
+            servers.get(id).release(new CheckpointCertificate(2 * SEQ, root, List.of()));
+        }
+        fetch(2 * SEQ);
+        run(200);
+        isInstalled(2 * SEQ);
+        assertThat(notes).isEmpty();
+    }
+
+    /** A replica that is to join asks for the newest state as soon as one is here. */
+    @Test
+    void whatIsAskedForOnceAStateIsHereIsNotReplacedByAnEarlierTarget() {
+        fetch(SEQ);
+        deliver(40);
+        othersGoOnTo(2 * SEQ);
+        change(8, 9, "changed");
+        checkpoint(3 * SEQ, Map.of());
+        whenInstalled = () -> {
+            whenInstalled = () -> {};
+            fetch(3 * SEQ);
+        };
+        for (int i = 0; i < 100; i++) {
+            tick();
+        }
+        assertThat(installed).extracting(Input.StateInstalled::seq).containsExactly(SEQ, 3 * SEQ);
+    }
+}

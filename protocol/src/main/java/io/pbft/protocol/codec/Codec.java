@@ -1,0 +1,636 @@
+package io.pbft.protocol.codec;
+
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.crypto.PublicKey;
+import io.pbft.protocol.Limits;
+import io.pbft.protocol.Link;
+import io.pbft.protocol.MessageType;
+import io.pbft.protocol.Outcome;
+import io.pbft.protocol.Quorum;
+import io.pbft.protocol.ReplyLeaf;
+import io.pbft.protocol.ReplyRoot;
+import io.pbft.protocol.Statement;
+import io.pbft.protocol.membership.Learners;
+import io.pbft.protocol.membership.Plan;
+import io.pbft.protocol.membership.Registration;
+import io.pbft.protocol.message.Batch;
+import io.pbft.protocol.message.BatchBody;
+import io.pbft.protocol.message.BatchFetch;
+import io.pbft.protocol.message.CheckpointCertificate;
+import io.pbft.protocol.message.Decision;
+import io.pbft.protocol.message.Held;
+import io.pbft.protocol.message.Message;
+import io.pbft.protocol.message.Notice;
+import io.pbft.protocol.message.Outline;
+import io.pbft.protocol.message.PreparedCertificate;
+import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.StableProof;
+import io.pbft.protocol.message.StateFetch;
+import io.pbft.protocol.message.StateNodes;
+import io.pbft.protocol.message.StateNodes.Node;
+import io.pbft.protocol.message.Status;
+import io.pbft.protocol.message.client.Events;
+import io.pbft.protocol.message.client.Follow;
+import io.pbft.protocol.message.client.ReadReply;
+import io.pbft.protocol.message.client.ReadRequest;
+import io.pbft.protocol.message.client.Refusal;
+import io.pbft.protocol.message.client.Reply;
+import io.pbft.protocol.message.client.Reply.Item;
+import io.pbft.protocol.message.client.ReplyFetch;
+import io.pbft.protocol.message.client.Request;
+import io.pbft.protocol.message.client.Spread;
+import io.pbft.protocol.wire.MalformedMessage;
+import io.pbft.protocol.wire.MalformedMessage.Reason;
+import io.pbft.protocol.wire.WireReader;
+import io.pbft.protocol.wire.WireWriter;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The canonical encoding of everything that travels, is signed, or is kept (docs/reference/wire-format.md has it byte by byte).
+ *
+ * <p>Canonical: one value has one encoding, and one encoding is of one value. Integers have fixed widths, lists that
+ * stand for sets are ordered, flags are 0 or 1, nothing is optional without a flag and nothing may follow the end. So
+ * {@code decode(encode(m))} equals m, and {@code encode(decode(b))} is b for every b that {@code decode} accepts: a
+ * digest or a signature over an encoding is one over the value, and nobody can make a second frame that means the same.
+ *
+ * <p>Decoding checks form alone: ranges, limits, order. What a message claims is for the {@link io.pbft.protocol.Verifier}. Thread-safe.
+ */
+public final class Codec {
+    /** client, epoch, number, seq, time, operation, outcome, result. */
+    private static final int LEAF_BYTES = Integer.BYTES + 4 * Long.BYTES + 2 * Digest.SIZE + 1;
+
+    /** A leaf, no result, the index and no path. */
+    private static final int ITEM_BYTES_MIN = LEAF_BYTES + 1 + Integer.BYTES + Integer.BYTES;
+
+    /** Before the batch in a proposal's frame. */
+    private static final int PROPOSAL_HEAD_BYTES = 1 + StatementCodec.SIGNED_VOTE_BYTES;
+
+    /** Added to the number of requests in a batch that names their keys. */
+    private static final int KEYS_NAMED = 1 << 30;
+
+    /** Added to the first flag of a READ-REQUEST or FOLLOW that names an era. */
+    static final int ERA_NAMED = 2;
+
+    private static final MessageType[] TYPE_BY_CODE = new MessageType[256];
+    private static final Outcome[] OUTCOME_BY_CODE = new Outcome[256];
+    private static final Refusal.Reason[] REFUSAL_BY_CODE = new Refusal.Reason[256];
+
+    static {
+        for (MessageType type : MessageType.values()) {
+            TYPE_BY_CODE[type.code() & 0xff] = type;
+        }
+        for (Outcome outcome : Outcome.values()) {
+            OUTCOME_BY_CODE[outcome.code() & 0xff] = outcome;
+        }
+        for (Refusal.Reason reason : Refusal.Reason.values()) {
+            REFUSAL_BY_CODE[reason.code() & 0xff] = reason;
+        }
+    }
+
+    private Codec() {}
+
+    /**
+     * The frame of a message: its type's code, then its fields.
+     *
+     * @throws IllegalArgumentException when it does not fit in a frame, or a number does not fit in its field
+     */
+    public static byte[] encode(Message message) {
+        return encoded(message).toByteArray();
+    }
+
+    /**
+     * Gives {@code sink} what {@link #encode(Message)} makes, in one piece or several, in memory that is used again: it
+     * must have taken the bytes of each when it returns, and not encode anything itself.
+     *
+     * @throws IllegalArgumentException as above
+     */
+    public static void encode(Message message, Consumer<ByteBuffer> sink) {
+        if (message instanceof Decision decision) {
+            Bytes batch = encodingAtHand(decision.batch());
+            if (batch != null && batch.size() <= Limits.BATCH_BYTES_MAX) {
+                WireWriter head = WireWriter.scratch();
+                head.raw(MessageType.DECISION.code());
+                StatementCodec.putCommitCertificate(head, decision.certificate());
+                sink.accept(head.written());
+                sink.accept(batch.asReadOnlyBuffer());
+                return;
+            }
+        }
+        sink.accept(encoded(message).written());
+    }
+
+    /** Where it stands in the frame of its proposal; null where that is not in memory. */
+    private static @Nullable Bytes encodingAtHand(Batch batch) {
+        Bytes frame = batch.frame();
+        return frame == null ? null : frame.view(PROPOSAL_HEAD_BYTES, frame.size());
+    }
+
+    private static WireWriter encoded(Message message) {
+        WireWriter out = WireWriter.scratch();
+        out.raw(message.type().code());
+        put(out, message);
+        if (out.size() > Limits.FRAME_BYTES_MAX) {
+            throw new IllegalArgumentException(
+                    message.type() + " of " + out.size() + " bytes: a frame has at most " + Limits.FRAME_BYTES_MAX);
+        }
+        return out;
+    }
+
+    /**
+     * What {@link #encode(Message)} makes, for several who need it. Proposals carry what clients write: one that came in a frame
+     * has that frame, and one's own is encoded once as long as somebody still uses the encoding.
+     */
+    public static Bytes frame(Message message) {
+        if (!(message instanceof Proposal proposal)) {
+            return Bytes.wrap(encode(message));
+        }
+        WireWriter head = WireWriter.scratch();
+        head.raw(MessageType.PROPOSAL.code());
+        StatementCodec.putSigned(head, proposal.prePrepare());
+        Bytes known = proposal.batch().frame();
+        // The same batch may have been proposed in another view, too.
+        if (known != null && known.startsWith(head.toBytes())) {
+            return known;
+        }
+        Bytes made = Bytes.wrap(encode(message));
+        proposal.batch().madeFrame(made);
+        return made;
+    }
+
+    /** @throws MalformedMessage when {@code frame} is not the encoding of a message */
+    public static Message decode(byte[] frame) {
+        return decode(frame, 0, frame.length);
+    }
+
+    /**
+     * Decodes the bytes of {@code frame} from {@code from} to before {@code to}.
+     *
+     * @throws MalformedMessage when they are not the encoding of a message
+     */
+    public static Message decode(byte[] frame, int from, int to) {
+        return decode(new WireReader(frame, from, to));
+    }
+
+    /**
+     * The requests of the message share the memory of {@code frame}: whoever keeps one of many alone keeps its
+     * {@link Request#compact}.
+     *
+     * @throws MalformedMessage when {@code frame} is not the encoding of a message
+     */
+    public static Message decode(Bytes frame) {
+        return decode(new WireReader(frame));
+    }
+
+    private static Message decode(WireReader in) {
+        if (in.remaining() > Limits.FRAME_BYTES_MAX) {
+            throw new MalformedMessage(
+                    Reason.TOO_LONG, "a frame has at most " + Limits.FRAME_BYTES_MAX + " bytes, not " + in.remaining());
+        }
+        byte code = in.raw("type");
+        MessageType type = TYPE_BY_CODE[code & 0xff];
+        if (type == null) {
+            throw in.malformed(Reason.UNKNOWN_TYPE, "type", "the code of a message type", code & 0xff);
+        }
+        Message message = get(in, type);
+        in.end();
+        if (message instanceof Proposal proposal) {
+            in.whole().ifPresent(proposal.batch()::cameIn);
+        }
+        return message;
+    }
+
+    // What the journal keeps besides messages
+
+    public static byte[] encode(Batch batch) {
+        WireWriter out = WireWriter.scratch();
+        putBatch(out, batch);
+        return out.toByteArray();
+    }
+
+    public static byte[] encode(PreparedCertificate certificate) {
+        WireWriter out = WireWriter.scratch();
+        StatementCodec.putPrepared(out, certificate);
+        return out.toByteArray();
+    }
+
+    public static PreparedCertificate decodePreparedCertificate(Bytes encoding) {
+        WireReader in = new WireReader(encoding);
+        PreparedCertificate certificate = StatementCodec.prepared(in);
+        in.end();
+        return certificate;
+    }
+
+    public static byte[] encode(CheckpointCertificate certificate) {
+        WireWriter out = WireWriter.scratch();
+        StatementCodec.putCheckpointCertificate(out, certificate);
+        return out.toByteArray();
+    }
+
+    public static CheckpointCertificate decodeCheckpointCertificate(Bytes encoding) {
+        WireReader in = new WireReader(encoding);
+        CheckpointCertificate certificate = StatementCodec.checkpointCertificate(in);
+        in.end();
+        return certificate;
+    }
+
+    // Digests and sizes
+
+    /** The digest that a PRE-PREPARE names: see {@link Batch#digest}. */
+    public static Digest digest(Batch batch) {
+        return batch.digest();
+    }
+
+    /** The SHA-256 of a statement's encoding, without type and signature: what goes into its {@link SigningPayload}. */
+    public static Digest digest(Statement statement) {
+        return statement instanceof Request request ? request.digest() : computeDigest(statement);
+    }
+
+    /** What {@link Batch#digest} remembers. */
+    public static Digest computeDigest(Batch batch) {
+        Bytes encoding = encodingAtHand(batch);
+        if (encoding != null) {
+            return Digest.of(encoding);
+        }
+        WireWriter out = WireWriter.scratch();
+        putBatch(out, batch);
+        return out.digest();
+    }
+
+    public static Digest computeDigest(Statement statement) {
+        WireWriter out = WireWriter.scratch();
+        if (statement instanceof Request request) {
+            StatementCodec.putRequestHead(out, request);
+            return Digest.ofBoth(out.toBytes(), request.packed().encoding());
+        }
+        StatementCodec.put(out, statement);
+        return out.digest();
+    }
+
+    /** The encoding of a leaf, whose {@code MerkleTree.leafHash} goes into the tree that a {@link ReplyRoot} signs. */
+    public static byte[] leafBytes(ReplyLeaf leaf) {
+        WireWriter out = WireWriter.scratch();
+        putLeaf(out, leaf);
+        return out.toByteArray();
+    }
+
+    /** How many bytes a signed request takes in a batch. */
+    public static int size(Signed<Request> request) {
+        Operations operations = request.statement().packed();
+        return StatementCodec.SIGNED_REQUEST_BYTES_MIN + operations.size() * Integer.BYTES + operations.bytes();
+    }
+
+    /** How many bytes the largest NEW-VIEW can have in a cluster of this size with this window. */
+    public static long newViewBytesMax(Quorum quorum, int window) {
+        return StatementCodec.newViewBytesMax(quorum, window);
+    }
+
+    // The messages
+
+    private static void put(WireWriter out, Message message) {
+        switch (message.type()) {
+            case REQUEST, PRE_PREPARE, PREPARE, COMMIT, CHECKPOINT, VIEW_CHANGE, NEW_VIEW, REPLY_ROOT ->
+                StatementCodec.putSigned(out, (Signed<?>) message);
+            case PROPOSAL -> {
+                Proposal proposal = (Proposal) message;
+                StatementCodec.putSigned(out, proposal.prePrepare());
+                putBatch(out, proposal.batch());
+            }
+            case REPLY -> putReply(out, (Reply) message);
+            case REPLY_FETCH -> {
+                ReplyFetch fetch = (ReplyFetch) message;
+                out.i64(fetch.epoch());
+                out.i64(fetch.number());
+            }
+            case REFUSAL -> {
+                Refusal refusal = (Refusal) message;
+                out.i64(refusal.epoch());
+                out.i64(refusal.number());
+                out.raw(refusal.reason().code());
+            }
+            case READ_REQUEST -> {
+                ReadRequest request = (ReadRequest) message;
+                out.i64(request.nonce());
+                out.u8((request.upToDate() ? 1 : 0) + (request.era() > 0 ? ERA_NAMED : 0));
+                out.bool(request.full());
+                if (request.era() > 0) {
+                    out.i64(request.era());
+                }
+                out.bytes(request.operation());
+            }
+            case READ_REPLY -> putReadReply(out, (ReadReply) message);
+            case STATUS -> putStatus(out, (Status) message);
+            case DECISION -> {
+                Decision decision = (Decision) message;
+                StatementCodec.putCommitCertificate(out, decision.certificate());
+                putBatch(out, decision.batch());
+            }
+            case STABLE_PROOF -> StatementCodec.putCheckpointCertificate(out, ((StableProof) message).certificate());
+            case BATCH_FETCH -> putDigests(out, ((BatchFetch) message).digests());
+            case BATCH_BODY -> putBatch(out, ((BatchBody) message).batch());
+            case STATE_FETCH -> putStateFetch(out, (StateFetch) message);
+            case STATE_NODES -> putStateNodes(out, (StateNodes) message);
+            case LINK -> {
+                Link link = (Link) message;
+                link.plan().put(out);
+                StatementCodec.putCheckpointCertificate(out, link.border());
+            }
+            case SPREAD -> StatementCodec.putSigned(out, ((Spread) message).request());
+            case HELD -> out.digest(((Held) message).request());
+            case OUTLINE -> putOutline(out, (Outline) message);
+            case NOTICE -> ((Notice) message).put(out);
+            case FOLLOW -> EventsCodec.put(out, (Follow) message);
+            case EVENTS -> EventsCodec.put(out, (Events) message);
+        }
+    }
+
+    private static Message get(WireReader in, MessageType type) {
+        return switch (type) {
+            case REQUEST -> StatementCodec.signedRequest(in);
+            case PRE_PREPARE -> StatementCodec.signedPrePrepare(in);
+            case PREPARE -> StatementCodec.signedPrepare(in);
+            case COMMIT -> StatementCodec.signedCommit(in);
+            case CHECKPOINT -> StatementCodec.signedCheckpoint(in);
+            case VIEW_CHANGE -> StatementCodec.signedViewChange(in);
+            case NEW_VIEW -> StatementCodec.signedNewView(in);
+            case REPLY_ROOT -> StatementCodec.signedReplyRoot(in);
+            case PROPOSAL -> new Proposal(StatementCodec.signedPrePrepare(in), batch(in));
+            case REPLY -> reply(in);
+            case REPLY_FETCH -> new ReplyFetch(in.i64("epoch"), in.i64("number"));
+            case REFUSAL -> new Refusal(in.i64("epoch"), in.i64("number"), code(in, "reason", REFUSAL_BY_CODE));
+            case READ_REQUEST -> readRequest(in);
+            case READ_REPLY ->
+                new ReadReply(
+                        in.anyI64("nonce"),
+                        in.i64("seq"),
+                        in.i64("timeMillis"),
+                        code(in, "outcome", OUTCOME_BY_CODE),
+                        in.digest("digest"),
+                        result(in));
+            case STATUS ->
+                new Status(
+                        in.i64("view"),
+                        in.bool("changingView"),
+                        in.i64("lastExecuted"),
+                        in.i64("stable"),
+                        in.bool("answer"),
+                        in.i64("awaited"));
+            case DECISION -> new Decision(StatementCodec.commitCertificate(in), batch(in));
+            case STABLE_PROOF -> new StableProof(StatementCodec.checkpointCertificate(in));
+            case BATCH_FETCH -> new BatchFetch(digests(in, Limits.FETCH_BATCHES_MAX));
+            case BATCH_BODY -> new BatchBody(batch(in));
+            case STATE_FETCH -> stateFetch(in);
+            case STATE_NODES -> stateNodes(in);
+            case LINK -> new Link(Plan.Approved.read(in), StatementCodec.checkpointCertificate(in));
+            case SPREAD -> new Spread(StatementCodec.signedRequest(in));
+            case HELD -> new Held(in.digest("request"));
+            case OUTLINE ->
+                new Outline(StatementCodec.signedPrePrepare(in), batch(in), digests(in, Limits.BATCH_REQUESTS_MAX));
+            case NOTICE -> Notice.read(in);
+            case FOLLOW -> EventsCodec.follow(in);
+            case EVENTS -> EventsCodec.events(in);
+        };
+    }
+
+    private static ReadRequest readRequest(WireReader in) {
+        long nonce = in.anyI64("nonce");
+        int flags = in.u8("upToDate", 1 + ERA_NAMED);
+        boolean full = in.bool("full");
+        long era = era(in, flags);
+        return new ReadRequest(
+                nonce, flags % ERA_NAMED == 1, full, in.bytes("operation", Limits.OPERATION_BYTES_MAX), era);
+    }
+
+    /** The era that follows where {@code flags} says so; otherwise the first. */
+    static long era(WireReader in, int flags) {
+        long era = flags >= ERA_NAMED ? in.i64("era") : 0;
+        if (flags >= ERA_NAMED && era == 0) {
+            throw in.malformed(Reason.OUT_OF_RANGE, "era", "1 or more", era);
+        }
+        return era;
+    }
+
+    private static <E> E code(WireReader in, String field, E[] byCode) {
+        byte code = in.raw(field);
+        E value = byCode[code & 0xff];
+        if (value == null) {
+            throw in.malformed(Reason.UNKNOWN_CODE, field, "a known code", code & 0xff);
+        }
+        return value;
+    }
+
+    // Batches
+
+    private static void putBatch(WireWriter out, Batch batch) {
+        out.i64(batch.timeMillis());
+        List<Signed<Request>> requests = batch.requests();
+        boolean named = !batch.keys().isEmpty();
+        out.u32(requests.size() + (named ? KEYS_NAMED : 0));
+        for (int i = 0; i < requests.size(); i++) {
+            Signed<Request> request = requests.get(i);
+            StatementCodec.putRequest(out, request.statement());
+            out.signature(request.signature());
+            if (named) {
+                Registration.putKey(out, batch.keys().get(i));
+            }
+        }
+    }
+
+    private static Batch batch(WireReader in) {
+        int start = in.position();
+        long timeMillis = in.i64("timeMillis");
+        int head = in.count("requests", KEYS_NAMED + Limits.BATCH_REQUESTS_MAX, 0);
+        boolean named = head > KEYS_NAMED;
+        int count = named ? head - KEYS_NAMED : head;
+        if (count > Limits.BATCH_REQUESTS_MAX) {
+            throw in.malformed(Reason.TOO_MANY, "requests", "at most " + Limits.BATCH_REQUESTS_MAX, count);
+        }
+        if ((long) count * StatementCodec.SIGNED_REQUEST_BYTES_MIN > in.remaining()) {
+            throw in.malformed(Reason.TRUNCATED, "requests", "room for them", count);
+        }
+        List<Signed<Request>> requests = new ArrayList<>(count);
+        List<PublicKey> keys = new ArrayList<>(named ? count : 0);
+        int operations = 0;
+        for (int i = 0; i < count; i++) {
+            Signed<Request> request = StatementCodec.signedRequest(in);
+            if (named) {
+                keys.add(Registration.key(in));
+            }
+            operations += request.statement().operations().size();
+            requests.add(request);
+            if (operations > Limits.BATCH_OPERATIONS_MAX) {
+                throw in.malformed(
+                        Reason.TOO_MANY, "operations of a batch", "at most " + Limits.BATCH_OPERATIONS_MAX, operations);
+            }
+            if (in.position() - start > Limits.BATCH_BYTES_MAX) {
+                throw in.malformed(
+                        Reason.TOO_LONG, "batch", "at most " + Limits.BATCH_BYTES_MAX, in.position() - start);
+            }
+        }
+        return new Batch(timeMillis, requests, keys);
+    }
+
+    private static void putOutline(WireWriter out, Outline outline) {
+        StatementCodec.putSigned(out, outline.prePrepare());
+        putBatch(out, outline.rest());
+        putDigests(out, outline.leftOut());
+    }
+
+    private static void putDigests(WireWriter out, List<Digest> digests) {
+        out.u32(digests.size());
+        digests.forEach(out::digest);
+    }
+
+    private static List<Digest> digests(WireReader in, int max) {
+        int count = in.count("digests", max, Digest.SIZE);
+        List<Digest> digests = new ArrayList<>(count);
+        for (int i = 0; i < count; i++) {
+            digests.add(in.digest("digest"));
+        }
+        return digests;
+    }
+
+    // Replies
+
+    private static void putReply(WireWriter out, Reply reply) {
+        StatementCodec.putSigned(out, reply.root());
+        out.u32(reply.items().size());
+        for (Item item : reply.items()) {
+            putLeaf(out, item.leaf());
+            putResult(out, item.result());
+            out.u32(item.index());
+            out.u32(item.path().size());
+            for (int i = 0; i < item.path().size(); i++) {
+                out.digest(item.path().get(i));
+            }
+        }
+    }
+
+    private static Reply reply(WireReader in) {
+        Signed<ReplyRoot> root = StatementCodec.signedReplyRoot(in);
+        int count = in.count("items", Limits.REPLY_LEAVES_MAX, ITEM_BYTES_MIN);
+        List<Item> items = new ArrayList<>(count);
+        int previous = -1;
+        for (int i = 0; i < count; i++) {
+            Item item = item(in, i == 0 ? List.of() : items.get(i - 1).path());
+            if (item.index() <= previous) {
+                throw in.malformed(Reason.OUT_OF_ORDER, "items", "an index above " + previous, item.index());
+            }
+            previous = item.index();
+            items.add(item);
+        }
+        return new Reply(root, items);
+    }
+
+    /** @param before the path of the item before: neighbours have most of their digests in common */
+    private static Item item(WireReader in, List<Digest> before) {
+        ReplyLeaf leaf = leaf(in);
+        Optional<Bytes> result = result(in);
+        int index = in.u32("index", Limits.REPLY_LEAVES_MAX - 1);
+        int count = in.count("path", Limits.MERKLE_PATH_MAX, Digest.SIZE);
+        Digest[] path = new Digest[count];
+        for (int i = 0; i < count; i++) {
+            path[i] = i < before.size() ? in.digest("path", before.get(i)) : in.digest("path");
+        }
+        return new Item(leaf, result, index, List.of(path));
+    }
+
+    private static void putLeaf(WireWriter out, ReplyLeaf leaf) {
+        out.u32(leaf.client());
+        out.i64(leaf.epoch());
+        out.i64(leaf.number());
+        out.i64(leaf.seq());
+        out.i64(leaf.timeMillis());
+        out.digest(leaf.operation());
+        out.raw(leaf.outcome().code());
+        out.digest(leaf.result());
+    }
+
+    private static ReplyLeaf leaf(WireReader in) {
+        return new ReplyLeaf(
+                in.u32("client", Learners.LAST_ID),
+                in.i64("epoch"),
+                in.i64("number"),
+                in.i64("seq"),
+                in.i64("timeMillis"),
+                in.digest("operation"),
+                code(in, "outcome", OUTCOME_BY_CODE),
+                in.digest("result"));
+    }
+
+    private static void putResult(WireWriter out, Optional<Bytes> result) {
+        out.bool(result.isPresent());
+        result.ifPresent(out::bytes);
+    }
+
+    private static Optional<Bytes> result(WireReader in) {
+        return in.bool("result present") ? Optional.of(in.bytes("result", Limits.RESULT_BYTES_MAX)) : Optional.empty();
+    }
+
+    private static void putReadReply(WireWriter out, ReadReply reply) {
+        out.i64(reply.nonce());
+        out.i64(reply.seq());
+        out.i64(reply.timeMillis());
+        out.raw(reply.outcome().code());
+        out.digest(reply.digest());
+        putResult(out, reply.result());
+    }
+
+    // Where a replica stands, and its state
+
+    private static void putStatus(WireWriter out, Status status) {
+        out.i64(status.view());
+        out.bool(status.changingView());
+        out.i64(status.lastExecuted());
+        out.i64(status.stable());
+        out.bool(status.answer());
+        out.i64(status.awaited());
+    }
+
+    private static void putStateFetch(WireWriter out, StateFetch fetch) {
+        out.i64(fetch.seq());
+        out.u32(fetch.paths().size());
+        fetch.paths().forEach(out::bytes);
+    }
+
+    private static StateFetch stateFetch(WireReader in) {
+        long seq = in.i64("seq");
+        int count = in.count("paths", Limits.STATE_NODES_MAX, Integer.BYTES);
+        List<Bytes> paths = new ArrayList<>(count);
+        for (int i = 0; i < count; i++) {
+            paths.add(in.bytes("path", Limits.STATE_PATH_BYTES_MAX));
+        }
+        return new StateFetch(seq, paths);
+    }
+
+    private static void putStateNodes(WireWriter out, StateNodes nodes) {
+        out.i64(nodes.seq());
+        out.bool(nodes.available());
+        out.u32(nodes.nodes().size());
+        for (Node node : nodes.nodes()) {
+            out.bytes(node.path());
+            out.bytes(node.content());
+        }
+    }
+
+    private static StateNodes stateNodes(WireReader in) {
+        long seq = in.i64("seq");
+        boolean available = in.bool("available");
+        int count = in.count("nodes", available ? Limits.STATE_NODES_MAX : 0, 2 * Integer.BYTES);
+        List<Node> nodes = new ArrayList<>(count);
+        int left = Limits.STATE_NODE_BYTES_MAX;
+        for (int i = 0; i < count; i++) {
+            Bytes path = in.bytes("path", Limits.STATE_PATH_BYTES_MAX);
+            Bytes content = in.bytes("content", left);
+            left -= content.size();
+            nodes.add(new Node(path, content));
+        }
+        return new StateNodes(seq, available, nodes);
+    }
+}

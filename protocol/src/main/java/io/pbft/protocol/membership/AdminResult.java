@@ -1,0 +1,221 @@
+package io.pbft.protocol.membership;
+
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.protocol.Administrators;
+import io.pbft.protocol.Limits;
+import io.pbft.protocol.wire.MalformedMessage;
+import io.pbft.protocol.wire.MalformedMessage.Reason;
+import io.pbft.protocol.wire.WireReader;
+import io.pbft.protocol.wire.WireWriter;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+
+/** What the replicas answer to an {@link AdminOperation}. */
+public sealed interface AdminResult {
+    /** What became of a change, with the byte that stands for it. */
+    enum Verdict {
+        DONE(0),
+        /** What it was made against has changed since. */
+        OUTDATED(1),
+        /** Its time is over. */
+        TOO_LATE(2),
+        /** Fewer administrators have signed it than are needed. */
+        NOT_APPROVED(3),
+        /** Another node has this key. */
+        KEY_IN_USE(4),
+        /** There is no room for another client, or an administrator would go. */
+        NOT_POSSIBLE(5),
+        /** Another plan has been adopted, and does not hold yet. */
+        BORDER_AHEAD(6),
+        /** Of the members that it wants, fewer than a quorum are members with the same key now. */
+        TOO_FEW_STAY(7);
+
+        private final int code;
+
+        Verdict(int code) {
+            this.code = code;
+        }
+
+        private static Verdict of(int code) {
+            for (Verdict verdict : values()) {
+                if (verdict.code == code) {
+                    return verdict;
+                }
+            }
+            throw new IllegalArgumentException("verdict: expected 0 to 7, found " + code);
+        }
+    }
+
+    /** @param number of the configuration that it made; of the one in force where it made none */
+    record Made(Verdict verdict, long number) implements AdminResult {}
+
+    /**
+     * @param number of the configuration in force, or of the one that was asked for
+     * @param needed how many administrators sign a change
+     * @param registered in ascending order of their numbers
+     * @param more whether others follow
+     */
+    record Page(long number, int needed, List<Registration> registered, boolean more) implements AdminResult {
+        public static final int REGISTRATIONS_MAX = 1_024;
+
+        /** Of the registrations, at most. */
+        public static final int BYTES = 128 << 10;
+
+        public Page {
+            registered = List.copyOf(registered);
+        }
+    }
+
+    /** @param change nothing where no change made a configuration of this number */
+    record Proof(Optional<Change.Approved> change) implements AdminResult {}
+
+    /** Answers {@link AdminOperation.Proof} where it was a plan that made that configuration. */
+    record PlanProof(Plan.Approved plan) implements AdminResult {}
+
+    /**
+     * The era in force: see {@link io.pbft.protocol.Era}.
+     *
+     * @param plan what it runs by; nothing in the era that the cluster began with
+     * @param border the last sequence number of the era, once another plan is to follow; 0: none is
+     * @param awaited a plan that follows once its new replicas have the state
+     * @param ready those of them that have it
+     */
+    record Standing(
+            long number,
+            Digest id,
+            long base,
+            Digest root,
+            int leader,
+            Optional<Plan.Approved> plan,
+            long border,
+            Optional<Plan.Approved> awaited,
+            List<Integer> ready)
+            implements AdminResult {
+        public Standing {
+            ready = List.copyOf(ready);
+        }
+    }
+
+    /**
+     * A page of timers.
+     *
+     * @param next where the next page starts; empty on the last page
+     */
+    record Timers(List<TimerInfo> timers, Bytes next) implements AdminResult {
+        public Timers {
+            timers = List.copyOf(timers);
+        }
+    }
+
+    default Bytes encode() {
+        WireWriter out = new WireWriter();
+        if (this instanceof Made made) {
+            out.u8(1);
+            out.u8(made.verdict().code);
+            out.i64(made.number());
+        } else if (this instanceof Page page) {
+            out.u8(2);
+            out.i64(page.number());
+            out.u32(page.needed());
+            out.u32(page.registered().size());
+            page.registered().forEach(each -> each.put(out));
+            out.bool(page.more());
+        } else if (this instanceof Proof proof) {
+            out.u8(3);
+            out.bool(proof.change().isPresent());
+            proof.change().ifPresent(change -> Change.put(out, change));
+        } else if (this instanceof PlanProof proof) {
+            out.u8(4);
+            proof.plan().put(out);
+        } else if (this instanceof Standing standing) {
+            out.u8(5);
+            out.i64(standing.number());
+            out.digest(standing.id());
+            out.i64(standing.base());
+            out.digest(standing.root());
+            out.u8(standing.leader());
+            out.bool(standing.plan().isPresent());
+            standing.plan().ifPresent(plan -> plan.put(out));
+            out.i64(standing.border());
+            out.bool(standing.awaited().isPresent());
+            standing.awaited().ifPresent(plan -> plan.put(out));
+            out.u32(standing.ready().size());
+            standing.ready().forEach(out::u8);
+        } else if (this instanceof Timers page) {
+            out.u8(6);
+            out.u32(page.timers().size());
+            page.timers().forEach(timer -> timer.put(out));
+            out.bytes(page.next());
+        }
+        return out.toBytes();
+    }
+
+    /** @throws MalformedMessage when it is none */
+    static AdminResult decode(Bytes encoding) {
+        WireReader in = new WireReader(encoding);
+        try {
+            int code = in.u8("code", 6);
+            AdminResult result = switch (code) {
+                case 1 -> new Made(Verdict.of(in.u8("verdict", 255)), in.i64("number"));
+                case 2 -> page(in);
+                case 3 -> new Proof(in.bool("present") ? Optional.of(Change.read(in)) : Optional.empty());
+                case 4 -> new PlanProof(Plan.Approved.read(in));
+                case 5 -> standing(in);
+                case 6 -> timers(in);
+                default -> throw in.malformed(Reason.UNKNOWN_CODE, "code", "1 to 6", code);
+            };
+            in.end();
+            return result;
+        } catch (IllegalArgumentException e) {
+            throw new MalformedMessage(Reason.OUT_OF_RANGE, String.valueOf(e.getMessage()));
+        }
+    }
+
+    private static Standing standing(WireReader in) {
+        return new Standing(
+                in.i64("number"),
+                in.digest("id"),
+                in.i64("base"),
+                in.digest("root"),
+                in.u8("leader", Limits.REPLICAS_MAX - 1),
+                plan(in),
+                in.i64("border"),
+                plan(in),
+                ready(in));
+    }
+
+    private static Optional<Plan.Approved> plan(WireReader in) {
+        return in.bool("plan present") ? Optional.of(Plan.Approved.read(in)) : Optional.empty();
+    }
+
+    private static List<Integer> ready(WireReader in) {
+        int count = in.count("ready", Limits.REPLICAS_MAX, 1);
+        List<Integer> ready = new ArrayList<>(count);
+        for (int i = 0; i < count; i++) {
+            ready.add(in.u8("ready", Limits.REPLICAS_MAX - 1));
+        }
+        return ready;
+    }
+
+    private static Timers timers(WireReader in) {
+        int count = in.count("timers", Integer.MAX_VALUE, Long.BYTES);
+        List<TimerInfo> timers = new ArrayList<>(count);
+        for (int i = 0; i < count; i++) {
+            timers.add(TimerInfo.read(in));
+        }
+        return new Timers(timers, in.bytes("next", Limits.KEY_BYTES_MAX));
+    }
+
+    private static Page page(WireReader in) {
+        long number = in.i64("number");
+        int needed = in.u32("needed", Administrators.MAX);
+        int count = in.count("registered", Page.REGISTRATIONS_MAX, 1);
+        List<Registration> registered = new ArrayList<>(count);
+        for (int i = 0; i < count; i++) {
+            registered.add(Registration.read(in));
+        }
+        return new Page(number, needed, registered, in.bool("more"));
+    }
+}

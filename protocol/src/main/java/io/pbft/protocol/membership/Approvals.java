@@ -1,0 +1,67 @@
+package io.pbft.protocol.membership;
+
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.crypto.PublicKey;
+import io.pbft.crypto.Signature;
+import io.pbft.crypto.SignatureScheme;
+import io.pbft.crypto.Signer;
+import io.pbft.protocol.Administrators;
+import io.pbft.protocol.membership.Change.Approval;
+import io.pbft.protocol.wire.WireReader;
+import io.pbft.protocol.wire.WireWriter;
+import java.util.ArrayList;
+import java.util.List;
+
+/** The signatures of administrators under what they approve of: a {@link Change} or a {@link Plan}. */
+final class Approvals {
+    private Approvals() {}
+
+    /** What they sign. */
+    static byte[] payload(byte[] domain, Digest clusterId, Digest content) {
+        byte[] payload = new byte[domain.length + 2 * Digest.SIZE];
+        System.arraycopy(domain, 0, payload, 0, domain.length);
+        clusterId.copyTo(payload, domain.length);
+        content.copyTo(payload, domain.length + Digest.SIZE);
+        return payload;
+    }
+
+    static List<Approval> sign(byte[] payload, List<Signer> signers) {
+        List<Approval> approvals = new ArrayList<>();
+        for (Signer signer : signers) {
+            approvals.add(new Approval(signer.publicKey(), signer.sign(payload)));
+        }
+        approvals.sort((a, b) -> a.by().encoded().compareTo(b.by().encoded()));
+        return approvals;
+    }
+
+    /** Whether there are some, each is that of the key beside it, and all keys are different ones in ascending order. */
+    static boolean hold(byte[] payload, List<Approval> approvals, SignatureScheme scheme) {
+        Bytes previous = Bytes.EMPTY;
+        for (Approval approval : approvals) {
+            if (approval.by().encoded().compareTo(previous) <= 0
+                    || !scheme.verify(approval.by(), payload, approval.signature())) {
+                return false;
+            }
+            previous = approval.by().encoded();
+        }
+        return !approvals.isEmpty();
+    }
+
+    static void put(WireWriter out, List<Approval> approvals) {
+        out.u32(approvals.size());
+        for (Approval approval : approvals) {
+            Registration.putKey(out, approval.by());
+            out.signature(approval.signature());
+        }
+    }
+
+    static List<Approval> read(WireReader in) {
+        int count = in.count("approvals", Administrators.MAX, PublicKey.SIZE + Signature.SIZE);
+        List<Approval> approvals = new ArrayList<>(count);
+        for (int i = 0; i < count; i++) {
+            approvals.add(new Approval(Registration.key(in), in.signature("signature")));
+        }
+        return approvals;
+    }
+}

@@ -1,0 +1,45 @@
+package io.pbft.protocol.membership;
+
+import io.pbft.protocol.ProtocolParameters;
+import java.lang.reflect.InvocationTargetException;
+import java.lang.reflect.RecordComponent;
+import java.util.Arrays;
+import java.util.List;
+
+/** {@link ProtocolParameters} as a list of numbers, in the order in which the record names them. */
+public final class ParameterValues {
+    private static final RecordComponent[] FIELDS = ProtocolParameters.class.getRecordComponents();
+
+    private ParameterValues() {}
+
+    public static List<String> names() {
+        return Arrays.stream(FIELDS).map(RecordComponent::getName).toList();
+    }
+
+    public static int[] of(ProtocolParameters parameters) {
+        int[] values = new int[FIELDS.length];
+        try {
+            for (int i = 0; i < values.length; i++) {
+                values[i] = (int) FIELDS[i].getAccessor().invoke(parameters);
+            }
+        } catch (ReflectiveOperationException e) {
+            throw new IllegalStateException("the accessors of a public record are public", e);
+        }
+        return values;
+    }
+
+    /** @throws IllegalArgumentException when one is out of range: its message begins with the field and a colon */
+    public static ProtocolParameters parameters(int[] values) {
+        Class<?>[] types = new Class<?>[FIELDS.length];
+        Arrays.fill(types, int.class);
+        try {
+            return ProtocolParameters.class
+                    .getDeclaredConstructor(types)
+                    .newInstance(Arrays.stream(values).boxed().toArray());
+        } catch (InvocationTargetException e) {
+            throw new IllegalArgumentException(e.getTargetException().getMessage(), e);
+        } catch (ReflectiveOperationException e) {
+            throw new IllegalStateException("parameters are ints, all of them", e);
+        }
+    }
+}

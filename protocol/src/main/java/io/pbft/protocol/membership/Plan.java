@@ -1,0 +1,201 @@
+package io.pbft.protocol.membership;
+
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.crypto.PublicKey;
+import io.pbft.crypto.SignatureScheme;
+import io.pbft.crypto.Signer;
+import io.pbft.protocol.ClusterConfig.ReplicaInfo;
+import io.pbft.protocol.ClusterConfigRules;
+import io.pbft.protocol.ConfigException;
+import io.pbft.protocol.Era;
+import io.pbft.protocol.Limits;
+import io.pbft.protocol.ProtocolParameters;
+import io.pbft.protocol.Quorum;
+import io.pbft.protocol.wire.MalformedMessage;
+import io.pbft.protocol.wire.WireReader;
+import io.pbft.protocol.wire.WireWriter;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * What the next {@link Era} is to run by, as administrators sign it: all of it, not what changes. It names the era that
+ * it makes, so that it can be made once only, and a copy that somebody kept is worth nothing.
+ *
+ * @param replicas the members, in ascending order of their numbers
+ * @param leader the member that is primary at first
+ * @param validUntilMillis the agreed time after which it does nothing, in milliseconds since 1970
+ */
+public record Plan(
+        long era, List<ReplicaInfo> replicas, ProtocolParameters parameters, int leader, long validUntilMillis) {
+    private static final byte[] DOMAIN = "pbft.plan.v1".getBytes(StandardCharsets.US_ASCII);
+
+    /** Signed under this, a plan waits for who is new in it: nobody can make it take effect earlier. */
+    private static final byte[] WAITING = "pbft.plan.waiting.v1".getBytes(StandardCharsets.US_ASCII);
+
+    private static final int HOST_BYTES_MAX = 255;
+
+    /**
+     * Parameters that every plan holds. Others came later, and stand behind them up to the last that differs from what
+     * is meant where it is left out: so a plan from before has the same digest in every build.
+     */
+    private static final int PARAMETERS_FIRST = 16;
+
+    /** @throws IllegalArgumentException when there can be no such era */
+    public Plan {
+        replicas = List.copyOf(replicas);
+        if (era < 1 || era > Era.NUMBER_MAX) {
+            throw new IllegalArgumentException("era: expected 1 to " + Era.NUMBER_MAX + ", found " + era);
+        }
+        try {
+            ClusterConfigRules.replicas("plan", replicas);
+            ClusterConfigRules.frame("plan", new Quorum(replicas.size()), parameters, true);
+        } catch (ConfigException e) {
+            throw new IllegalArgumentException(e.getMessage(), e);
+        }
+        if (!members(replicas).has(leader)) {
+            throw new IllegalArgumentException("leader: expected a member, found " + leader);
+        }
+    }
+
+    /** A plan and who approved it. */
+    public record Approved(Plan plan, List<Change.Approval> approvals) {
+        public Approved {
+            approvals = List.copyOf(approvals);
+        }
+
+        /**
+         * Whether each signature is that of the key beside it, and the replicas' keys are such as can be trusted: for whoever
+         * learns that the plan took effect.
+         */
+        public boolean isSigned(Digest clusterId, SignatureScheme scheme) {
+            return isSigned(clusterId, scheme, false) || isSigned(clusterId, scheme, true);
+        }
+
+        /** The same of a plan that is to take effect, at once or once all who are new in it have the state. */
+        public boolean isSigned(Digest clusterId, SignatureScheme scheme, boolean waits) {
+            return Approvals.hold(plan.payload(clusterId, waits), approvals, scheme)
+                    && plan.replicas().stream().allMatch(replica -> Registration.isValid(replica.publicKey(), scheme));
+        }
+
+        public Bytes encode() {
+            WireWriter out = new WireWriter();
+            put(out);
+            return out.toBytes();
+        }
+
+        public void put(WireWriter out) {
+            plan.put(out);
+            Approvals.put(out, approvals);
+        }
+
+        /** @throws MalformedMessage when it is none */
+        public static Approved decode(Bytes encoding) {
+            WireReader in = new WireReader(encoding);
+            Approved approved = read(in);
+            in.end();
+            return approved;
+        }
+
+        public static Approved read(WireReader in) {
+            return new Approved(Plan.read(in), Approvals.read(in));
+        }
+    }
+
+    public Members members() {
+        return members(replicas);
+    }
+
+    private static Members members(List<ReplicaInfo> replicas) {
+        return new Members(replicas.stream().map(ReplicaInfo::id).toList());
+    }
+
+    /** What replicas name it by in their CHECKPOINTs. */
+    public Digest digest() {
+        WireWriter out = new WireWriter();
+        put(out);
+        return Digest.of(out.toBytes());
+    }
+
+    private byte[] payload(Digest clusterId, boolean waits) {
+        return Approvals.payload(waits ? WAITING : DOMAIN, clusterId, digest());
+    }
+
+    /** This plan, signed by these administrators: for {@link AdminOperation.Adopt}. */
+    public Approved approve(Digest clusterId, List<Signer> signers) {
+        return new Approved(this, Approvals.sign(payload(clusterId, false), signers));
+    }
+
+    /** The same for {@link AdminOperation.Await}. */
+    public Approved approveWaiting(Digest clusterId, List<Signer> signers) {
+        return new Approved(this, Approvals.sign(payload(clusterId, true), signers));
+    }
+
+    private void put(WireWriter out) {
+        out.i64(era);
+        out.u32(replicas.size());
+        for (ReplicaInfo replica : replicas) {
+            out.u8(replica.id());
+            out.bytes(Bytes.utf8(replica.host()));
+            out.u32(replica.port());
+            Registration.putKey(out, replica.publicKey());
+        }
+        putParameters(out);
+        out.u8(leader);
+        out.i64(validUntilMillis);
+    }
+
+    private void putParameters(WireWriter out) {
+        int[] values = ParameterValues.of(parameters);
+        int[] unset = ParameterValues.of(ProtocolParameters.DEFAULT);
+        int count = values.length;
+        while (count > PARAMETERS_FIRST && values[count - 1] == unset[count - 1]) {
+            count--;
+        }
+        out.u32(count);
+        for (int i = 0; i < count; i++) {
+            out.u32(values[i]);
+        }
+    }
+
+    private static int[] parameters(WireReader in) {
+        int[] values = ParameterValues.of(ProtocolParameters.DEFAULT);
+        int count = in.u32("parameters", values.length);
+        int last = count == 0 ? 0 : values[count - 1];
+        for (int i = 0; i < count; i++) {
+            values[i] = in.u32(ParameterValues.names().get(i), Integer.MAX_VALUE);
+        }
+        boolean superfluous = count > PARAMETERS_FIRST && values[count - 1] == last;
+        if (count < PARAMETERS_FIRST || superfluous) {
+            throw in.malformed(
+                    MalformedMessage.Reason.OUT_OF_RANGE,
+                    "parameters",
+                    PARAMETERS_FIRST + ", and more up to the last that is set",
+                    count);
+        }
+        return values;
+    }
+
+    private static Plan read(WireReader in) {
+        long era = in.i64("era");
+        int count = in.count("replicas", Limits.REPLICAS_MAX, 1 + 2 * Integer.BYTES + PublicKey.SIZE);
+        List<ReplicaInfo> replicas = new ArrayList<>(count);
+        for (int i = 0; i < count; i++) {
+            int id = in.u8("id", Limits.REPLICAS_MAX - 1);
+            Bytes host = in.bytes("host", HOST_BYTES_MAX);
+            if (!Bytes.utf8(host.toUtf8()).equals(host)) {
+                throw in.malformed(MalformedMessage.Reason.OUT_OF_RANGE, "host", "UTF-8", host);
+            }
+            replicas.add(new ReplicaInfo(id, host.toUtf8(), in.u32("port", 65_535), Registration.key(in)));
+        }
+        int[] values = parameters(in);
+        int leader = in.u8("leader", Limits.REPLICAS_MAX - 1);
+        long validUntilMillis = in.i64("validUntilMillis");
+        try {
+            return new Plan(era, replicas, ParameterValues.parameters(values), leader, validUntilMillis);
+        } catch (IllegalArgumentException e) {
+            throw new MalformedMessage(MalformedMessage.Reason.OUT_OF_RANGE, String.valueOf(e.getMessage()));
+        }
+    }
+}

@@ -1,0 +1,93 @@
+package io.pbft.protocol.membership;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import io.pbft.crypto.Bytes;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+
+/**
+ * The part of a replica's status reply that an administrator checks before a change. The reply is one replica's unverified
+ * claim, so it can prevent a mistake but proves nothing.
+ *
+ * @param serving whether the replica is a member, has not halted and is connected to a quorum
+ * @param services the installed versions of each versioned service, by name
+ * @param managesTimers whether the replica's build can list and cancel timers
+ */
+public record ReplicaSummary(boolean serving, Map<String, List<Integer>> services, boolean managesTimers) {
+    /** The feature that a replica reports if it can list and cancel timers. */
+    public static final String TIMER_ADMINISTRATION = "timer-administration";
+
+    private static final byte QUERY = 64;
+    private static final byte REPLY = 65;
+    private static final int HEADER_BYTES = 1 + Long.BYTES;
+    private static final int REPLY_BYTES_MAX = 1 << 20;
+    private static final List<String> NOT_SERVING = List.of("NO_QUORUM", "REMOVED");
+    private static final ObjectMapper JSON = new ObjectMapper();
+
+    public ReplicaSummary {
+        services = Collections.unmodifiableMap(new TreeMap<>(services));
+    }
+
+    /** Creates the summary of a replica that reports no optional features. */
+    public ReplicaSummary(boolean serving, Map<String, List<Integer>> services) {
+        this(serving, services, false);
+    }
+
+    /** Encodes a status query. */
+    public static Bytes query(long nonce) {
+        return Bytes.wrap(
+                ByteBuffer.allocate(HEADER_BYTES).put(QUERY).putLong(nonce).array());
+    }
+
+    /** Decodes a status reply, or returns empty if the frame is not a well-formed reply to the query with this nonce. */
+    public static Optional<ReplicaSummary> decode(Bytes frame, long nonce) {
+        if (frame.size() <= HEADER_BYTES
+                || frame.size() > REPLY_BYTES_MAX
+                || frame.get(0) != REPLY
+                || frame.asReadOnlyBuffer().getLong(1) != nonce) {
+            return Optional.empty();
+        }
+        JsonNode reply;
+        try {
+            reply = JSON.readTree(frame.toByteArray(), HEADER_BYTES, frame.size() - HEADER_BYTES);
+        } catch (IOException e) {
+            return Optional.empty();
+        }
+        JsonNode status = reply.path("status");
+        if (!status.path("state").isTextual()) {
+            return Optional.empty();
+        }
+        boolean serving = !status.hasNonNull("halted")
+                && !NOT_SERVING.contains(status.path("state").asText());
+        boolean managesTimers = false;
+        for (JsonNode feature : reply.path("versions").path("features")) {
+            managesTimers |= feature.asText().equals(TIMER_ADMINISTRATION);
+        }
+        return Optional.of(new ReplicaSummary(serving, services(reply.path("versions")), managesTimers));
+    }
+
+    private static Map<String, List<Integer>> services(JsonNode versions) {
+        Map<String, List<Integer>> services = new TreeMap<>();
+        // Release 0.2.0 reports at most one service, in separate fields.
+        services.put(versions.path("service").asText(""), numbers(versions.path("releases")));
+        versions.path("services")
+                .properties()
+                .forEach(entry -> services.put(entry.getKey(), numbers(entry.getValue())));
+        // Messages quote these names, so drop any that a correct replica cannot have.
+        services.keySet().removeIf(name -> !name.matches("[a-z0-9-]{1,32}"));
+        return services;
+    }
+
+    private static List<Integer> numbers(JsonNode array) {
+        List<Integer> numbers = new ArrayList<>();
+        array.forEach(number -> numbers.add(number.asInt()));
+        return List.copyOf(numbers);
+    }
+}

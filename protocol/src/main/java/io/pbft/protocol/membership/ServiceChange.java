@@ -1,0 +1,82 @@
+package io.pbft.protocol.membership;
+
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.crypto.SignatureScheme;
+import io.pbft.crypto.Signer;
+import io.pbft.protocol.wire.MalformedMessage;
+import io.pbft.protocol.wire.WireReader;
+import io.pbft.protocol.wire.WireWriter;
+import java.nio.charset.StandardCharsets;
+import java.util.List;
+
+/**
+ * Another version of the application's state machine, as administrators sign it. It names the version that it replaces: where
+ * that is not in force any more it does nothing, so that an old copy is useless.
+ *
+ * @param service the name of the service
+ * @param validUntilMillis the agreed time after which it does nothing, in milliseconds since 1970
+ */
+public record ServiceChange(String service, int from, int to, long validUntilMillis) {
+    private static final byte[] DOMAIN = "pbft.service.v1".getBytes(StandardCharsets.US_ASCII);
+    private static final int NAME_BYTES_MAX = 128;
+
+    /** A change and who approved it. */
+    public record Approved(ServiceChange change, List<Change.Approval> approvals) {
+        public Approved {
+            approvals = List.copyOf(approvals);
+        }
+
+        /** Whether each signature is that of the key beside it, and all keys are different ones in ascending order. */
+        public boolean isSigned(Digest clusterId, SignatureScheme scheme) {
+            return Approvals.hold(change.payload(clusterId), approvals, scheme);
+        }
+    }
+
+    /**
+     * Returns a request that only reads the active version.
+     *
+     * <p>Clients of 0.2.0 send {@code from = 0} instead, and replicas answer that form only for an outermost service, as
+     * 0.2.0 does. Replicas of 0.2.0 reject this form too if the service is wrapped in a layer, and the answer is replicated
+     * state. So send it only after every replica has reported the service.
+     */
+    public static ServiceChange query(String service, long validUntilMillis) {
+        return new ServiceChange(service, 1, 0, validUntilMillis);
+    }
+
+    private byte[] payload(Digest clusterId) {
+        WireWriter content = new WireWriter();
+        put(content);
+        return Approvals.payload(DOMAIN, clusterId, Digest.of(content.toBytes()));
+    }
+
+    /** This change, signed by these administrators. */
+    public Approved approve(Digest clusterId, List<Signer> signers) {
+        return new Approved(this, Approvals.sign(payload(clusterId), signers));
+    }
+
+    private void put(WireWriter out) {
+        out.bytes(Bytes.utf8(service));
+        out.u32(from);
+        out.u32(to);
+        out.i64(validUntilMillis);
+    }
+
+    static void put(WireWriter out, Approved approved) {
+        approved.change().put(out);
+        Approvals.put(out, approved.approvals());
+    }
+
+    static Approved read(WireReader in) {
+        Bytes name = in.bytes("service", NAME_BYTES_MAX);
+        if (!Bytes.utf8(name.toUtf8()).equals(name)) {
+            throw in.malformed(MalformedMessage.Reason.OUT_OF_RANGE, "service", "UTF-8", name);
+        }
+        ServiceChange change = new ServiceChange(
+                name.toUtf8(),
+                in.u32("from", Integer.MAX_VALUE),
+                in.u32("to", Integer.MAX_VALUE),
+                in.i64("validUntilMillis"));
+        return new Approved(change, Approvals.read(in));
+    }
+}

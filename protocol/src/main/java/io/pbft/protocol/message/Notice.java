@@ -1,0 +1,51 @@
+package io.pbft.protocol.message;
+
+import io.pbft.protocol.Limits;
+import io.pbft.protocol.MessageType;
+import io.pbft.protocol.membership.Learners;
+import io.pbft.protocol.message.client.Request;
+import io.pbft.protocol.wire.WireReader;
+import io.pbft.protocol.wire.WireWriter;
+
+/**
+ * Stands for a large request that a backup would pass on to the primary, which mostly has it already.
+ *
+ * @param first the number of its first operation, and {@code operations} how many it has
+ * @param wanted whether this is the primary's answer: it lacks the request
+ */
+public record Notice(int client, long epoch, long first, int operations, boolean wanted) implements Message {
+    public static Notice of(Request request) {
+        return new Notice(
+                request.client(),
+                request.epoch(),
+                request.first(),
+                request.operations().size(),
+                false);
+    }
+
+    public Notice asWanted() {
+        return new Notice(client, epoch, first, operations, true);
+    }
+
+    public void put(WireWriter out) {
+        out.u32(client);
+        out.i64(epoch);
+        out.i64(first);
+        out.u32(operations);
+        out.bool(wanted);
+    }
+
+    public static Notice read(WireReader in) {
+        return new Notice(
+                in.u32("client", Learners.LAST_ID),
+                in.i64("epoch"),
+                in.i64("first"),
+                in.u32("operations", Limits.REQUEST_OPERATIONS_MAX),
+                in.bool("wanted"));
+    }
+
+    @Override
+    public MessageType type() {
+        return MessageType.NOTICE;
+    }
+}

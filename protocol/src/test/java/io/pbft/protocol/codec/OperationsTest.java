@@ -1,0 +1,40 @@
+package io.pbft.protocol.codec;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.pbft.crypto.Bytes;
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+/** Operations in one piece are the list that they were made of. */
+class OperationsTest {
+    private static final List<Bytes> LIST = List.of(Bytes.utf8("one"), Bytes.EMPTY, Bytes.utf8("three"));
+
+    @Test
+    void theyAreTheListThatTheyWereMadeOf() {
+        Operations operations = Operations.copyOf(LIST);
+        assertThat(operations).isEqualTo(LIST).hasSameHashCodeAs(LIST).containsExactlyElementsOf(LIST);
+        assertThat(LIST).isEqualTo(operations);
+        assertThat(operations.bytes()).isEqualTo(8);
+        assertThat(operations.bytes(0)).isEqualTo(3);
+        assertThat(operations.bytes(1)).isZero();
+        assertThat(operations.bytes(2)).isEqualTo(5);
+    }
+
+    /** The same bytes cut elsewhere are other operations. */
+    @Test
+    void whereOneEndsCounts() {
+        Operations operations = Operations.copyOf(LIST);
+        List<Bytes> other = List.of(Bytes.utf8("on"), Bytes.utf8("e"), Bytes.utf8("three"));
+        assertThat(operations).isNotEqualTo(Operations.copyOf(other));
+    }
+
+    @Test
+    void whatTheListBecomesLaterDoesNotMatter() {
+        List<Bytes> list = new ArrayList<>(LIST);
+        Operations operations = Operations.copyOf(list);
+        list.clear();
+        assertThat(operations).hasSize(3);
+    }
+}

@@ -1,0 +1,318 @@
+package io.pbft.protocol.proof;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.crypto.SignatureScheme;
+import io.pbft.crypto.Signer;
+import io.pbft.protocol.Administrators;
+import io.pbft.protocol.CheapScheme;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.ClusterConfig.ReplicaInfo;
+import io.pbft.protocol.Era;
+import io.pbft.protocol.Link;
+import io.pbft.protocol.NodeId;
+import io.pbft.protocol.ProtocolParameters;
+import io.pbft.protocol.Rights;
+import io.pbft.protocol.Sealer;
+import io.pbft.protocol.TestCluster;
+import io.pbft.protocol.codec.Codec;
+import io.pbft.protocol.membership.Change;
+import io.pbft.protocol.membership.Plan;
+import io.pbft.protocol.membership.Registration;
+import io.pbft.protocol.membership.Succession;
+import io.pbft.protocol.message.Checkpoint;
+import io.pbft.protocol.message.CheckpointCertificate;
+import io.pbft.protocol.message.Signed;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.TreeMap;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+/** A client that was away finds the replicas of today. */
+class EraProofChainTest {
+    private static final int CHANGES = 6;
+
+    private final SignatureScheme scheme = new CheapScheme();
+    private final Signer administrator = signer("administrator");
+
+    /** By their numbers, as they are members now. */
+    private final TreeMap<Integer, Signer> replicas = new TreeMap<>();
+
+    private final ClusterConfig first;
+    private ClusterConfig newest;
+    private final List<Link> links = new ArrayList<>();
+
+    EraProofChainTest() {
+        TestCluster cluster = new TestCluster(4, 1, ProtocolParameters.DEFAULT, scheme);
+        for (int id = 0; id < 4; id++) {
+            replicas.put(id, scheme.signer(TestCluster.privateKey(NodeId.replica(id))));
+        }
+        this.first = new ClusterConfig(
+                cluster.config().clusterId(),
+                cluster.config().replicas(),
+                cluster.config().clients(),
+                cluster.config().parameters(),
+                new Administrators(1, List.of(administrator.publicKey())));
+        this.newest = first;
+    }
+
+    private Signer signer(String name) {
+        return scheme.signer(Digest.of(Bytes.utf8(name)).toBytes());
+    }
+
+    /** One replica after the other gets another key. */
+    @BeforeEach
+    void changeAll() {
+        while (links.size() < CHANGES) {
+            Signer next = signer("replica of era " + (newest.era().number() + 1));
+            links.add(link((int) (newest.era().number() % 4), next, administrator));
+            newest = newest.next(links.get(links.size() - 1));
+        }
+    }
+
+    private Link link(int replaced, Signer next, Signer approves) {
+        List<ReplicaInfo> members = new ArrayList<>(newest.replicas());
+        members.set(replaced, new ReplicaInfo(replaced, "127.0.0.1", 7000 + replaced, next.publicKey()));
+        Era era = newest.era();
+        Plan plan = new Plan(era.number() + 1, members, newest.parameters(), 0, Long.MAX_VALUE);
+        long seq = era.base().seq() + 320;
+        Optional<Checkpoint.Border> border = Optional.of(new Checkpoint.Border(seq, plan.digest()));
+        List<Signed<Checkpoint>> proof = new ArrayList<>();
+        for (int id = 0; id < 3; id++) {
+            Signer signer = replicas.get(id);
+            proof.add(new Sealer(newest.clusterId(), NodeId.replica(id), signer)
+                    .in(era)
+                    .seal(new Checkpoint(seq, Digest.ZERO, id, era.number(), border))
+                    .message());
+        }
+        Link link = new Link(
+                plan.approve(newest.clusterId(), List.of(approves)),
+                new CheckpointCertificate(seq, Digest.ZERO, proof));
+        replicas.put(replaced, next);
+        return link;
+    }
+
+    private ClusterConfig follow(ClusterConfig known, List<Link> shown, Succession... successions) {
+        return EraProofChain.follow(known, new EraProofChain.Answer(shown, List.of(successions)), scheme)
+                .proven();
+    }
+
+    /** Administrator 0 gets another key, which {@code approves} agrees to. */
+    private Succession succession(long number, Signer next, Signer approves) {
+        Registration registered =
+                new Registration(Administrators.FIRST_ID, next.publicKey(), "", Rights.ALL, true, number - 1);
+        return new Succession(
+                number, new Change(registered, Long.MAX_VALUE).approve(first.clusterId(), List.of(approves)));
+    }
+
+    private static EraProofChain.Known known(long era) {
+        return new EraProofChain.Known(era, 1);
+    }
+
+    @Test
+    void eachLinkIsProvenByTheConfigurationBefore() {
+        Bytes answer = EraProofChain.answer(known(0), links, List.of()).orElseThrow();
+        assertThat(EraProofChain.isAnswer(answer)).isTrue();
+        assertThat(EraProofChain.follow(first, EraProofChain.readAnswer(answer), scheme)
+                        .proven())
+                .isEqualTo(newest);
+        ClusterConfig later = first.next(links.get(0)).next(links.get(1));
+        Bytes rest = EraProofChain.answer(known(2), links, List.of()).orElseThrow();
+        assertThat(EraProofChain.readAnswer(rest).links()).isEqualTo(links.subList(2, 6));
+        assertThat(follow(later, links)).as("and what was known").isEqualTo(newest);
+        assertThat(EraProofChain.answer(known(6), links, List.of())).isEmpty();
+    }
+
+    @Test
+    void aChainEndsWhereALinkIsMissing() {
+        List<Link> gap = new ArrayList<>(links);
+        gap.remove(3);
+        assertThat(follow(first, gap).era().number()).isEqualTo(3);
+        assertThat(EraProofChain.readAnswer(
+                                EraProofChain.answer(known(0), gap, List.of()).orElseThrow())
+                        .links())
+                .hasSize(3);
+        assertThat(EraProofChain.answer(known(3), gap, List.of())).isEmpty();
+    }
+
+    /** All keys of the replicas before may be known to others by now. */
+    @Test
+    void oldReplicasAloneNameNoNewOnes() {
+        Link forged = link(0, signer("thief"), signer("thief"));
+        assertThat(follow(newest, List.of(forged))).isEqualTo(newest);
+    }
+
+    @Test
+    void administratorsAloneNameNoNewOnes() {
+        Signer own = replicas.get(1);
+        replicas.put(1, signer("thief"));
+        Link forged = link(0, signer("another thief"), administrator);
+        replicas.put(1, own);
+        assertThat(follow(newest, List.of(forged))).isEqualTo(newest);
+    }
+
+    @Test
+    void administratorsWithOtherKeysProveThemselves() {
+        Signer second = signer("second administrator");
+        Signer third = signer("third administrator");
+        Succession toSecond = succession(9, second, administrator);
+        Succession toThird = succession(12, third, second);
+        links.add(link(2, signer("replica of era 7"), third));
+        Bytes answer = EraProofChain.answer(known(0), links, List.of(toSecond, toThird))
+                .orElseThrow();
+        ClusterConfig found = EraProofChain.follow(first, EraProofChain.readAnswer(answer), scheme)
+                .proven();
+        assertThat(found.era().number()).isEqualTo(7);
+        assertThat(found.administrators()).isEqualTo(new Administrators(1, List.of(third.publicKey()), 11));
+        assertThat(follow(first, links, toThird).era().number())
+                .as("who was between the two is not known")
+                .isEqualTo(6);
+        newest = found;
+        links.add(link(3, signer("replica of era 8"), second));
+        assertThat(follow(found, links, succession(9, second, third)))
+                .as("nobody is led back")
+                .isEqualTo(found);
+        assertThat(EraProofChain.readAnswer(
+                                EraProofChain.answer(new EraProofChain.Known(7, 9), links, List.of(toSecond, toThird))
+                                        .orElseThrow())
+                        .successions())
+                .containsExactly(toThird);
+    }
+
+    /** Between two eras administrators get more new keys than fit into an answer: whoever was away follows part by part. */
+    @Test
+    void whatDoesNotFitIntoAnAnswerIsInTheNext() {
+        List<Succession> all = new ArrayList<>();
+        Signer last = administrator;
+        for (int number = 2; (long) all.size() * Succession.BYTES_MIN < 2L * EraProofChain.BYTES_MAX; number++) {
+            Signer next = signer("administrator " + number);
+            all.add(succession(number, next, last));
+            last = next;
+        }
+        links.add(link(2, signer("replica of era 7"), last));
+        ClusterConfig asked = newest;
+        int answers = 0;
+        while (asked.era().number() < 7) {
+            Bytes answer = EraProofChain.answer(
+                            EraProofChain.readQuestion(EraProofChain.question(asked))
+                                    .orElseThrow(),
+                            links,
+                            all)
+                    .orElseThrow();
+            assertThat(answer.size()).isLessThan(2 * EraProofChain.BYTES_MAX);
+            EraProofChain.Reached reached = EraProofChain.follow(asked, EraProofChain.readAnswer(answer), scheme);
+            assertThat(reached.isBehind(asked))
+                    .as("answer %d leads on", answers)
+                    .isTrue();
+            asked = reached.next();
+            answers++;
+        }
+        assertThat(answers).isGreaterThan(2);
+        assertThat(asked.administrators().keys()).containsExactly(last.publicKey());
+    }
+
+    @Test
+    void whoShowsTheSameAgainIsNotAskedWithoutEnd() {
+        Signer second = signer("second administrator");
+        Link forged = link(0, signer("another thief"), signer("thief"));
+        EraProofChain.Answer shown =
+                new EraProofChain.Answer(List.of(forged), List.of(succession(9, second, administrator)));
+        EraProofChain.Reached once = EraProofChain.follow(newest, shown, scheme);
+        assertThat(once.proven()).isEqualTo(newest);
+        assertThat(once.isBehind(newest)).isTrue();
+        assertThat(EraProofChain.follow(once.next(), shown, scheme).isBehind(once.next()))
+                .isFalse();
+    }
+
+    /** A plan is signed by the administrators of then, and its era may begin long after one of them got another key. */
+    @Test
+    void whoSignedAPlanMayHaveAnotherKeyWhenItsEraBegins() {
+        Signer second = signer("second administrator");
+        Succession toSecond = succession(9, second, administrator);
+        ClusterConfig asked = follow(first, List.of(), toSecond);
+        assertThat(follow(asked, links, toSecond).era().number())
+                .as("asked before the era began")
+                .isEqualTo(6);
+        assertThat(follow(follow(first, links.subList(0, 3), toSecond), links, toSecond)
+                        .era()
+                        .number())
+                .as("the rest of the links is in another answer")
+                .isEqualTo(6);
+    }
+
+    /** The number of a succession is not signed. */
+    @Test
+    void aFalseNumberHidesNothingThatFollows() {
+        Signer second = signer("second administrator");
+        Signer third = signer("third administrator");
+        links.add(link(2, signer("replica of era 7"), second));
+        newest = newest.next(links.get(6));
+        ClusterConfig misled = follow(
+                first,
+                links,
+                new Succession(
+                        Integer.MAX_VALUE, succession(9, second, administrator).change()));
+        assertThat(misled.era().number()).isEqualTo(7);
+        links.add(link(3, signer("replica of era 8"), third));
+        List<Succession> all = List.of(succession(9, second, administrator), succession(12, third, second));
+        Bytes answer = EraProofChain.answer(
+                        EraProofChain.readQuestion(EraProofChain.question(misled))
+                                .orElseThrow(),
+                        links,
+                        all)
+                .orElseThrow();
+        assertThat(EraProofChain.follow(misled, EraProofChain.readAnswer(answer), scheme)
+                        .proven()
+                        .era()
+                        .number())
+                .isEqualTo(8);
+    }
+
+    /** Each names the right administrator, and one signature in a thousand is verified. */
+    @Test
+    void aLiarCostsOneSignature() {
+        Signer thief = signer("thief");
+        Change.Approved forged = succession(9, thief, thief).change();
+        Change.Approval wrong = new Change.Approval(
+                administrator.publicKey(), forged.approvals().get(0).signature());
+        List<Succession> lies = new ArrayList<>();
+        for (int i = 0; i < 1_000; i++) {
+            lies.add(new Succession(9 + i, new Change.Approved(forged.change(), List.of(wrong))));
+        }
+        CheapScheme counting = new CheapScheme();
+        EraProofChain.Answer shown = new EraProofChain.Answer(List.of(link(0, signer("another thief"), thief)), lies);
+        EraProofChain.Reached reached = EraProofChain.follow(newest, shown, counting);
+        assertThat(reached.proven()).isEqualTo(newest);
+        assertThat(reached.isBehind(newest)).as("it is not asked again").isFalse();
+        assertThat(counting.verifications()).isOne();
+    }
+
+    @Test
+    void administratorsThatNobodyAgreedToAreNone() {
+        Signer thief = signer("thief");
+        Link forged = link(0, signer("another thief"), thief);
+        assertThat(follow(newest, List.of(forged), succession(9, thief, thief))).isEqualTo(newest);
+        Registration client = new Registration(0, thief.publicKey(), "", Rights.ALL, true, 8);
+        Succession ofClient = new Succession(
+                9, new Change(client, Long.MAX_VALUE).approve(first.clusterId(), List.of(administrator)));
+        assertThat(follow(newest, List.of(forged), ofClient)).isEqualTo(newest);
+    }
+
+    @Test
+    void aClusterWithoutAdministratorsHasNoChain() {
+        ClusterConfig old = new ClusterConfig(first.clusterId(), first.replicas(), first.clients(), first.parameters());
+        assertThat(follow(old, links)).isEqualTo(old);
+    }
+
+    @Test
+    void questionsAndAnswersAreToldFromMessages() {
+        assertThat(EraProofChain.readQuestion(EraProofChain.question(newest))).contains(known(6));
+        assertThat(EraProofChain.readQuestion(Bytes.wrap(Codec.encode(links.get(0)))))
+                .isEmpty();
+        assertThat(EraProofChain.isAnswer(EraProofChain.question(first))).isFalse();
+    }
+}
