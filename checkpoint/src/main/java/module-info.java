@@ -15,7 +15,6 @@ module io.pbft.checkpoint {
     requires static transitive org.jspecify;
 
     exports io.pbft.checkpoint;
-
     exports io.pbft.checkpoint.durable to
             io.pbft.benchmarks,
             io.pbft.cli,

@@ -20,7 +20,6 @@ module io.pbft.replica {
     exports io.pbft.replica.service;
     // What a Corruption stands between.
     exports io.pbft.replica.core;
-
     exports io.pbft.replica.core.engine to
             io.pbft.benchmarks,
             io.pbft.simulator;

@@ -1,12 +1,12 @@
 package io.pbft.cli;
 
-import io.pbft.cli.admin.TimerCommand;
 import ch.qos.logback.classic.Level;
 import io.pbft.cli.admin.ClientCommand;
 import io.pbft.cli.admin.ConfigCommand;
 import io.pbft.cli.admin.KeyCommand;
 import io.pbft.cli.admin.MemberCommand;
 import io.pbft.cli.admin.ParamsCommand;
+import io.pbft.cli.admin.TimerCommand;
 import io.pbft.cli.admin.UpgradeCommand;
 import io.pbft.cli.backup.BackupCommand;
 import io.pbft.cli.backup.ExportCommand;

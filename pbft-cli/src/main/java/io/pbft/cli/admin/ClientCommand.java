@@ -2,12 +2,12 @@ package io.pbft.cli.admin;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.cli.admin.AdminSession.Configuration;
-import io.pbft.cli.cluster.PublicKeyConverter;
-import io.pbft.client.admin.internal.TimerChanges;
 import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.cli.cluster.PublicKeyConverter;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Json;
+import io.pbft.client.admin.internal.TimerChanges;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.Limits;

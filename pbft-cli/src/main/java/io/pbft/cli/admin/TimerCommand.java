@@ -1,11 +1,11 @@
 package io.pbft.cli.admin;
 
-import io.pbft.cli.support.CliException;
-import io.pbft.cli.support.Failures;
-import io.pbft.cli.support.Exit;
-import io.pbft.cli.support.Json;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.pbft.cli.support.CliException;
+import io.pbft.cli.support.Exit;
+import io.pbft.cli.support.Failures;
+import io.pbft.cli.support.Json;
 import io.pbft.cli.text.Screen;
 import io.pbft.client.admin.AdminException;
 import io.pbft.client.admin.internal.AdminConnection;

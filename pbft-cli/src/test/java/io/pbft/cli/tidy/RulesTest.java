@@ -36,7 +36,9 @@ class RulesTest {
         });
         assertThat(placeOfRule).hasSizeGreaterThan(20);
         placeOfRule.keySet().removeAll(known);
-        assertThat(placeOfRule).as("rules that docs/contributing/rules.md does not know").isEmpty();
+        assertThat(placeOfRule)
+                .as("rules that docs/contributing/rules.md does not know")
+                .isEmpty();
     }
 
     /** A row names a class of tests first; {@code .method} is another test of the class before it. */

@@ -2,7 +2,7 @@ package io.pbft.replica.server.status;
 
 import com.fasterxml.jackson.annotation.JsonIgnoreProperties;
 import io.pbft.protocol.ClusterConfig;
-import io.pbft.protocol.ReplicaSummary;
+import io.pbft.protocol.membership.ReplicaSummary;
 import io.pbft.replica.core.CoreEvent;
 import io.pbft.replica.server.ReplicaStatus;
 import io.pbft.replica.server.config.KeptService;
