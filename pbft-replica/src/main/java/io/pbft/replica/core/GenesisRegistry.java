@@ -6,7 +6,6 @@ import io.pbft.protocol.ClientKeys;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Rights;
 import io.pbft.protocol.membership.Registration;
-import io.pbft.replica.core.replicated.Registry;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.TreeMap;
@@ -26,6 +25,9 @@ public record GenesisRegistry(int needed, List<Registration> registered, List<Pu
 
     /** No sequence number gets there: {@link io.pbft.protocol.membership.AdminOperation.Begin} puts another one in its place. */
     public static final long NOT_YET = 1L << 62;
+
+    /** Of the configuration that a cluster begins with. */
+    public static final long FIRST_NUMBER = 1;
 
     public GenesisRegistry {
         registered = List.copyOf(registered);
@@ -71,7 +73,7 @@ public record GenesisRegistry(int needed, List<Registration> registered, List<Pu
     }
 
     private static Registration founder(int id, PublicKey key) {
-        return new Registration(id, key, "", Rights.ALL, true, Registry.FIRST_NUMBER);
+        return new Registration(id, key, "", Rights.ALL, true, FIRST_NUMBER);
     }
 
     /** Whether there are any: otherwise the clients stand in a file. */

@@ -1,6 +1,8 @@
 package io.pbft.replica.core;
 
 import io.pbft.crypto.Digest;
+import io.pbft.protocol.codec.Codec;
+import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.PreparedCertificate;
 import io.pbft.protocol.message.Signed;
@@ -22,6 +24,9 @@ import java.util.TreeMap;
  * @param digests digest i is for sequence number min-s + 1 + i
  */
 public record NewViewPlan(CheckpointCertificate stable, List<Digest> digests) {
+    /** The digest of the null request. */
+    public static final Digest NULL_DIGEST = Codec.digest(Batch.NULL);
+
     public NewViewPlan {
         digests = List.copyOf(digests);
     }

@@ -11,7 +11,6 @@ import io.pbft.protocol.message.PreparedCertificate;
 import io.pbft.protocol.message.Proposal;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.ViewChange;
-import io.pbft.replica.core.state.ReplicaState;
 import java.util.List;
 import java.util.Optional;
 
@@ -59,7 +58,7 @@ public record Recovered(
     /** The last checkpoint known to be stable: a crash may leave a NEW-VIEW that proves a later one than {@code stable}. */
     public static CheckpointCertificate lastStable(CheckpointCertificate stable, Optional<Signed<NewView>> newView) {
         CheckpointCertificate begun = newView.map(
-                        view -> NewViewPlan.of(view.statement().viewChanges(), ReplicaState.NULL_DIGEST)
+                        view -> NewViewPlan.of(view.statement().viewChanges(), NewViewPlan.NULL_DIGEST)
                                 .stable())
                 .orElse(stable);
         return begun.seq() > stable.seq() ? begun : stable;

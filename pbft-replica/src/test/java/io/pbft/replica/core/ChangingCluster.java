@@ -20,7 +20,6 @@ import io.pbft.protocol.membership.Plan;
 import io.pbft.protocol.membership.Registration;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.client.Request;
-import io.pbft.replica.core.replicated.Registry;
 import java.util.Collection;
 import java.util.List;
 import java.util.stream.IntStream;
@@ -39,7 +38,12 @@ class ChangingCluster {
         CoreWorld keys = new CoreWorld(4);
         List<Registration> registered = IntStream.concat(IntStream.range(0, 8), IntStream.of(ADMIN))
                 .mapToObj(id -> new Registration(
-                        id, signer(keys, "client " + id).publicKey(), "", Rights.ALL, true, Registry.FIRST_NUMBER))
+                        id,
+                        signer(keys, "client " + id).publicKey(),
+                        "",
+                        Rights.ALL,
+                        true,
+                        GenesisRegistry.FIRST_NUMBER))
                 .toList();
         List<PublicKey> replicas =
                 IntStream.range(0, 4).mapToObj(keys::replicaKey).toList();

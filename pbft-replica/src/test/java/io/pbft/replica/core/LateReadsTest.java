@@ -17,7 +17,6 @@ import io.pbft.protocol.message.client.ReadRequest;
 import io.pbft.replica.DriverBench;
 import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
-import io.pbft.replica.core.replicated.Registry;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -81,7 +80,7 @@ class LateReadsTest extends ChangingCluster {
                 "",
                 new Rights(false, List.of(Bytes.utf8("own/"))),
                 true,
-                Registry.FIRST_NUMBER);
+                GenesisRegistry.FIRST_NUMBER);
         Change.Approved change = new Change(less, world.wallMillis + HOUR)
                 .approve(CoreWorld.CLUSTER, List.of(signer(world, "client " + ADMIN)));
         AdminResult.Made made = (AdminResult.Made) ask(new AdminOperation.Make(change));

@@ -18,7 +18,6 @@ import io.pbft.protocol.message.Proposal;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.ViewChange;
 import io.pbft.protocol.message.client.Request;
-import io.pbft.replica.core.state.ReplicaState;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.TreeMap;
@@ -98,9 +97,9 @@ class NewViewTest {
         List<Signed<NewView>> wrong = List.of(
                 world.newView(1, v, 1),
                 world.newView(1, v, 1, other),
-                world.newView(1, v, 1, ReplicaState.NULL_DIGEST),
+                world.newView(1, v, 1, NewViewPlan.NULL_DIGEST),
                 world.newView(1, v, 2, batch.digest()),
-                world.newView(1, v, 1, batch.digest(), ReplicaState.NULL_DIGEST),
+                world.newView(1, v, 1, batch.digest(), NewViewPlan.NULL_DIGEST),
                 world.newView(1, v, 1, batch.digest(), other));
         for (Signed<NewView> newView : wrong) {
             CoreWorld fresh = new CoreWorld(4);
@@ -364,7 +363,7 @@ class NewViewTest {
                 world.viewChange(0, 1, START, world.preparedCertificate(0, 2, second)),
                 world.viewChange(1, 1, START),
                 world.viewChange(2, 1, START));
-        world.receive(3, 1, world.newView(1, v, 1, ReplicaState.NULL_DIGEST, second.digest()));
+        world.receive(3, 1, world.newView(1, v, 1, NewViewPlan.NULL_DIGEST, second.digest()));
         assertThat(world.node(3).report().status()).isEqualTo(ReplicaReport.Status.NORMAL);
         world.receive(3, 2, new BatchFetch(List.of(batch.digest())));
         assertThat(world.node(3).effects(Effect.Send.class))

@@ -17,7 +17,6 @@ import io.pbft.protocol.membership.Registration;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.client.Request;
-import io.pbft.replica.core.replicated.Registry;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
@@ -50,7 +49,7 @@ class RegistryWalkTest {
     private static final class Client {
         final List<String> keys = new ArrayList<>();
         long number;
-        long since = Registry.FIRST_NUMBER;
+        long since = GenesisRegistry.FIRST_NUMBER;
 
         String key() {
             return keys.get(keys.size() - 1);
@@ -62,7 +61,7 @@ class RegistryWalkTest {
         private final CoreWorld world;
         private final TreeMap<Integer, Client> clients = new TreeMap<>();
         private final double loss;
-        private long changes = Registry.FIRST_NUMBER;
+        private long changes = GenesisRegistry.FIRST_NUMBER;
         private long proposed;
 
         Walk(int seed) {
@@ -74,9 +73,9 @@ class RegistryWalkTest {
                 Client client = new Client();
                 client.keys.add("client " + id);
                 clients.put(id, client);
-                founders.add(registration(id, key(keys, client.key()), Registry.FIRST_NUMBER));
+                founders.add(registration(id, key(keys, client.key()), GenesisRegistry.FIRST_NUMBER));
             }
-            founders.add(registration(ADMIN, key(keys, "admin"), Registry.FIRST_NUMBER));
+            founders.add(registration(ADMIN, key(keys, "admin"), GenesisRegistry.FIRST_NUMBER));
             world = new CoreWorld(4, CoreWorld.PARAMETERS, new GenesisRegistry(1, founders, List.of()));
             world.crash(LIAR);
             world.link = letter -> random.nextDouble() >= loss;

@@ -3,11 +3,9 @@ package io.pbft.replica.core.checkpoint;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.Link;
 import io.pbft.protocol.membership.Plan;
-import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.Checkpoint;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.Signed;
-import io.pbft.protocol.message.client.Request;
 import io.pbft.replica.core.Concern;
 import io.pbft.replica.core.CoreEvent;
 import io.pbft.replica.core.Effect;
@@ -38,9 +36,6 @@ import org.jspecify.annotations.Nullable;
 public final class Checkpoints {
     /** Status intervals without progress after which a replica behind a stable checkpoint fetches the state. */
     private static final int PATIENCE_INTERVALS = 3;
-
-    /** Estimated bytes of a request besides its operations: digest, signature and objects. */
-    public static final int REQUEST_BYTES = 256;
 
     private final ReplicaState state;
     private final Execution execution;
@@ -318,15 +313,6 @@ public final class Checkpoints {
      */
     private int decisionsKept() {
         return state.parameters.window() - state.parameters.checkpointInterval();
-    }
-
-    /** What a batch takes in the log, about; 0 for the null request. */
-    public static long bytes(Batch batch) {
-        long bytes = 0;
-        for (Signed<Request> request : batch.requests()) {
-            bytes += REQUEST_BYTES + request.statement().operationBytes();
-        }
-        return bytes;
     }
 
     private void install(CheckpointCertificate certificate, Effects out) {

@@ -29,6 +29,7 @@ import io.pbft.replica.core.ordering.RequestForwarder;
 import io.pbft.replica.core.state.AnswerQuota;
 import io.pbft.replica.core.state.BatchQuestions;
 import io.pbft.replica.core.state.Clocks;
+import io.pbft.replica.core.state.LogSize;
 import io.pbft.replica.core.state.Peers;
 import io.pbft.replica.core.state.ReplicaState;
 import io.pbft.replica.core.state.Slot;
@@ -286,7 +287,7 @@ final class CatchUp {
         for (int i = 0; i < DECISIONS_PER_ANSWER && quota.isLeft(from); i++, seq++) {
             Decision decision = decision(seq);
             if (decision != null) {
-                quota.draw(from, Checkpoints.bytes(decision.batch()) + VOTE_BYTES * state.quorum.quorum());
+                quota.draw(from, LogSize.bytes(decision.batch()) + VOTE_BYTES * state.quorum.quorum());
                 out.add(new Effect.Send(ReplicaState.to(from), decision));
             } else if (!sendOwnVotes(from, seq, out)) {
                 return;
@@ -432,11 +433,11 @@ final class CatchUp {
             }
             Batch batch = quota.isLeft(from) ? batch(digest) : null;
             if (batch != null) {
-                int largeTicks = state.isLarge(Checkpoints.bytes(batch))
+                int largeTicks = state.isLarge(LogSize.bytes(batch))
                         ? state.ticks(state.parameters.requestTimeoutMillis())
                         : 0;
                 peer.batchesSent.put(digest, state.tick + Math.max(intervalTicks / 2, largeTicks));
-                quota.draw(from, Checkpoints.bytes(batch));
+                quota.draw(from, LogSize.bytes(batch));
                 out.add(new Effect.Send(ReplicaState.to(from), new BatchBody(batch)));
             }
         }

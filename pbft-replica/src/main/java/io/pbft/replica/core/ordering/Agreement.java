@@ -21,11 +21,11 @@ import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Effects;
 import io.pbft.replica.core.InvariantViolation;
 import io.pbft.replica.core.Promise;
-import io.pbft.replica.core.checkpoint.Checkpoints;
 import io.pbft.replica.core.checkpoint.IdleCheckpointTrigger;
 import io.pbft.replica.core.monitor.PrimaryPace;
 import io.pbft.replica.core.state.Clocks;
 import io.pbft.replica.core.state.DivergenceRecovery;
+import io.pbft.replica.core.state.LogSize;
 import io.pbft.replica.core.state.ReplicaState;
 import io.pbft.replica.core.state.RequestQueue;
 import io.pbft.replica.core.state.Slot;
@@ -141,8 +141,8 @@ public final class Agreement {
         InvariantViolation.check(slot.agreedView < state.view(), "one PRE-PREPARE for each view and number");
         slot.agreedView = state.view();
         pipeline.proposed(seq, batch, state.tick);
-        onTheWay.put(seq, Checkpoints.bytes(batch));
-        bytesOnTheWay += Checkpoints.bytes(batch);
+        onTheWay.put(seq, LogSize.bytes(batch));
+        bytesOnTheWay += LogSize.bytes(batch);
         out.add(new Effect.Bind(new Promise.Propose(prePrepare, batch, state.holders.of(batch))));
     }
 
@@ -421,7 +421,7 @@ public final class Agreement {
      * lacks the batch then asks for it (rule: slow links).
      */
     private Message again(Proposal proposal) {
-        if (!state.isLarge(Checkpoints.bytes(proposal.batch())) || !state.isPastVersion1()) {
+        if (!state.isLarge(LogSize.bytes(proposal.batch())) || !state.isPastVersion1()) {
             return proposal;
         }
         Set<Digest> all = new TreeSet<>();

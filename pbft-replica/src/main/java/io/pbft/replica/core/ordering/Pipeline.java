@@ -1,7 +1,7 @@
 package io.pbft.replica.core.ordering;
 
 import io.pbft.protocol.message.Batch;
-import io.pbft.replica.core.checkpoint.Checkpoints;
+import io.pbft.replica.core.state.LogSize;
 import java.util.TreeMap;
 
 /**
@@ -82,8 +82,8 @@ public final class Pipeline {
     void proposed(long seq, Batch batch, long tick) {
         alone = underWay.isEmpty() ? seq : NONE;
         sinceAlone++;
-        underWay.put(seq, new Proposed(batch.operations(), Checkpoints.bytes(batch), tick));
-        bytes += Checkpoints.bytes(batch);
+        underWay.put(seq, new Proposed(batch.operations(), LogSize.bytes(batch), tick));
+        bytes += LogSize.bytes(batch);
         operations += batch.operations();
         lastTick = tick;
     }

@@ -68,9 +68,6 @@ public final class Registry {
     private static final byte HISTORY = 'H';
     private static final byte AFTER = 'A';
 
-    /** Of the configuration that a cluster begins with. */
-    public static final long FIRST_NUMBER = 1;
-
     private final GenesisRegistry founders;
     private final ReconfigurationState plans;
     private final TreeMap<Integer, Registration> byId = new TreeMap<>();
@@ -114,7 +111,7 @@ public final class Registry {
 
     /** What the cluster began with: it stands in the first checkpoint, and nowhere before. */
     private void begin() {
-        number = FIRST_NUMBER;
+        number = GenesisRegistry.FIRST_NUMBER;
         founders.registered().forEach(this::put);
         changed.addAll(byId.keySet());
     }
@@ -456,7 +453,7 @@ public final class Registry {
     private OptionalInt make(Change.Approved approved) {
         Registration next = approved.change().next();
         Registration founder = byId.get(next.id());
-        if (founder != null && founder.number() == FIRST_NUMBER) {
+        if (founder != null && founder.number() == GenesisRegistry.FIRST_NUMBER) {
             first.put(next.id(), founder);
         }
         PublicKey before = key(next.id());
@@ -490,7 +487,7 @@ public final class Registry {
     /** As many as fill a page, from {@code from} on, as they were when the configuration had this number. */
     private List<Registration> registeredAt(long then, int from) {
         List<Registration> found = new ArrayList<>();
-        if (then < FIRST_NUMBER || then > number) {
+        if (then < GenesisRegistry.FIRST_NUMBER || then > number) {
             return found;
         }
         for (Registration now : byId.tailMap(from, true).values()) {

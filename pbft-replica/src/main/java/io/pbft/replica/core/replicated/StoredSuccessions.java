@@ -3,6 +3,7 @@ package io.pbft.replica.core.replicated;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.Succession;
+import io.pbft.replica.core.GenesisRegistry;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
@@ -18,7 +19,7 @@ public final class StoredSuccessions {
     /** @param systemEntry looks up a key in the system keyspace of the checkpoint */
     public static List<Succession> read(Function<Bytes, Optional<Bytes>> systemEntry) {
         List<Succession> found = new ArrayList<>();
-        for (long number = Registry.FIRST_NUMBER + 1; ; number++) {
+        for (long number = GenesisRegistry.FIRST_NUMBER + 1; ; number++) {
             ByteBuffer key = ByteBuffer.allocate(1 + Long.BYTES).put(HISTORY).putLong(number);
             Optional<Bytes> operation = systemEntry.apply(Bytes.wrap(key.array()));
             if (operation.isEmpty()) {

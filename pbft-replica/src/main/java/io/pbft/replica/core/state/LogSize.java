@@ -2,7 +2,8 @@ package io.pbft.replica.core.state;
 
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.message.Batch;
-import io.pbft.replica.core.checkpoint.Checkpoints;
+import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.client.Request;
 
 /**
  * How many bytes of operations the log above the stable checkpoint holds. NOT thread-safe.
@@ -13,6 +14,9 @@ import io.pbft.replica.core.checkpoint.Checkpoints;
  * may become stable here a little later than at the primary. Only a lying primary sends more, and that is not accepted.
  */
 public final class LogSize {
+    /** Estimated bytes of a request besides its operations: digest, signature and objects. */
+    public static final int REQUEST_BYTES = 256;
+
     private long bytes;
 
     /**
@@ -21,8 +25,17 @@ public final class LogSize {
      */
     private long inherited;
 
+    /** What a batch takes in the log, about; 0 for the null request. */
+    public static long bytes(Batch batch) {
+        long bytes = 0;
+        for (Signed<Request> request : batch.requests()) {
+            bytes += REQUEST_BYTES + request.statement().operationBytes();
+        }
+        return bytes;
+    }
+
     void add(Batch batch) {
-        bytes += Checkpoints.bytes(batch);
+        bytes += bytes(batch);
     }
 
     void remove(long batchBytes) {
@@ -51,7 +64,7 @@ public final class LogSize {
 
     /** Whether a backup may accept {@code batch}. A null request always has room: it is what makes some. */
     public boolean hasRoom(Batch batch) {
-        long more = Checkpoints.bytes(batch);
+        long more = bytes(batch);
         return more == 0 || bytes - inherited + more <= 2 * Limits.LOG_BYTES_MAX;
     }
 }

@@ -6,7 +6,6 @@ import io.pbft.protocol.NodeId;
 import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.Quorum;
 import io.pbft.protocol.Statement;
-import io.pbft.protocol.codec.Codec;
 import io.pbft.protocol.membership.Members;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.Checkpoint.Border;
@@ -46,8 +45,6 @@ import org.jspecify.annotations.Nullable;
  * NOT thread-safe.
  */
 public final class ReplicaState {
-    public static final Digest NULL_DIGEST = Codec.digest(Batch.NULL);
-
     public final Config config;
     public final int self;
     public final Quorum quorum;

@@ -12,7 +12,6 @@ import io.pbft.protocol.message.Proposal;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.Vote;
 import io.pbft.replica.core.InvariantViolation;
-import io.pbft.replica.core.checkpoint.Checkpoints;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
@@ -192,7 +191,7 @@ public final class Slot {
         Batch batch = committed == null ? null : batches.remove(committed.digest());
         if (committed != null && batch != null) {
             archive.add(new Decision(committed, batch));
-            archivedBytes = Checkpoints.bytes(batch);
+            archivedBytes = LogSize.bytes(batch);
         }
     }
 
@@ -220,7 +219,7 @@ public final class Slot {
         batches.entrySet().removeIf(entry -> {
             boolean dropped = !wanted(entry.getKey());
             if (dropped) {
-                logSize.remove(Checkpoints.bytes(entry.getValue()));
+                logSize.remove(LogSize.bytes(entry.getValue()));
             }
             return dropped;
         });
@@ -241,7 +240,7 @@ public final class Slot {
 
     /** The window moves past this slot. */
     public void leavesLog() {
-        batches.values().forEach(batch -> logSize.remove(Checkpoints.bytes(batch)));
+        batches.values().forEach(batch -> logSize.remove(LogSize.bytes(batch)));
         logSize.remove(Math.max(0, archivedBytes));
     }
 }

@@ -8,9 +8,9 @@ import io.pbft.protocol.message.ViewChange;
 import io.pbft.replica.core.Effects;
 import io.pbft.replica.core.InvariantViolation;
 import io.pbft.replica.core.NewViewPlan;
-import io.pbft.replica.core.checkpoint.Checkpoints;
 import io.pbft.replica.core.state.AnswerQuota;
 import io.pbft.replica.core.state.BatchQuestions;
+import io.pbft.replica.core.state.LogSize;
 import io.pbft.replica.core.state.ReplicaState;
 import io.pbft.replica.core.state.Slot;
 import java.util.ArrayList;
@@ -49,7 +49,7 @@ final class NewViewBatches {
 
     /** The batch, where it was fetched, or is known for this number. */
     private @Nullable Batch near(long seq, Digest digest) {
-        if (digest.equals(ReplicaState.NULL_DIGEST)) {
+        if (digest.equals(NewViewPlan.NULL_DIGEST)) {
             return Batch.NULL;
         }
         Slot slot = state.slots.get(seq);
@@ -58,7 +58,7 @@ final class NewViewBatches {
 
     private boolean isNear(long seq, Digest digest) {
         Slot slot = state.slots.get(seq);
-        return digest.equals(ReplicaState.NULL_DIGEST)
+        return digest.equals(NewViewPlan.NULL_DIGEST)
                 || (slot != null && slot.has(digest))
                 || fetched.containsKey(digest);
     }
@@ -131,7 +131,7 @@ final class NewViewBatches {
     boolean keep(Digest digest, Batch batch) {
         fetched.put(digest, batch);
         asked.remove(digest);
-        bytesSinceAsked += Checkpoints.bytes(batch);
+        bytesSinceAsked += LogSize.bytes(batch);
         return asked.isEmpty() || bytesSinceAsked >= AnswerQuota.BYTES_MAX;
     }
 

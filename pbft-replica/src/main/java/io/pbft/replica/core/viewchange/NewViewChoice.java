@@ -31,7 +31,7 @@ record NewViewChoice(List<Signed<ViewChange>> viewChanges, Map<Digest, Long> mis
         TreeMap<Digest, Long> missing = new TreeMap<>();
         List<Signed<ViewChange>> quorum = firstQuorum(left, state);
         while (!quorum.isEmpty()) {
-            NewViewPlan plan = NewViewPlan.of(quorum, ReplicaState.NULL_DIGEST);
+            NewViewPlan plan = NewViewPlan.of(quorum, NewViewPlan.NULL_DIGEST);
             Map<Digest, Long> lacking = batches.missing(plan, plan.minSeq());
             if (lacking.isEmpty()) {
                 return new NewViewChoice(quorum, lacking);

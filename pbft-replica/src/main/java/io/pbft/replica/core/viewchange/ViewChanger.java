@@ -228,14 +228,14 @@ public final class ViewChanger {
             newViewBatches.fetch(choice.missing(), viewChanges, out);
             return;
         }
-        NewViewPlan plan = NewViewPlan.of(viewChanges, ReplicaState.NULL_DIGEST);
+        NewViewPlan plan = NewViewPlan.of(viewChanges, NewViewPlan.NULL_DIGEST);
         List<PrePrepare> proposals = new ArrayList<>();
         List<Batch> batches = new ArrayList<>();
         for (long seq = plan.minSeq() + 1; seq <= plan.maxSeq(); seq++) {
             Digest digest = plan.digest(seq);
             proposals.add(new PrePrepare(state.view(), seq, digest, state.self));
             batches.add(newViewBatches.held(seq, digest));
-            if (digest.equals(ReplicaState.NULL_DIGEST)) {
+            if (digest.equals(NewViewPlan.NULL_DIGEST)) {
                 state.note(out, CoreEvent.NULL_REQUEST_PROPOSED, seq, "nothing prepared here");
             }
         }
@@ -260,7 +260,7 @@ public final class ViewChanger {
             state.ignore("NEW-VIEW is known");
             return;
         }
-        NewViewPlan plan = NewViewPlan.of(newView.viewChanges(), ReplicaState.NULL_DIGEST);
+        NewViewPlan plan = NewViewPlan.of(newView.viewChanges(), NewViewPlan.NULL_DIGEST);
         if (!proposes(newView, plan)) {
             state.ignore("NEW-VIEW that does not follow from its VIEW-CHANGEs");
             state.note(

@@ -60,7 +60,7 @@ class RegistryTest {
     private static GenesisRegistry founders() {
         CoreWorld keys = new CoreWorld(4);
         List<Registration> registered = IntStream.of(0, 1, ADMIN, ADMIN + 1)
-                .mapToObj(id -> registration(id, key(keys, "key " + id), Registry.FIRST_NUMBER))
+                .mapToObj(id -> registration(id, key(keys, "key " + id), GenesisRegistry.FIRST_NUMBER))
                 .toList();
         return new GenesisRegistry(1, registered, List.of(key(keys, "replica 0")));
     }
@@ -147,7 +147,7 @@ class RegistryTest {
     @Test
     void aKeyThatWasReplacedDoesNothingNorDoesAnyOther() {
         ask(0, "key 0", 1);
-        assertThat(make(registration(0, key(world, "next"), Registry.FIRST_NUMBER)))
+        assertThat(make(registration(0, key(world, "next"), GenesisRegistry.FIRST_NUMBER)))
                 .isEqualTo(Verdict.DONE);
         ask(0, "key 0", 2);
         // What was executed under the key from before stays executed.
@@ -163,7 +163,7 @@ class RegistryTest {
         // The reads come while this replica has promised COMMIT for the change, and has not executed it.
         world.link = letter -> letter.to() != 3
                 || !(letter.message() instanceof Signed<?> signed && signed.statement() instanceof Commit);
-        assertThat(make(new Registration(1, key(world, "key 1"), "", Rights.ALL, false, Registry.FIRST_NUMBER)))
+        assertThat(make(new Registration(1, key(world, "key 1"), "", Rights.ALL, false, GenesisRegistry.FIRST_NUMBER)))
                 .isEqualTo(Verdict.DONE);
         read(3, 1);
         read(3, 0);
@@ -190,7 +190,7 @@ class RegistryTest {
         for (int client = 0; client < 2; client++) {
             world.step(0, new Input.Received(world.verified(NodeId.client(client), question)));
         }
-        make(new Registration(1, key(world, "key 1"), "", Rights.ALL, false, Registry.FIRST_NUMBER));
+        make(new Registration(1, key(world, "key 1"), "", Rights.ALL, false, GenesisRegistry.FIRST_NUMBER));
         ask(0, "key 0", 1);
         assertThat(world.node(0).effects(Effect.Send.class).stream()
                         .filter(send -> send.message() instanceof Events)
@@ -237,7 +237,7 @@ class RegistryTest {
         Signed<Request> request = request(0, "key 0", 1, Bytes.utf8("early"));
         CoreWorld.Letter letter = new CoreWorld.Letter(NodeId.client(0), 0, request);
         Accepted early = (Accepted) world.verdict(letter, world.node(0).served);
-        make(registration(0, key(world, "next"), Registry.FIRST_NUMBER));
+        make(registration(0, key(world, "next"), GenesisRegistry.FIRST_NUMBER));
         // It waited between the verifier and the core. Under the new key the backups would refuse it, and the primary
         // for it.
         world.step(0, new Input.Received(early.message()));
@@ -304,7 +304,7 @@ class RegistryTest {
 
     @Test
     void aChangedFounderIsNotMistakenForItsForgottenSessions() {
-        assertThat(make(registration(1, key(world, "other"), Registry.FIRST_NUMBER)))
+        assertThat(make(registration(1, key(world, "other"), GenesisRegistry.FIRST_NUMBER)))
                 .isEqualTo(Verdict.DONE);
         for (long session = 0; session <= 2L * world.parameters.sessionsPerClient(); session++) {
             long epoch = CoreWorld.EPOCH + (session << ClientTable.EPOCH_RANDOM_BITS);

@@ -13,7 +13,6 @@ import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.ViewChange;
 import io.pbft.replica.core.CoreWorld;
 import io.pbft.replica.core.Promise;
-import io.pbft.replica.core.checkpoint.Checkpoints;
 import io.pbft.replica.core.execution.Execution;
 import io.pbft.replica.core.monitor.PrimaryWatch;
 import java.util.List;
@@ -26,7 +25,7 @@ class LogSizeTest {
     private static final ProtocolParameters PARAMETERS = parameters(8, 2 * INTERVAL);
 
     /** A request with one of these takes as much of the log as the largest operation. */
-    private static final String LARGE = "x".repeat(Limits.OPERATION_BYTES_MAX - Checkpoints.REQUEST_BYTES);
+    private static final String LARGE = "x".repeat(Limits.OPERATION_BYTES_MAX - LogSize.REQUEST_BYTES);
 
     private static final int FILL_THE_LOG = (int) (Limits.LOG_BYTES_MAX / Limits.OPERATION_BYTES_MAX);
 
@@ -129,8 +128,8 @@ class LogSizeTest {
     @Test
     void emptyOperationsFillTheLogToo() {
         Batch empty = world.batch("", "", "");
-        assertThat(Checkpoints.bytes(empty)).isEqualTo(3L * Checkpoints.REQUEST_BYTES);
-        assertThat(Checkpoints.bytes(Batch.NULL)).isZero();
+        assertThat(LogSize.bytes(empty)).isEqualTo(3L * LogSize.REQUEST_BYTES);
+        assertThat(LogSize.bytes(Batch.NULL)).isZero();
     }
 
     /** On a slow network they take longer than a request timeout, and nobody is to blame. */
@@ -267,7 +266,7 @@ class LogSizeTest {
         }
         deep.tick(1);
         long bytes = primary.promises(Promise.Propose.class).stream()
-                .mapToLong(propose -> Checkpoints.bytes(propose.batch()))
+                .mapToLong(propose -> LogSize.bytes(propose.batch()))
                 .sum();
         assertThat(bytes).isBetween(Limits.LOG_BYTES_MAX, Limits.LOG_BYTES_MAX + PARAMETERS.batchBytesMax());
         primary.disk = true;

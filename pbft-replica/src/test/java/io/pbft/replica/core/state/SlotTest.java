@@ -11,7 +11,6 @@ import io.pbft.protocol.message.PrePrepare;
 import io.pbft.protocol.message.Proposal;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.client.Request;
-import io.pbft.replica.core.checkpoint.Checkpoints;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
@@ -27,7 +26,7 @@ class SlotTest {
         Request request = new Request(1, 1, 1, 1, 0, List.of(Bytes.utf8("operation")));
         Batch batch = new Batch(1, List.of(new Signed<>(request, NONE)));
         Signed<PrePrepare> prePrepare = new Signed<>(new PrePrepare(0, 1, batch.digest(), 0), NONE);
-        long room = Limits.LOG_BYTES_MAX - Checkpoints.bytes(batch);
+        long room = Limits.LOG_BYTES_MAX - LogSize.bytes(batch);
         slot.accept(new Proposal(prePrepare, batch));
         slot.committed(new CommitCertificate(0, 1, batch.digest(), List.of()));
         assertThat(slot.batch(batch.digest())).isSameAs(batch);
