@@ -8,10 +8,10 @@ import java.util.Properties;
 import org.jspecify.annotations.Nullable;
 
 /** Determines the pbft version that this replica reports to its peers and in its metrics. */
-final class BuildVersion {
+public final class BuildVersion {
     private static final String DESCRIPTOR = "META-INF/maven/io.pbft/pbft-replica/pom.properties";
 
-    static final String CURRENT = of(
+    public static final String CURRENT = of(
             BuildVersion.class.getClassLoader(), BuildVersion.class.getPackage().getImplementationVersion());
 
     private BuildVersion() {}

@@ -12,6 +12,7 @@ import io.pbft.replica.core.ExecutionParameters;
 import io.pbft.replica.server.KeptEras;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.ReplicaStatus;
+import io.pbft.replica.server.config.BuildVersion;
 import io.pbft.replica.server.config.KeptService;
 import io.pbft.replica.server.config.TermsFile;
 import io.pbft.replica.server.disk.EvidenceFolder;
@@ -319,8 +320,7 @@ public final class ClusterWatch implements AutoCloseable {
     }
 
     public static String version() {
-        String version = ClusterWatch.class.getPackage().getImplementationVersion();
-        return version == null ? "development" : version;
+        return BuildVersion.CURRENT;
     }
 
     private long freeBytes() {
