@@ -13,17 +13,26 @@ import java.util.Optional;
  * <p>If the configuration of the backup's era is known, or follows from a known one, a quorum of its replicas must have
  * signed. Otherwise only signers count that have the same key in a known configuration, and a quorum of that
  * configuration is required. For a backup that is older than {@code cluster.json}, f + 1 of its replicas suffice: one
- * of them is correct, and a correct replica signs only the state that it computed. This rule is not applied to a newer
- * backup, because the keys in an outdated {@code cluster.json} may have been retired and disclosed since.
+ * of them is correct, and a correct replica signs only the state that it computed.
+ *
+ * <p>A forger chooses the era that a backup names. A configuration therefore vouches only for checkpoints up to the
+ * known end of its era. Retired keys can still forge a backup of their own time, but not a later one.
  */
 public final class BackupTrust {
     private BackupTrust() {}
 
     /** @throws BackupFile.NotWhole if the trusted replicas did not sign the checkpoint */
-    public static void require(BackupFile.Head head, KnownEras known) {
-        ClusterConfig given = known.given();
+    public static void require(BackupFile.Head head, KnownEras trusted) {
+        ClusterConfig given = trusted.given();
         BackupFile.requireSameCluster(head, given);
         long era = head.cluster().era().number();
+        long seq = head.checkpoint().seq();
+        boolean older = era < given.era().number();
+        if (older && seq > given.era().base().seq()) {
+            throw new BackupFile.NotWhole("it names era " + era + ", which ended before its checkpoint " + seq
+                    + ". It may have been forged with retired keys");
+        }
+        KnownEras known = trusted.forSeq(seq);
         Optional<ClusterConfig> ofEra = known.find(era, head.history());
         if (ofEra.isPresent()) {
             BackupFile.requireCertified(head, ofEra.get());
@@ -31,7 +40,6 @@ public final class BackupTrust {
         }
         // Verifies the signatures under the keys that the backup names. Only keys that are also trusted count below.
         BackupFile.requireCertified(head, head.cluster());
-        boolean older = era < given.era().number();
         if (older && signersIn(given, head) >= given.quorum().weak()) {
             return;
         }

@@ -125,8 +125,9 @@ public final class VerifyCommand implements Callable<Integer> {
     private static ClusterConfig signers(KnownEras known, Bytes content, EraProofChain.Answer history) {
         try {
             Receipt receipt = Receipt.decode(content);
-            return known.find(receipt.era(), history)
-                    .or(() -> known.all().stream()
+            KnownEras eligible = known.forSeq(receipt.leaf().seq());
+            return eligible.find(receipt.era(), history)
+                    .or(() -> eligible.all().stream()
                             .filter(cluster -> receipt.verify(cluster).valid())
                             .findFirst())
                     .orElse(known.given());

@@ -26,7 +26,7 @@ import org.slf4j.LoggerFactory;
  * that commands and replicas have stored in the same directory. Signatures are verified with the keys of their era.
  *
  * @param given the content of {@code cluster.json}
- * @param all {@code given}, followed by the other configurations
+ * @param all the configurations that are used to verify signatures
  */
 public record KnownEras(ClusterConfig given, List<ClusterConfig> all, List<ReplicaFolder> replicas) {
     private static final Logger LOG = LoggerFactory.getLogger(KnownEras.class);
@@ -65,6 +65,21 @@ public record KnownEras(ClusterConfig given, List<ClusterConfig> all, List<Repli
                     .ifPresent(all::add);
         }
         return new KnownEras(given, List.copyOf(all), replicas);
+    }
+
+    /**
+     * Returns the configurations that may vouch for a sequence number. One whose era is known to have ended before that
+     * number is excluded, because its keys may have been retired and disclosed since.
+     */
+    public KnownEras forSeq(long seq) {
+        long earliest = all.stream()
+                .filter(known -> known.era().base().seq() < seq)
+                .mapToLong(known -> known.era().number())
+                .max()
+                .orElse(0);
+        List<ClusterConfig> eligible =
+                all.stream().filter(known -> known.era().number() >= earliest).toList();
+        return new KnownEras(given, eligible, replicas);
     }
 
     /**
