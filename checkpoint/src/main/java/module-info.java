@@ -19,16 +19,7 @@ module io.pbft.checkpoint {
             io.pbft.benchmarks,
             io.pbft.cli,
             io.pbft.replica;
-    exports io.pbft.checkpoint.journal to
-            io.pbft.benchmarks,
-            io.pbft.cli,
-            io.pbft.replica,
-            io.pbft.simulator;
-    exports io.pbft.checkpoint.store to
-            io.pbft.replica,
-            io.pbft.simulator,
-            io.pbft.testing;
-    exports io.pbft.checkpoint.tree to
-            io.pbft.cli,
-            io.pbft.replica;
+    exports io.pbft.checkpoint.journal;
+    exports io.pbft.checkpoint.store;
+    exports io.pbft.checkpoint.tree;
 }

@@ -39,7 +39,6 @@ import io.pbft.protocol.message.client.Reply;
 import io.pbft.protocol.message.client.ReplyFetch;
 import io.pbft.protocol.message.client.Request;
 import io.pbft.protocol.message.client.Spread;
-import io.pbft.protocol.wire.MalformedMessage;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;

@@ -3,7 +3,6 @@ package io.pbft.protocol;
 import com.code_intelligence.jazzer.junit.FuzzTest;
 import io.pbft.protocol.codec.Codec;
 import io.pbft.protocol.message.Message;
-import io.pbft.protocol.wire.MalformedMessage;
 import java.util.Arrays;
 
 /**

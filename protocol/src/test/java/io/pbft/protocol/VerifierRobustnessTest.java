@@ -18,7 +18,6 @@ import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.StableProof;
 import io.pbft.protocol.message.ViewChange;
 import io.pbft.protocol.message.client.Reply;
-import io.pbft.protocol.wire.MalformedMessage;
 import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.List;

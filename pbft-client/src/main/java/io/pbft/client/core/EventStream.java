@@ -2,6 +2,7 @@ package io.pbft.client.core;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
+import io.pbft.protocol.MalformedMessage;
 import io.pbft.protocol.Place;
 import io.pbft.protocol.message.client.Events;
 import io.pbft.protocol.message.client.Events.Mark;
@@ -9,7 +10,6 @@ import io.pbft.protocol.message.client.Events.Standing;
 import io.pbft.protocol.message.client.Follow;
 import io.pbft.protocol.proof.EventChain;
 import io.pbft.protocol.proof.EventChain.Link;
-import io.pbft.protocol.wire.MalformedMessage;
 import java.util.Arrays;
 import java.util.Comparator;
 import java.util.Iterator;

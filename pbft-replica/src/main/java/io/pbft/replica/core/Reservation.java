@@ -1,8 +1,8 @@
 package io.pbft.replica.core;
 
 import io.pbft.crypto.Bytes;
-import io.pbft.protocol.wire.MalformedMessage;
-import io.pbft.protocol.wire.MalformedMessage.Reason;
+import io.pbft.protocol.MalformedMessage;
+import io.pbft.protocol.MalformedMessage.Reason;
 import java.nio.ByteBuffer;
 
 /**

@@ -4,9 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.pbft.crypto.Bytes;
+import io.pbft.protocol.MalformedMessage;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.Proposal;
-import io.pbft.protocol.wire.MalformedMessage;
 import io.pbft.replica.core.checkpoint.IdleCheckpointTrigger;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;

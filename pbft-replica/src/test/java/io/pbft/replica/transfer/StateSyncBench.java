@@ -12,6 +12,7 @@ import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.StateFetch;
 import io.pbft.protocol.message.StateNodes;
+import io.pbft.replica.FetchPace;
 import io.pbft.replica.Outbox;
 import io.pbft.replica.core.Input;
 import io.pbft.replica.core.checkpoint.FetchHaste;

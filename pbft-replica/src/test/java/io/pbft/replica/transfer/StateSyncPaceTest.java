@@ -7,6 +7,7 @@ import io.pbft.checkpoint.store.StateStore;
 import io.pbft.checkpoint.tree.StateInstall;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.message.StateNodes;
+import io.pbft.replica.TransferReport;
 import io.pbft.replica.core.checkpoint.FetchHaste;
 import java.lang.reflect.Proxy;
 import java.util.ArrayDeque;

@@ -9,6 +9,7 @@ import io.pbft.crypto.Digest;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.StateFetch;
 import io.pbft.protocol.message.StateNodes;
+import io.pbft.replica.TransferReport;
 import io.pbft.replica.core.CoreEvent;
 import io.pbft.replica.core.Input;
 import java.util.ArrayDeque;

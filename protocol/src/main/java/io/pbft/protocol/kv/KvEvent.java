@@ -2,9 +2,9 @@ package io.pbft.protocol.kv;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Emitted;
+import io.pbft.protocol.MalformedMessage;
+import io.pbft.protocol.MalformedMessage.Reason;
 import io.pbft.protocol.Place;
-import io.pbft.protocol.wire.MalformedMessage;
-import io.pbft.protocol.wire.MalformedMessage.Reason;
 import java.util.Optional;
 
 /**

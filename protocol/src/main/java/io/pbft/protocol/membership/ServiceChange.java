@@ -4,7 +4,7 @@ import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.SignatureScheme;
 import io.pbft.crypto.Signer;
-import io.pbft.protocol.wire.MalformedMessage;
+import io.pbft.protocol.MalformedMessage;
 import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
 import java.nio.charset.StandardCharsets;

@@ -2,6 +2,7 @@ package io.pbft.protocol.proof;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Limits;
+import io.pbft.protocol.MalformedMessage.Reason;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Statement;
 import io.pbft.protocol.Verifier;
@@ -12,7 +13,6 @@ import io.pbft.protocol.message.NewView;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.ViewChange;
 import io.pbft.protocol.message.Vote;
-import io.pbft.protocol.wire.MalformedMessage.Reason;
 import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
 
@@ -105,7 +105,7 @@ public record Equivocation(Signed<?> first, Signed<?> second) {
         return out.toBytes();
     }
 
-    /** @throws io.pbft.protocol.wire.MalformedMessage when {@code file} is not the encoding of two statements that conflict */
+    /** @throws io.pbft.protocol.MalformedMessage when {@code file} is not the encoding of two statements that conflict */
     public static Equivocation decode(Bytes file) {
         WireReader in = new WireReader(file);
         for (int i = 0; i < MAGIC.size(); i++) {

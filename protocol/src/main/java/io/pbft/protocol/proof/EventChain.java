@@ -5,9 +5,9 @@ import io.pbft.crypto.Digest;
 import io.pbft.protocol.Administrators;
 import io.pbft.protocol.Emitted;
 import io.pbft.protocol.Limits;
+import io.pbft.protocol.MalformedMessage.Reason;
 import io.pbft.protocol.Place;
 import io.pbft.protocol.message.client.Events.Mark;
-import io.pbft.protocol.wire.MalformedMessage.Reason;
 import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
 import java.util.ArrayList;
@@ -73,7 +73,7 @@ public final class EventChain {
     /**
      * The links of a chain, with their digests computed anew.
      *
-     * @throws io.pbft.protocol.wire.MalformedMessage when it is none
+     * @throws io.pbft.protocol.MalformedMessage when it is none
      */
     public static List<Link> links(Bytes content) {
         WireReader in = new WireReader(content);
@@ -137,7 +137,7 @@ public final class EventChain {
         out.bytes(body);
     }
 
-    /** @throws io.pbft.protocol.wire.MalformedMessage when it is not what {@link #put} wrote */
+    /** @throws io.pbft.protocol.MalformedMessage when it is not what {@link #put} wrote */
     public static List<Emitted> get(WireReader in) {
         long seq = in.i64("seq");
         long timeMillis = in.i64("timeMillis");

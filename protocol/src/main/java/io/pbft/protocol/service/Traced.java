@@ -2,7 +2,7 @@ package io.pbft.protocol.service;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Limits;
-import io.pbft.protocol.wire.MalformedMessage;
+import io.pbft.protocol.MalformedMessage;
 import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
 import java.util.Collections;

@@ -3,7 +3,8 @@ package io.pbft.protocol.wire;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.Signature;
-import io.pbft.protocol.wire.MalformedMessage.Reason;
+import io.pbft.protocol.MalformedMessage;
+import io.pbft.protocol.MalformedMessage.Reason;
 import java.util.Objects;
 import java.util.Optional;
 

@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Limits;
-import io.pbft.protocol.wire.MalformedMessage;
-import io.pbft.protocol.wire.MalformedMessage.Reason;
+import io.pbft.protocol.MalformedMessage;
+import io.pbft.protocol.MalformedMessage.Reason;
 import java.util.List;
 import java.util.Optional;
 import java.util.Random;

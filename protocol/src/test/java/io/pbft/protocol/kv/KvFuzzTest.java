@@ -2,7 +2,7 @@ package io.pbft.protocol.kv;
 
 import com.code_intelligence.jazzer.junit.FuzzTest;
 import io.pbft.crypto.Bytes;
-import io.pbft.protocol.wire.MalformedMessage;
+import io.pbft.protocol.MalformedMessage;
 import java.util.function.Consumer;
 
 /** Coverage-guided fuzzing of the decoders of the key-value service. */

@@ -6,9 +6,9 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.Emitted;
+import io.pbft.protocol.MalformedMessage;
 import io.pbft.protocol.Place;
 import io.pbft.protocol.message.client.Events;
-import io.pbft.protocol.wire.MalformedMessage;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 

@@ -1,11 +1,11 @@
 package io.pbft.simulator.world;
 
 import io.pbft.crypto.PublicKey;
+import io.pbft.protocol.MalformedMessage;
 import io.pbft.protocol.MessageType;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.codec.Codec;
 import io.pbft.protocol.message.Message;
-import io.pbft.protocol.wire.MalformedMessage;
 import io.pbft.simulator.SimOptions;
 import java.util.ArrayList;
 import java.util.EnumMap;

@@ -1,8 +1,8 @@
 package io.pbft.zookeeper.tree;
 
 import io.pbft.crypto.Bytes;
-import io.pbft.protocol.wire.MalformedMessage;
-import io.pbft.protocol.wire.MalformedMessage.Reason;
+import io.pbft.protocol.MalformedMessage;
+import io.pbft.protocol.MalformedMessage.Reason;
 import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
 import java.util.ArrayList;

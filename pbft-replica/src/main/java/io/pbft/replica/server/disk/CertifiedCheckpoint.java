@@ -18,7 +18,7 @@ public record CertifiedCheckpoint(long executed, String certificate) {
         return new CertifiedCheckpoint(executed, Base64.getEncoder().encodeToString(Codec.encode(checkpoint)));
     }
 
-    /** @throws io.pbft.protocol.wire.MalformedMessage when there is none in it */
+    /** @throws io.pbft.protocol.MalformedMessage when there is none in it */
     public CheckpointCertificate read() {
         return Codec.decodeCheckpointCertificate(Bytes.wrap(Base64.getDecoder().decode(certificate)));
     }

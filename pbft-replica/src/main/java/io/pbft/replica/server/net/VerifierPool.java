@@ -1,6 +1,7 @@
 package io.pbft.replica.server.net;
 
 import io.pbft.crypto.Bytes;
+import io.pbft.protocol.MalformedMessage;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Rejection;
 import io.pbft.protocol.Verdict;
@@ -9,7 +10,6 @@ import io.pbft.protocol.Verifier;
 import io.pbft.protocol.codec.Codec;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.Signed;
-import io.pbft.protocol.wire.MalformedMessage;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.BlockingQueue;

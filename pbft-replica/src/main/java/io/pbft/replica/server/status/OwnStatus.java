@@ -2,12 +2,12 @@ package io.pbft.replica.server.status;
 
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Era;
+import io.pbft.replica.TransferReport;
 import io.pbft.replica.core.CoreEvent;
 import io.pbft.replica.core.ReplicaReport;
 import io.pbft.replica.server.DiskStatus;
 import io.pbft.replica.server.ReplicaStatus;
 import io.pbft.replica.server.net.Counters;
-import io.pbft.replica.transfer.TransferReport;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;

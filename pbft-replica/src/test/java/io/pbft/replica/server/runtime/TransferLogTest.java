@@ -2,7 +2,7 @@ package io.pbft.replica.server.runtime;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.pbft.replica.transfer.TransferReport;
+import io.pbft.replica.TransferReport;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;

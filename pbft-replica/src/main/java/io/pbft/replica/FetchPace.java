@@ -1,4 +1,4 @@
-package io.pbft.replica.transfer;
+package io.pbft.replica;
 
 /**
  * How much of a machine a replica may take while it fetches a state. It is of no use to clients until it has one, and those

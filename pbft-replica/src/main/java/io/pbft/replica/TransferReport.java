@@ -1,6 +1,5 @@
-package io.pbft.replica.transfer;
+package io.pbft.replica;
 
-import io.pbft.replica.PlainText;
 import java.util.List;
 import java.util.stream.Collectors;
 

@@ -1,4 +1,4 @@
-package io.pbft.protocol.wire;
+package io.pbft.protocol;
 
 /**
  * The bytes are not a canonical encoding. What a peer sent is data: the receiver counts the reason and drops the frame.
