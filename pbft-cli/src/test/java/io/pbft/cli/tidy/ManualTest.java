@@ -21,6 +21,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.regex.MatchResult;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -34,6 +35,9 @@ class ManualTest {
     private static final Pattern CLASS = Pattern.compile("`([A-Z][a-z]\\w*)");
     private static final Pattern LINK =
             Pattern.compile("\\]\\((?!\\w+:)(?<path>[^)#\\s]*)(?:#(?<heading>[^)\\s]*))?\\)");
+    private static final Pattern FINDING_SECTION = Pattern.compile("(?m)^### ([A-Z_]+)$");
+    private static final Pattern ALERT_ROW = Pattern.compile("(?m)^\\| (Pbft\\w+) \\|");
+    private static final Pattern ALERT_RULE = Pattern.compile("- alert: (\\w+)");
     private static final Pattern RANGE = Pattern.compile("expected a number from (?<min>\\d+) to (?<max>\\d+),");
 
     private static String page(String path) {
@@ -80,8 +84,8 @@ class ManualTest {
     }
 
     @Test
-    void everyMetricIsInTheManualForOperators() {
-        String manual = page("docs/how-to/operations.md");
+    void everyMetricIsInTheMetricsReference() {
+        String manual = page("docs/reference/metrics.md");
         TreeSet<String> names = new TreeSet<>();
         REPOSITORY.sources().stream()
                 .filter(source -> source.isIn("io.pbft.replica.server") && !source.isTest())
@@ -94,10 +98,22 @@ class ManualTest {
     }
 
     @Test
-    void everythingThatTheDoctorSaysIsInTheRunbook() {
-        String runbook = page("docs/how-to/troubleshoot.md");
-        assertThat(Finding.Kind.values())
-                .allSatisfy(kind -> assertThat(runbook).contains("\n| `" + kind + "` | " + kind.sentence() + " | "));
+    void troubleshootingGuideHasOneSectionPerFindingCode() {
+        List<String> sections = matches(FINDING_SECTION, "docs/how-to/troubleshoot.md");
+        List<String> codes = Stream.of(Finding.Kind.values()).map(Enum::name).toList();
+        assertThat(sections).containsExactlyInAnyOrderElementsOf(codes);
+    }
+
+    @Test
+    void monitoringGuideListsEveryAlert() {
+        List<String> rows = matches(ALERT_ROW, "docs/how-to/monitor.md");
+        List<String> rules = matches(ALERT_RULE, "docs/monitoring/alerts.yml");
+        assertThat(rows).isNotEmpty().containsExactlyInAnyOrderElementsOf(rules);
+    }
+
+    private static List<String> matches(Pattern pattern, String path) {
+        Stream<MatchResult> results = pattern.matcher(page(path)).results();
+        return results.map(match -> match.group(1)).toList();
     }
 
     @Test
