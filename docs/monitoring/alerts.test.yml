@@ -1,8 +1,9 @@
-# promtool test rules alerts.test.yml: each alert fires, and none in a healthy cluster.
+# Checks that each alert fires on its fault and that a healthy cluster fires none.
+# Run with: promtool test rules alerts.test.yml
 rule_files: [alerts.yml]
 evaluation_interval: 15s
 tests:
-  - name: a healthy cluster
+  - name: a healthy cluster fires no alerts
     interval: 15s
     input_series:
       - {series: 'up{job="pbft", instance="a"}', values: '1x80'}
@@ -22,7 +23,7 @@ tests:
       - {series: 'pbft_build_info{instance="b", version="2", configuration="x"}', values: '1x80'}
     promql_expr_test:
       - {expr: 'count(ALERTS) or vector(0)', eval_time: 15m, exp_samples: [{labels: '{}', value: 0}]}
-  - name: a busy machine, which leaves most scrapes unanswered
+  - name: missed scrapes of a busy machine fire no alerts
     interval: 15s
     input_series:
       - {series: 'up{job="pbft", instance="a"}', values: '1 0 0 0 0 1 0 0 0 0 1 0 0 0 0 1 0 0 0 0 1 0 0 0 0 1 0 0 0 0 1'}
@@ -35,7 +36,7 @@ tests:
     promql_expr_test:
       - {expr: 'count(ALERTS{alertstate="firing"}) or vector(0)', eval_time: 4m, exp_samples: [{labels: '{}', value: 0}]}
       - {expr: 'count(ALERTS{alertstate="firing"}) or vector(0)', eval_time: 7m, exp_samples: [{labels: '{}', value: 0}]}
-  - name: everything that can be wrong with one
+  - name: each replica fault fires its alert
     interval: 15s
     input_series:
       - {series: 'up{job="pbft", instance="d"}', values: '0x80'}
@@ -66,7 +67,7 @@ tests:
           - {labels: '{alertname="PbftDiskFull"}', value: 1}
           - {labels: '{alertname="PbftDiskDamaged"}', value: 1}
           - {labels: '{alertname="PbftReplicaLies"}', value: 1}
-  - name: one away
+  - name: one missing replica leaves no fault margin
     interval: 15s
     input_series:
       - {series: 'up{job="pbft", instance="a"}', values: '1x80'}
@@ -79,7 +80,7 @@ tests:
       - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
         eval_time: 15m
         exp_samples: [{labels: '{alertname="PbftNoneToSpare"}', value: 1}]
-  - name: nobody answers, so nobody says how many there are
+  - name: an outage is detected when no replica reports the quorum size
     interval: 15s
     input_series:
       - {series: 'up{job="pbft", instance="a"}', values: '0x80'}
@@ -90,7 +91,7 @@ tests:
         exp_samples:
           - {labels: '{alertname="PbftDoesNotServe"}', value: 1}
           - {labels: '{alertname="PbftReplicaDown"}', value: 2}
-  - name: of two clusters one stands still
+  - name: an outage is attributed to the affected cluster
     interval: 15s
     input_series:
       - {series: 'up{job="pbft", instance="a", cluster="one"}', values: '1x80'}

@@ -1,8 +1,7 @@
-# Alert rules for Prometheus; scrape each replica's --admin address as a job named "pbft", once a minute or more often. Where there
-# are several clusters, give the targets of each a label "cluster".
+# Prometheus alert rules. Scrape each replica's --admin address at least once a minute, in a job named "pbft".
+# If you monitor several clusters, add a "cluster" label to each cluster's targets.
 #
-# A machine that is busy for a moment leaves scrapes unanswered, and its replica votes all the same. So what a replica said last
-# counts for two minutes.
+# A busy replica can miss scrapes while it keeps voting, so the quorum rules use its last sample for up to two minutes.
 groups:
   - name: pbft
     rules:
@@ -13,8 +12,8 @@ groups:
         for: 15s
         labels: {severity: page}
         annotations:
-          summary: "Fewer replicas than a quorum are ready: nothing can be written."
-          todo: "pbft doctor --dir D"
+          summary: "Fewer than a quorum of replicas are ready, so the cluster cannot accept writes."
+          todo: "Run pbft doctor --dir D and restore the unavailable replicas."
       # If service discovery drops the targets, "up" disappears and no other rule can fire. The second term detects
       # this for one of several clusters, for a day.
       - alert: PbftTargetsMissing
@@ -34,64 +33,64 @@ groups:
         for: 5m
         labels: {severity: ticket}
         annotations:
-          summary: "The loss of one more replica would stop the cluster."
-          todo: "pbft doctor --dir D"
+          summary: "Only a quorum of replicas is ready. One more failure would stop the cluster."
+          todo: "Run pbft doctor --dir D and restore the unavailable replicas before you restart any other replica."
       - alert: PbftReplicaDown
         expr: up{job="pbft"} == 0
         for: 2m
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.instance }} does not answer."
-          todo: "Look at its machine and its log, and start it again."
+          summary: "Prometheus cannot scrape {{ $labels.instance }}."
+          todo: "Check the machine and the replica's log, and restart the replica if it has stopped."
       - alert: PbftReplicaNotReady
         expr: pbft_ready == 0
         for: 5m
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.instance }} runs, but is not ready."
-          todo: "/health/ready of that address says why."
+          summary: "{{ $labels.instance }} is running but not ready."
+          todo: "Request /health/ready at that address to see the reason."
       - alert: PbftViewsChange
         expr: increase(pbft_view_changes_total[10m]) > 5
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.instance }} replaced the primary again and again."
-          todo: "Look for a slow machine or a broken network: pbft doctor --dir D"
+          summary: "{{ $labels.instance }} reports more than 5 view changes in 10 minutes."
+          todo: "Run pbft doctor --dir D and check for overloaded machines or network failures."
       - alert: PbftStatesDiffer
         expr: increase(pbft_events_total{event="STATES_DIFFER"}[15m]) > 0
         labels: {severity: page}
         annotations:
-          summary: "{{ $labels.instance }} finds that the replicas have different states: soon nothing more will be answered."
-          todo: "pbft doctor --dir D; the application is not deterministic, or its builds differ."
+          summary: "{{ $labels.instance }} reports that the replicas' states have diverged. The cluster will stall when its log is full."
+          todo: "Run pbft doctor --dir D. Either the service is not deterministic, or the replicas run different builds of it."
       - alert: PbftConfigurationsDiffer
         expr: count by (cluster) (count by (cluster, configuration) (pbft_build_info)) > 1
         for: 15m
         labels: {severity: ticket}
         annotations:
-          summary: "The replicas run with different cluster.json files."
-          todo: "pbft doctor --dir D names the odd one: copy the file there, and restart it."
+          summary: "The replicas use different cluster.json files."
+          todo: "Run pbft doctor --dir D to identify the replica. Copy the correct file to its machine and restart it."
       - alert: PbftClockOff
         expr: abs(pbft_clock_ahead_seconds) > 2
         for: 1m
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.instance }} and replica {{ $labels.peer }} have different clocks."
-          todo: "timedatectl set-ntp true, on the machine that pbft doctor names."
+          summary: "The clocks of {{ $labels.instance }} and replica {{ $labels.peer }} differ by more than 2 seconds."
+          todo: "Check time synchronization on both machines, and enable it with timedatectl set-ntp true."
       - alert: PbftDiskFull
         expr: pbft_disk_free_bytes >= 0 and pbft_disk_free_bytes < 1e9
         for: 1m
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.instance }} halts when its disk is full; less than 1 GB is free."
-          todo: "Make room there."
+          summary: "{{ $labels.instance }} has less than 1 GB of free disk space and will halt if the disk fills up."
+          todo: "Free some space or enlarge the disk."
       - alert: PbftDiskDamaged
         expr: pbft_disk_damaged_total > 0
         labels: {severity: ticket}
         annotations:
-          summary: "The disk of {{ $labels.instance }} damages data."
-          todo: "Replace the disk, then start that replica with --rejoin."
+          summary: "{{ $labels.instance }} found corrupt data on its disk."
+          todo: "Replace the disk, restore the replica's key, and start the replica once with --rejoin."
       - alert: PbftReplicaLies
         expr: pbft_events_total{event="EQUIVOCATION"} > 0
         labels: {severity: page}
         annotations:
-          summary: "{{ $labels.instance }} holds a proof that another replica lied."
-          todo: "pbft verify --config D/cluster.json D/replica-I/evidence/FILE"
+          summary: "{{ $labels.instance }} has proof that a peer signed conflicting messages."
+          todo: "Run pbft verify --config D/cluster.json D/replica-I/evidence/FILE and replace the replica that it names."
