@@ -4,35 +4,40 @@ import io.pbft.protocol.Era;
 import java.util.Locale;
 
 /**
- * Something that costs the cluster a vote, or will cost one: operators are told of it although the service goes on.
+ * A condition that costs the cluster a vote now or may do so later. It is reported to operators even though the service
+ * keeps running.
  *
- * @param replica whom it is about
- * @param amount by how much, in the unit of {@code kind}
+ * @param replica the affected replica
+ * @param amount a value whose meaning depends on {@code kind}
  */
 public record Concern(Kind kind, int replica, long amount) {
     public enum Kind {
         /**
-         * Its clock is further from the others' than {@code clockSkewMillis}: by {@code amount} milliseconds, ahead if
-         * positive.
+         * The replica's clock differs from its peers' clocks by more than {@code clockSkewMillis}. The amount is the
+         * offset in milliseconds, positive if the clock is ahead.
          */
         CLOCK,
         /**
-         * It has left its view and the others have not: until they do it executes what they decide, and has no vote. The amount
-         * is the view that it waits for.
+         * The replica left its view, but its peers did not follow. Until they do, it executes their decisions and
+         * cannot vote. The amount is the view that it is waiting for.
          */
         LEFT_ALONE,
         /**
-         * It has vouched for another state than the replica that says so, at the checkpoint {@code amount}, and there is no
-         * quorum for any: no checkpoint becomes stable, and the log fills up.
+         * The replica signed a different state than the reporting replica, and no state has a quorum. No checkpoint can
+         * become stable, so the log fills up. The amount is the sequence number of the checkpoint.
          */
         STATE_DIFFERS,
-        /** Administrators have added it, and the others wait until it says that it has the state. */
+        /**
+         * Administrators added the replica, and the cluster is waiting for it to report that it has copied the state.
+         */
         AWAITED,
-        /** As the primary of view {@code amount} it was slow to propose, and the replica that says so left that view. */
+        /**
+         * The replica proposed too slowly as primary, so the reporting replica left its view. The amount is that view.
+         */
         SLOW
     }
 
-    /** For a person to read. */
+    /** Returns a human-readable description. */
     public String text() {
         return switch (kind) {
             case CLOCK ->

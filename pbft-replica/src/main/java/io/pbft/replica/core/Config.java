@@ -9,13 +9,14 @@ import io.pbft.protocol.Quorum;
 import java.util.List;
 
 /**
- * Which replica this is, of how many, with which parameters, and how many clients are registered.
+ * The configuration of a replica's protocol core.
  *
- * @param self a member of the era, or one that is to join: {@link io.pbft.replica.core.engine.Learner}
- * @param terms what it executes under, in ascending order: the first from the beginning on
- * @param founders who is registered in the state at first
- * @param era the era that it is in: who votes, and from where on
- * @param links how the eras before came to this one, as far as this replica knows: for others that still have to
+ * @param self the ID of this replica, which is a member of the era or a {@link io.pbft.replica.core.engine.Learner}
+ * @param clients the number of registered clients
+ * @param terms the execution parameters in ascending order of sequence number; the first entry applies from the start
+ * @param founders the initial registrations in the replicated state
+ * @param era the current era, which defines the voting members and the sequence number at which they start
+ * @param links the known transition proofs from earlier eras to this one, for peers that are still in an earlier era
  */
 public record Config(
         int self,
@@ -46,7 +47,7 @@ public record Config(
         }
     }
 
-    /** One in the era with which its cluster began. */
+    /** Creates a configuration for the first era of a cluster. */
     public Config(
             int self,
             Quorum quorum,
@@ -57,25 +58,28 @@ public record Config(
         this(self, quorum, clients, parameters, terms, founders, Era.first(Digest.ZERO, quorum.replicas()), List.of());
     }
 
-    /** Whether there is a checkpoint after {@code seq}: one every K numbers, counted from where the era began. */
+    /**
+     * Returns whether a regular checkpoint follows {@code seq}. Regular checkpoints are one checkpoint interval apart,
+     * counted from the start of the era.
+     */
     public boolean isCheckpoint(long seq) {
         return (seq - era.base().seq()) % parameters.checkpointInterval() == 0;
     }
 
-    /** The first checkpoint that is not below {@code seq}. */
+    /** Returns the first regular checkpoint at or above {@code seq}. */
     public long checkpointFrom(long seq) {
         long interval = parameters.checkpointInterval();
         long behind = seq - era.base().seq();
         return era.base().seq() + (behind / interval + (behind % interval == 0 ? 0 : 1)) * interval;
     }
 
-    /** One whose clients do not stand in the state. */
+    /** Creates a configuration for a cluster whose clients are not registered in the replicated state. */
     public Config(
             int self, Quorum quorum, int clients, ProtocolParameters parameters, List<ExecutionParameters> terms) {
         this(self, quorum, clients, parameters, terms, GenesisRegistry.NONE);
     }
 
-    /** One that executes under these parameters from the beginning on. */
+    /** Creates a configuration whose execution parameters never change. */
     public Config(int self, Quorum quorum, int clients, ProtocolParameters parameters) {
         this(
                 self,

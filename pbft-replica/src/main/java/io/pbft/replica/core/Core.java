@@ -7,26 +7,37 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * What a driver drives: a correct replica, or, in a simulation, a Byzantine one that wraps a correct one and rewrites its
- * effects. One thread calls it.
+ * The deterministic state machine that a driver runs. It is either a correct replica or, in a simulation, a Byzantine
+ * replica that wraps a correct one and rewrites its effects. All methods are called from a single thread.
  */
 public interface Core {
-    /** Takes one input and appends what is to be done. The same state and input give the same effects. */
+    /**
+     * Processes one input and appends the resulting effects to {@code out}. The same state and input always produce the
+     * same effects.
+     */
     void step(Input input, Effects out);
 
     ReplicaReport report();
 
-    /** Requests that it knows of and has not executed: where its era ends, the next one is asked for them. */
+    /**
+     * Returns the queued requests that are not executed yet. When the era ends, they are resubmitted in the next era.
+     */
     default List<Signed<Request>> waiting() {
         return List.of();
     }
 
-    /** How many of them a client brought itself; those that it brought in vain count too, for a while. */
+    /**
+     * Returns the number of queued requests that came directly from {@code client}. Recent redundant requests count
+     * too.
+     */
     default int waitingOf(int client) {
         return 0;
     }
 
-    /** What a client may read outside of the order now; where that is nothing, its reads that wait for their turn are dropped. */
+    /**
+     * Returns the permissions that currently apply to the client's unordered reads. If the result is empty, the
+     * client's queued reads are dropped.
+     */
     default Optional<Rights> mayRead(int client) {
         return Optional.empty();
     }

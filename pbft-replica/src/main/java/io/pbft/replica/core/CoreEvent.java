@@ -1,8 +1,10 @@
 package io.pbft.replica.core;
 
-/** What happened to a core: operators read them in the log, tests wait for them, the simulator counts them as probes. */
+/**
+ * A notable event in the core. The server logs events, tests wait for them, and the simulator counts them as probes.
+ */
 public enum CoreEvent {
-    /** The status changed: into a view, out of it, into or out of recovery. */
+    /** The replica entered or left a view, or changed its recovery status. */
     STATUS_CHANGED,
     REQUEST_TIMED_OUT,
     VIEW_CHANGE_TIMED_OUT,
@@ -12,29 +14,35 @@ public enum CoreEvent {
     BATCH_FETCHED,
     CHECKPOINT_STABLE,
     CHECKPOINT_DIVERGED,
-    /** A quorum vouched for a checkpoint, and not for one state: none becomes stable; the detail says who has which. */
+    /**
+     * A quorum signed a checkpoint but disagrees on the state, so the checkpoint cannot become stable. The detail lists
+     * each replica's state.
+     */
     STATES_DIFFER,
-    /** This replica goes back to the last stable checkpoint, and executes anew what came after it. */
+    /** The replica is rolling back to the last stable checkpoint in order to re-execute the log from there. */
     WENT_BACK,
     STATE_TRANSFER_STARTED,
     STATE_TRANSFER_FINISHED,
-    /** A source sent a part of the state that is not the certified one; the detail names it. */
+    /** A state transfer source sent data that does not match the certified state. The detail names the source. */
     STATE_SOURCE_BANNED,
-    /** A source of a state transfer is left out for a while; the detail names it. */
+    /** A slow state transfer source is temporarily skipped. The detail names the source. */
     STATE_SOURCE_SLOW,
-    /** No replica has some entries of the certified state; the detail says how many, which, and what to do. */
+    /**
+     * Some entries of the certified state are missing on every replica. The detail gives their count, the entries and
+     * the remedy.
+     */
     STATE_PARTS_LOST,
     DECISION_LEARNED,
-    /** This replica has come to the end of an era, and goes on to the next. */
+    /** The replica reached the end of an era and is moving to the next era. */
     ERA_ENDED,
-    /** In a cluster that ran without administrators the state says from now on who is registered. */
+    /** A cluster that ran without administrators now keeps its registrations in the replicated state. */
     ADMINISTRATORS_BEGAN,
-    /** This replica is no member of the era that has begun: it votes no more, and can be stopped. */
+    /** The replica is not a member of the new era. It no longer votes and can be stopped. */
     REMOVED,
     PRIMARY_SUSPECTED,
-    /** A replica's clock is too far from the others'; the detail says whose, and by how much. */
+    /** A replica's clock differs too much from its peers' clocks. The detail gives the replica and the offset. */
     CLOCK_WRONG,
-    /** A replica left its view, and the others did not follow: it has no vote. */
+    /** A replica cannot vote, because it left its view and its peers did not follow. */
     LEFT_ALONE,
     EQUIVOCATION
 }

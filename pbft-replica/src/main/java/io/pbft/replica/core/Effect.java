@@ -18,21 +18,27 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 
-/** What a replica's core wants done. The driver carries effects out in the order in which the core emitted them. */
+/**
+ * An action that the core requests from its driver. The driver performs effects in the order in which they were
+ * emitted.
+ */
 public sealed interface Effect {
-    /** See {@link io.pbft.replica.core.Promise}. */
+    /** Signs, journals and sends a {@link io.pbft.replica.core.Promise}. */
     record Bind(Promise promise) implements Effect {}
 
-    /** Sends a message to one node; it may be lost or repeated freely, so it never carries a vote made just now. */
+    /**
+     * Sends a message to one node. The message may be lost or duplicated. It never carries a new vote, which needs
+     * {@link Bind}.
+     */
     record Send(NodeId to, Message message) implements Effect {}
 
-    /** Sends a message to all other replicas, likewise. */
+    /** Sends a message to all other replicas, under the same rules as {@link Send}. */
     record Broadcast(Message message) implements Effect {}
 
     /**
-     * Runs operations on the state machine and answers with {@link Input.Executed}. Comes in ascending order of
-     * sequence number, without gaps, once each. An operation whose result finds no {@code room} leaves no trace in
-     * the state, and its outcome is {@link Outcome#RESULTS_FULL}.
+     * Runs operations on the state machine and responds with {@link Input.Executed}. Each sequence number is emitted
+     * once, in ascending order and without gaps. If a result does not fit into {@code room}, the operation is rolled
+     * back and its outcome is {@link Outcome#RESULTS_FULL}.
      */
     record Execute(long seq, long timeMillis, Digest seed, List<Call> calls, ResultBudget room) implements Effect {
         public Execute {
@@ -40,27 +46,33 @@ public sealed interface Effect {
         }
     }
 
-    /** One operation to run, and what its client may do. */
+    /** An operation to run, with the permissions of its client. */
     record Call(int client, Bytes operation, Rights rights) {
         public Call(int client, Bytes operation) {
             this(client, operation, Rights.ALL);
         }
     }
 
-    /** Has a proposal that was put together here verified and received, as if {@code from} had sent it so. */
+    /** Verifies a locally reassembled proposal and delivers it to the core as if {@code from} had sent it in full. */
     record Verify(NodeId from, Proposal proposal) implements Effect {}
 
-    /** Signs a request of one's own and sends it to all replicas: {@link io.pbft.replica.core.engine.Learner} has nothing else to say. */
+    /**
+     * Signs a request as this replica and sends it to all replicas. A {@link io.pbft.replica.core.engine.Learner} uses
+     * it to report that it is ready.
+     */
     record Ask(Request request) implements Effect {}
 
-    /** Signs one tree over these answers and sends each client its part. */
+    /** Signs one Merkle tree over these replies and sends each client its part. */
     record Reply(long view, List<UnsignedReply> answers) implements Effect {
         public Reply {
             answers = List.copyOf(answers);
         }
     }
 
-    /** A reply that is signed together with others. {@code full}: with the result's bytes, otherwise with their digest alone. */
+    /**
+     * A reply that is signed together with other replies. It carries the result if {@code full} is set, and otherwise
+     * only the result's digest.
+     */
     record UnsignedReply(
             int client,
             long epoch,
@@ -72,7 +84,7 @@ public sealed interface Effect {
             Bytes result,
             boolean full) {}
 
-    /** Runs a query on the state as it is now, and sends the {@link io.pbft.protocol.message.client.ReadReply}. */
+    /** Runs a query on the current state and sends the {@link io.pbft.protocol.message.client.ReadReply}. */
     record Query(int client, long nonce, long seq, long timeMillis, boolean full, Bytes operation, Rights rights)
             implements Effect {
         public Query(int client, long nonce, long seq, long timeMillis, boolean full, Bytes operation) {
@@ -81,10 +93,10 @@ public sealed interface Effect {
     }
 
     /**
-     * Who is served from now on, by which keys: for those who verify and connect. Comes only where the state says who
-     * the clients are.
+     * Gives the verifier and the transport the current client keys. It is emitted only if clients are registered in the
+     * replicated state.
      *
-     * @param successions how the administrators came to their keys, in order
+     * @param successions the administrators' key changes, in order
      */
     record Serve(Map<Integer, PublicKey> keys, List<Succession> successions) implements Effect {
         public Serve {
@@ -94,7 +106,8 @@ public sealed interface Effect {
     }
 
     /**
-     * Takes the checkpoint of the state as it is now, after {@code seq}, and answers with {@link Input.SnapshotTaken}.
+     * Takes a checkpoint of the current state, which is the state after {@code seq}, and responds with {@link
+     * Input.SnapshotTaken}.
      *
      * @param systemChanges see {@link io.pbft.checkpoint.store.StateStore#checkpoint}
      */
@@ -105,33 +118,41 @@ public sealed interface Effect {
     }
 
     /**
-     * Replaces the state by that of a certified checkpoint, fetched from the others, and answers with
-     * {@link Input.StateInstalled}. A later one replaces one that is under way.
+     * Fetches the state of a certified checkpoint from the peers, installs it and responds with {@link
+     * Input.StateInstalled}. It supersedes any state transfer in progress.
      */
     record InstallState(CheckpointCertificate checkpoint) implements Effect {}
 
     /**
-     * The window begins at a stable checkpoint whose state is not durable here yet. The proof must be durable
-     * before each promise that follows: after a restart that knew the old window alone, those would lie beyond it,
-     * and be forgotten.
+     * Persists the proof of a stable checkpoint whose state is not yet durable on this replica. The proof must be
+     * durable before any later promise. Otherwise a restarted replica would use the old window and discard the promises
+     * above it.
      */
     record KeepProof(CheckpointCertificate stable) implements Effect {}
 
-    /** A checkpoint is stable and its state is here: journal and snapshots before it may go. */
+    /**
+     * Allows the driver to delete the journal records and snapshots before a stable checkpoint whose state is durable
+     * locally.
+     */
     record Truncate(CheckpointCertificate stable) implements Effect {}
 
     /**
-     * This era is over, and this replica is a member of the next. This core is not asked again: the link becomes
-     * durable, and then the replica starts anew, from its disk, in that era.
+     * Moves this replica to the next era, of which it is a member. The driver stops calling this core, persists the
+     * transition proof and restarts the replica from its disk in the new era.
      */
     record Cross(Link link) implements Effect {}
 
-    /** Two statements of one replica that no correct replica signs both: to be kept. */
+    /**
+     * Stores evidence of equivocation: two statements from one replica that a correct replica would never both sign.
+     */
     record Accuse(Signed<?> first, Signed<?> second) implements Effect {}
 
-    /** This client signed two requests for one number, which no correct client does: less is to be taken from it. */
+    /**
+     * Reports that a client signed two different requests with the same number, so that the driver can throttle it. A
+     * correct client never does this.
+     */
     record Contradicts(int client) implements Effect {}
 
-    /** Something an operator or a test may want to know. It changes nothing. */
+    /** Reports an event to operators and tests. It does not affect the protocol. */
     record Note(CoreEvent event, long view, long seq, String detail) implements Effect {}
 }

@@ -4,12 +4,13 @@ import io.pbft.protocol.ProtocolParameters;
 import java.util.List;
 
 /**
- * The parameters that results depend on. Every replica has to execute a sequence number under the same ones, also when
- * it executes it again after a restart. So a change names the number after which it holds.
+ * The parameters that affect execution results. Every replica must execute a given sequence number with the same
+ * values, including when it re-executes after a restart. Each change therefore names the sequence number after which it
+ * applies.
  *
- * @param after they hold for the sequence numbers above this one, up to the next terms
- * @param clients how many clients share the results that are kept
- * @param clockSkewMillis see {@link ProtocolParameters}, as for all others
+ * @param after these values apply above this sequence number, until the next change
+ * @param clients the number of clients that share the budget for cached results
+ * @param clockSkewMillis see {@link ProtocolParameters}, which also defines the remaining components
  */
 public record ExecutionParameters(
         long after,
@@ -20,7 +21,7 @@ public record ExecutionParameters(
         int resultBytesMax,
         int eventBytesMax) {
 
-    /** Those that follow from a configuration. */
+    /** Extracts the execution parameters from a configuration. */
     public static ExecutionParameters of(long after, int clients, ProtocolParameters parameters) {
         return new ExecutionParameters(
                 after,
@@ -32,7 +33,7 @@ public record ExecutionParameters(
                 parameters.eventBytesMax());
     }
 
-    /** The same numbers, whatever they hold after. */
+    /** Returns whether all values except {@code after} are equal. */
     public boolean sameAs(ExecutionParameters other) {
         return other.after(after).equals(this);
     }
@@ -47,7 +48,7 @@ public record ExecutionParameters(
                 seq, clients, clockSkewMillis, sessionWindow, sessionsPerClient, resultBytesMax, eventBytesMax);
     }
 
-    /** What {@code seq} is executed under. */
+    /** Returns the parameters that apply when {@code seq} is executed. */
     public static ExecutionParameters at(List<ExecutionParameters> ascending, long seq) {
         ExecutionParameters found = ascending.get(0);
         for (ExecutionParameters terms : ascending) {

@@ -11,22 +11,28 @@ import java.util.List;
 import java.util.TreeMap;
 
 /**
- * Who is registered before anything was executed, the same on all replicas. From the first checkpoint on the state says it.
+ * The initial registrations of a cluster, which are identical on all replicas. From the first checkpoint onward, the
+ * replicated state contains them.
  *
- * @param needed how many administrators sign a change; 0: there are none, and nobody is registered in the state
- * @param registered clients and administrators
- * @param replicas keys that nobody else may have
- * @param after the sequence number after which the state says who is registered; 0: it always did; {@link #NOT_YET}: an
- *     administrator will say. Before that the clients were these as well, but batches did not name their keys
+ * @param needed the number of administrators that must sign a change, or 0 if the cluster has no administrators and
+ *     therefore no registrations in its state
+ * @param registered the clients and administrators
+ * @param replicas the replicas' keys, which no other node may use
+ * @param after the sequence number after which the registry is active: 0 if it always was, or {@link #NOT_YET} if an
+ *     administrator has yet to activate it. Before activation the clients are the same, but batches do not carry their
+ *     keys
  */
 public record GenesisRegistry(int needed, List<Registration> registered, List<PublicKey> replicas, long after) {
-    /** Of a cluster whose clients stand in {@code cluster.json}. */
+    /** The empty registry of a cluster whose clients are listed in {@code cluster.json}. */
     public static final GenesisRegistry NONE = new GenesisRegistry(0, List.of(), List.of());
 
-    /** No sequence number gets there: {@link io.pbft.protocol.membership.AdminOperation.Begin} puts another one in its place. */
+    /**
+     * An unreachable sequence number. {@link io.pbft.protocol.membership.AdminOperation.Begin} replaces it with the
+     * real activation point.
+     */
     public static final long NOT_YET = 1L << 62;
 
-    /** Of the configuration that a cluster begins with. */
+    /** The number of a cluster's initial configuration. */
     public static final long FIRST_NUMBER = 1;
 
     public GenesisRegistry {
@@ -34,12 +40,12 @@ public record GenesisRegistry(int needed, List<Registration> registered, List<Pu
         replicas = List.copyOf(replicas);
     }
 
-    /** Of a cluster that began with them. */
+    /** Creates a registry that is active from the start. */
     public GenesisRegistry(int needed, List<Registration> registered, List<PublicKey> replicas) {
         this(needed, registered, replicas, 0);
     }
 
-    /** The same, in a cluster whose state says so after {@code seq} alone. */
+    /** Returns a copy that becomes active after {@code seq}. */
     public GenesisRegistry after(long seq) {
         return new GenesisRegistry(needed, registered, replicas, seq);
     }
@@ -59,7 +65,10 @@ public record GenesisRegistry(int needed, List<Registration> registered, List<Pu
                 : NONE;
     }
 
-    /** Clients that may do everything, and administrators, each with the number that its key's place gives it. */
+    /**
+     * Registers the clients with full permissions, and the administrators. IDs follow the order of the keys in each
+     * list.
+     */
     public static GenesisRegistry of(
             int needed, List<PublicKey> clients, List<PublicKey> administrators, List<PublicKey> replicas) {
         List<Registration> registered = new ArrayList<>();
@@ -76,12 +85,15 @@ public record GenesisRegistry(int needed, List<Registration> registered, List<Pu
         return new Registration(id, key, "", Rights.ALL, true, FIRST_NUMBER);
     }
 
-    /** Whether there are any: otherwise the clients stand in a file. */
+    /** Returns whether the cluster has administrators. If not, its clients are listed in {@code cluster.json}. */
     public boolean exist() {
         return needed > 0;
     }
 
-    /** By which they are known until the state says who is registered, administrators too: one of them asks that it may. */
+    /**
+     * Returns the keys to use until the registry is active. They include the administrators' keys, because an
+     * administrator requests the activation.
+     */
     public ClientKeys keys() {
         TreeMap<Integer, List<PublicKey>> keys = new TreeMap<>();
         registered.forEach(one -> keys.put(one.id(), List.of(one.key())));

@@ -7,46 +7,49 @@ import io.pbft.protocol.Outcome;
 import io.pbft.protocol.Verified;
 import java.util.List;
 
-/** Everything that a core learns. */
+/** An input to the core. Inputs are the core's only source of information about the outside world. */
 public sealed interface Input {
-    /** A message came, or one's own promise is signed and durable. */
+    /**
+     * A verified message from another node, or one of this replica's own promises that the driver has signed and
+     * delivered back.
+     */
     record Received(Verified<?> message) implements Input {}
 
     /**
-     * A tick of the clock: the first input of all, so that a replica knows the time before it is asked to vouch for
-     * one. However long the process slept, one wake-up is one tick, so that it does not accuse others of the time that
-     * it slept.
+     * A clock tick. The first input is always a tick, so that the replica knows the time before it checks a proposed
+     * timestamp. Each wake-up counts as one tick regardless of how long the process was paused, so a replica does not
+     * blame its peers for its own pause.
      *
-     * @param wallMillis the wall clock, milliseconds since 1970: only proposed and checked as agreed time, never a
-     * timer
+     * @param wallMillis the wall clock in milliseconds since the Unix epoch, used to propose and check the agreed time
+     *     but never for timers
      */
     record Tick(long wallMillis) implements Input {}
 
-    /** The connection to another replica opened or closed: a hint that may shorten a timer, and decides nothing. */
+    /** The connection to a peer opened or closed. This is only a hint, which may shorten a timer. */
     record Connection(int replica, boolean up) implements Input {}
 
     /**
-     * The connection to another replica has not been open yet since this one started: until it is, nothing that is sent
-     * there arrives. Comes before the first message, if at all; a {@link Connection} that is up ends it for good.
+     * The connection to a peer has not opened since this replica started, so messages to that peer are lost. This input
+     * arrives before the first message or not at all. The first {@link Connection} that is up cancels it permanently.
      */
     record Absent(int replica) implements Input {}
 
     /**
-     * Somebody outside waits for a stable checkpoint at {@code seq} or beyond, such as a backup. Changes nothing but when the
-     * next one comes: see {@link io.pbft.replica.core.checkpoint.IdleCheckpointTrigger}.
+     * An external task, such as a data backup, is waiting for a stable checkpoint at or above {@code seq}. This affects
+     * only how soon the next checkpoint is reached. See {@link io.pbft.replica.core.checkpoint.IdleCheckpointTrigger}.
      */
     record CheckpointAwaited(long seq) implements Input {}
 
     /**
-     * The process is told to end. Binds nobody: it may end before anything came of this, or go on for long. See
-     * {@link io.pbft.replica.core.viewchange.ViewChanger#stopping}.
+     * A shutdown was requested. This guarantees nothing: the process may exit before the resulting effects run, or keep
+     * running for a long time. See {@link io.pbft.replica.core.viewchange.ViewChanger#stopping}.
      */
     record Stopping() implements Input {}
 
     /**
-     * An {@link Effect.Execute} was carried out.
+     * An {@link Effect.Execute} completed.
      *
-     * @param results one for each of its operations, in order
+     * @param results one result per operation, in order
      */
     record Executed(long seq, List<Result> results) implements Input {
         public Executed {
@@ -55,31 +58,31 @@ public sealed interface Input {
     }
 
     /**
-     * What the state machine made of one operation.
+     * The result of one operation.
      *
-     * @param events what it emitted, in order
+     * @param events the events that the operation emitted, in order
      */
     record Result(Outcome outcome, Bytes content, List<Event> events) {
         public Result {
             events = List.copyOf(events);
         }
 
-        /** Of an operation that emitted nothing. */
+        /** Creates a result without events. */
         public Result(Outcome outcome, Bytes content) {
             this(outcome, content, List.of());
         }
     }
 
-    /** What an operation emitted: see {@link io.pbft.checkpoint.State#emit}. */
+    /** An event that an operation emitted with {@link io.pbft.checkpoint.State#emit}. */
     record Event(Bytes key, Bytes body) {}
 
-    /** An {@link Effect.TakeSnapshot} was carried out: the checkpoint is durable here and has this root. */
+    /** An {@link Effect.TakeSnapshot} completed. The checkpoint is durable locally and has the given root. */
     record SnapshotTaken(long seq, Digest root) implements Input {}
 
     /**
-     * An {@link Effect.InstallState} was carried out: the state is durable here and is that of the checkpoint.
+     * An {@link Effect.InstallState} completed. The checkpoint's state is now the local state and is durable.
      *
-     * @param system the system's entries, as the core itself once gave them to a snapshot
+     * @param system the system entries of the checkpoint, as a core wrote them into the snapshot
      */
     record StateInstalled(long seq, Digest root, List<StateView.Entry> system) implements Input {
         public StateInstalled {

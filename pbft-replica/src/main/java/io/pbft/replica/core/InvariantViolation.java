@@ -3,8 +3,8 @@ package io.pbft.replica.core;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The replica's own state contradicts itself: a bug, never something that a peer can cause. The replica halts, since what it
- * would say next could be wrong.
+ * Thrown if the replica's internal state is inconsistent. This always indicates a bug, because no peer may be able to
+ * cause it. The replica halts, since its next message could be incorrect.
  */
 public final class InvariantViolation extends RuntimeException {
     private static final long serialVersionUID = 1L;
@@ -13,7 +13,7 @@ public final class InvariantViolation extends RuntimeException {
         super(message);
     }
 
-    /** {@code value}, which the invariant says is there. */
+    /** Returns {@code value}, or throws if it is null in violation of {@code invariant}. */
     public static <T> T present(@Nullable T value, String invariant) {
         if (value == null) {
             throw new InvariantViolation(invariant);

@@ -12,16 +12,16 @@ import java.util.List;
 import java.util.TreeMap;
 
 /**
- * What a new view begins with, as it follows from a quorum of verified VIEW-CHANGEs alone: everyone computes it and gets the
- * same (OSDI'99, section 4.4).
+ * The initial proposals of a new view (OSDI'99, section 4.4). The plan depends only on a quorum of verified
+ * VIEW-CHANGEs, so every replica computes the same plan.
  *
- * <p>min-s is the highest stable checkpoint that one of them proves; max-s the highest sequence number in any prepared
- * certificate. Each number between gets the digest of the certificate of the highest view for it, or the null request where
- * there is none. Anything that committed has prepared at a quorum, so one of these VIEW-CHANGEs shows it, and no certificate
- * of a higher view can contradict it.
+ * <p>min-s is the highest stable checkpoint that any of the VIEW-CHANGEs proves, and max-s is the highest sequence
+ * number in any prepared certificate. Each sequence number in between gets the digest from its certificate with the
+ * highest view, or the null request if it has no certificate. A committed batch was prepared by a quorum, so at least
+ * one of the VIEW-CHANGEs contains its certificate, and no certificate from a higher view can contradict it.
  *
  * @param stable the checkpoint at min-s
- * @param digests digest i is for sequence number min-s + 1 + i
+ * @param digests the proposed digests; element i belongs to sequence number min-s + 1 + i
  */
 public record NewViewPlan(CheckpointCertificate stable, List<Digest> digests) {
     /** The digest of the null request. */
@@ -61,17 +61,17 @@ public record NewViewPlan(CheckpointCertificate stable, List<Digest> digests) {
         return other.view() > one.view() ? other : one;
     }
 
-    /** min-s. */
+    /** Returns min-s. */
     public long minSeq() {
         return stable.seq();
     }
 
-    /** max-s; min-s where nothing is proposed again. */
+    /** Returns max-s, which equals min-s if nothing is re-proposed. */
     public long maxSeq() {
         return stable.seq() + digests.size();
     }
 
-    /** The digest that the new view proposes for {@code seq}, above min-s and up to max-s. */
+    /** Returns the digest that the new view proposes for {@code seq}, which must be in (min-s, max-s]. */
     public Digest digest(long seq) {
         return digests.get((int) (seq - stable.seq() - 1));
     }

@@ -18,16 +18,18 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * What binds a replica once it has left. The driver signs it, makes it durable together with the evidence that justifies it,
- * and only then sends it to all other replicas and hands it back to the core as {@link Input.Received}: so a replica's own
- * vote counts in its own quorums only when it can no longer be forgotten. Promises become durable, leave and come back in the
- * order in which the core made them.
+ * A statement that binds the replica once it is sent. The driver signs it and journals it with the evidence that
+ * justifies it. The driver then sends it to all peers and delivers it back to the core as {@link Input.Received}.
+ *
+ * <p>A promise is normally sent only after it is durable, so the replica cannot forget a vote that any quorum has
+ * counted. The exceptions are PRE-PREPAREs and PREPAREs that a durable {@link Reservation} covers. Promises are
+ * journaled, sent and delivered back in the order in which the core made them.
  */
 public sealed interface Promise {
     /**
-     * PRE-PREPARE of a new batch by the primary. Sent, and handed back, as a {@link Proposal}.
+     * The primary's PRE-PREPARE for a new batch. It is sent and delivered back as a {@link Proposal}.
      *
-     * @param held for some backups, the requests that they need not be sent
+     * @param held for each backup, the digests of the requests that it already has and that can be omitted
      */
     record Propose(PrePrepare prePrepare, Batch batch, Map<Integer, Set<Digest>> held) implements Promise {
         public Propose(PrePrepare prePrepare, Batch batch) {
@@ -36,29 +38,30 @@ public sealed interface Promise {
     }
 
     /**
-     * PREPARE; the evidence is the proposal that it agrees to, batch included. In a new view the PRE-PREPARE is one of the
-     * NEW-VIEW's and the batch was held already or fetched by its digest.
+     * A PREPARE. Its evidence is the proposal, including the batch. In a new view the PRE-PREPARE comes from the
+     * NEW-VIEW, and the batch was either available locally or fetched by its digest.
      */
     record AgreeTo(Prepare prepare, Proposal proposal) implements Promise {}
 
     /**
-     * COMMIT; the evidence is the prepared certificate.
+     * A COMMIT. Its evidence is the prepared certificate.
      *
-     * @param proposal the batch, where this replica did not agree to it itself; else it went to the journal before
+     * @param proposal the proposal if this replica did not vote for it; otherwise empty, because it is already in the
+     *     journal
      */
     record CommitTo(Commit commit, PreparedCertificate certificate, Optional<Proposal> proposal) implements Promise {}
 
-    /** CHECKPOINT: the state it speaks of is durable already. */
+    /** A CHECKPOINT for a state that is already durable. */
     record Vouch(Checkpoint checkpoint) implements Promise {}
 
-    /** VIEW-CHANGE: from now on no vote in a lower view. */
+    /** A VIEW-CHANGE. The replica never votes in a lower view afterwards. */
     record LeaveView(ViewChange viewChange) implements Promise {}
 
     /**
-     * NEW-VIEW by the new primary. The driver signs each PRE-PREPARE of O, then the whole.
+     * The new primary's NEW-VIEW. The driver signs each PRE-PREPARE and then the whole message.
      *
-     * @param proposals O
-     * @param batches the batches of O, in its order: durable with it
+     * @param proposals the set O of the paper
+     * @param batches the batches of O in the same order, which are journaled with the NEW-VIEW
      */
     record LeadView(long view, List<Signed<ViewChange>> viewChanges, List<PrePrepare> proposals, List<Batch> batches)
             implements Promise {
@@ -70,8 +73,8 @@ public sealed interface Promise {
     }
 
     /**
-     * A backup enters a view: nothing is sent, but it is durable before any vote in that view is, since promises keep their
-     * order. Not handed back.
+     * Records that a backup entered a view. Nothing is sent or delivered back. Because promises are journaled in order,
+     * this record is durable no later than any vote in that view.
      */
     record EnterView(Signed<NewView> newView) implements Promise {}
 }

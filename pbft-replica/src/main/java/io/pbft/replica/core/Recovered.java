@@ -15,21 +15,25 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * What a replica finds on its disk when it starts: what it promised and why, and the state of its last durable checkpoint.
+ * The data that a replica recovers from its disk at startup: its promises with their evidence, and its last durable
+ * checkpoint.
  *
- * @param stable the last stable checkpoint that it knows a proof of
- * @param newView the NEW-VIEW of the view it was last in; empty in view 0
- * @param viewChange its last VIEW-CHANGE; when it is for a higher view than {@code newView}'s, the replica had left that view
- * @param proposals PRE-PREPAREs with their batches, its own and others', above the stable checkpoint
- * @param prepared the prepared certificates above it
- * @param prepares its own PREPAREs, and {@code commits} its own COMMITs
+ * @param stable the last stable checkpoint for which the replica has a proof
+ * @param newView the NEW-VIEW of the last view that it entered; empty in view 0
+ * @param viewChange its last VIEW-CHANGE; if that is for a higher view than {@code newView}, the replica had left its
+ *     view
+ * @param proposals the PRE-PREPAREs of any primary above the stable checkpoint, with their batches
+ * @param prepared the prepared certificates above the stable checkpoint
+ * @param prepares its own PREPAREs
+ * @param commits its own COMMITs
  * @param checkpoints its own CHECKPOINTs
- * @param reserved in which range it may have voted without knowing of it
- * @param stateSeq the sequence number of the durable checkpoint that the state stands at
- * @param stateRoot its root
- * @param system the system's entries in it
- * @param rejoining whether the disk was lost: then it votes only beyond what it could have voted for before
- * @param holdsStable whether the state at {@link #lastStable} is here too, to go back to
+ * @param reserved the range in which it may have sent votes that are not in the journal
+ * @param stateSeq the sequence number of the durable checkpoint that the state was restored from
+ * @param stateRoot the root of that checkpoint
+ * @param system the system entries of that checkpoint
+ * @param rejoining whether the disk was lost, in which case the replica votes only above every sequence number that it
+ *     could have voted on before
+ * @param holdsStable whether the state at {@link #lastStable} is also available for a rollback
  */
 public record Recovered(
         CheckpointCertificate stable,
@@ -55,7 +59,10 @@ public record Recovered(
         system = List.copyOf(system);
     }
 
-    /** The last checkpoint known to be stable: a crash may leave a NEW-VIEW that proves a later one than {@code stable}. */
+    /**
+     * Returns the last checkpoint known to be stable. After a crash, the NEW-VIEW may prove a later one than {@code
+     * stable}.
+     */
     public static CheckpointCertificate lastStable(CheckpointCertificate stable, Optional<Signed<NewView>> newView) {
         CheckpointCertificate begun = newView.map(
                         view -> NewViewPlan.of(view.statement().viewChanges(), NewViewPlan.NULL_DIGEST)
@@ -64,7 +71,7 @@ public record Recovered(
         return begun.seq() > stable.seq() ? begun : stable;
     }
 
-    /** One that cannot go back to the last stable checkpoint. */
+    /** Creates an instance that cannot roll back to the last stable checkpoint. */
     public Recovered(
             CheckpointCertificate stable,
             Optional<Signed<NewView>> newView,
@@ -96,7 +103,7 @@ public record Recovered(
                 false);
     }
 
-    /** An empty disk in a cluster that begins. */
+    /** Returns the contents of an empty disk in a new cluster. */
     public static Recovered nothing() {
         return new Recovered(
                 CheckpointCertificate.GENESIS,

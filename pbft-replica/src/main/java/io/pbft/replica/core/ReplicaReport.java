@@ -6,17 +6,18 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * What observers read of a replica: a value, never live state.
+ * A snapshot of a replica's status for monitoring. It does not refer to live state.
  *
- * @param executedOperations operations that were run since this process started
- * @param stateRoot the root of the last checkpoint taken here
- * @param logSlots sequence numbers of the window about which something is held
- * @param queued requests that wait to be proposed or to be executed
- * @param answers answers that are kept for clients to ask for again
- * @param resultBytes the bytes of the results in them; those that count nothing left out ({@link ResultBudget})
- * @param ignored messages that changed nothing, by reason
- * @param timer the timer that runs; none where there is nothing to wait for
- * @param concerns what costs the cluster a vote, or will
+ * @param executedOperations the operations executed since this process started
+ * @param stateRoot the root of the last local checkpoint
+ * @param logSlots the number of sequence numbers in the window that have a log entry
+ * @param queued the requests that are waiting to be proposed or executed
+ * @param answers the replies that are cached for retransmission
+ * @param resultBytes the bytes of results in those replies, excluding small results that {@link ResultBudget} does not
+ *     count
+ * @param ignored the number of ignored messages, by reason
+ * @param timer the running timer, or empty if the replica is not waiting for anything
+ * @param concerns conditions that cost the cluster a vote now or may do so later
  */
 public record ReplicaReport(
         int replica,
@@ -39,7 +40,7 @@ public record ReplicaReport(
         concerns = List.copyOf(concerns);
     }
 
-    /** Of a replica that is concerned about nothing. */
+    /** Creates a report without concerns. */
     public ReplicaReport(
             int replica,
             Status status,
@@ -75,44 +76,49 @@ public record ReplicaReport(
                 List.of());
     }
 
-    /** What a replica waits for, at the end of which it leaves the view. */
+    /** The event that a timer is waiting for. If the timer expires first, the replica moves to the next view. */
     public enum Awaited {
-        /** The primary has to order a request. */
+        /** The primary must order a request. */
         REQUEST,
-        /** For the NEW-VIEW of a view that a quorum wants. */
+        /** The new primary must send the NEW-VIEW for a view that a quorum has requested. */
         NEW_VIEW
     }
 
     /**
-     * A timer that runs.
+     * A running timer.
      *
-     * @param sinceTick when it was started, or started anew, in ticks since this process started
-     * @param ticks how long after that it expires
+     * @param sinceTick when the timer was last started, in ticks since this process started
+     * @param ticks the timeout in ticks
      */
     public record Timer(Awaited awaited, long sinceTick, long ticks) {}
 
     /**
-     * What a replica is doing.
+     * The replica's mode of operation.
      *
      * <pre>
-     *   NORMAL      -> VIEW_CHANGE    it gives up the primary, or follows others that do
-     *   NORMAL      -> NORMAL         a later view begins without its help
-     *   VIEW_CHANGE -> NORMAL         the NEW-VIEW is here, with all its batches
-     *   VIEW_CHANGE -> VIEW_CHANGE    the view that it waits for does not begin: on to the next one
-     *   REJOINING   -> REJOINING      the others begin another view
-     *   REJOINING   -> NORMAL, or VIEW_CHANGE where it had left its view    it may vote again
+     * NORMAL      -&gt; VIEW_CHANGE  it suspects the primary, or follows peers that do
+     * NORMAL      -&gt; NORMAL       a later view starts without its vote
+     * VIEW_CHANGE -&gt; NORMAL       it has the NEW-VIEW and all of its batches
+     * VIEW_CHANGE -&gt; VIEW_CHANGE  the requested view does not start, so it requests the next view
+     * REJOINING   -&gt; REJOINING    its peers start a new view
+     * REJOINING   -&gt; NORMAL       it may vote again
+     * REJOINING   -&gt; VIEW_CHANGE  it may vote again, but had left its view
      * </pre>
      *
-     * It starts in any of them. No running replica begins to rejoin. One that is JOINING goes on anew in the next era.
+     * <p>A replica can start in any status, but a running replica never becomes REJOINING. A JOINING replica restarts
+     * in the next era.
      */
     public enum Status {
-        /** In a view, voting. */
+        /** The replica is in a view and votes. */
         NORMAL,
-        /** It has left its view and waits for the next one's NEW-VIEW. */
+        /** The replica has left its view and is waiting for a NEW-VIEW. */
         VIEW_CHANGE,
-        /** Without its disk: executes what others decided, does not vote yet. */
+        /**
+         * The replica lost its disk, or lacks the state that its era starts with. It executes its peers' decisions but
+         * cannot vote yet.
+         */
         REJOINING,
-        /** No member yet: it copies the state, and has no vote. */
+        /** The replica is a learner. It copies the state, but is not yet a member and cannot vote. */
         JOINING
     }
 }

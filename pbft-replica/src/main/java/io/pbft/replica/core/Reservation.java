@@ -6,11 +6,11 @@ import io.pbft.protocol.MalformedMessage.Reason;
 import java.nio.ByteBuffer;
 
 /**
- * A range of sequence numbers in one view: in {@code view}, up to {@code upTo}, a replica may have sent PRE-PREPAREs and PREPAREs
- * that it no longer knows of after a crash. So it is durable before the first of them leaves, they need not be, and a process
- * that finds it gives no such vote in that range. What bounds this is the view: a later one has nothing reserved.
+ * A range of sequence numbers in one view in which a replica may send PRE-PREPAREs and PREPAREs before they are
+ * durable. The reservation itself must be durable before the first such vote is sent. A crash can lose these votes, so
+ * a restarted replica sends no PRE-PREPARE or PREPARE in the reserved range. The restriction ends with the view.
  *
- * @param upTo 0: nothing is reserved
+ * @param upTo the last reserved sequence number, or 0 if nothing is reserved
  */
 public record Reservation(long view, long upTo) {
     public static final Reservation NONE = new Reservation(0, 0);
@@ -25,7 +25,11 @@ public record Reservation(long view, long upTo) {
         return Bytes.wrap(ByteBuffer.allocate(BYTES).putLong(view).putLong(upTo).array());
     }
 
-    /** @throws MalformedMessage when it is not what {@link #encode} makes */
+    /**
+     * Decodes the output of {@link #encode}.
+     *
+     * @throws MalformedMessage if the length is incorrect or a value is negative
+     */
     public static Reservation decode(Bytes content) {
         ByteBuffer in = content.asReadOnlyBuffer();
         if (in.remaining() != BYTES) {

@@ -6,29 +6,28 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 
 /**
- * How many bytes of results the replicas keep for clients that have not acknowledged them, and how many they keep
- * already: what an operation is run with. It follows from the order alone, so every replica says the same of every
- * result.
+ * The limit on unacknowledged results, and the current usage, at the start of a batch. The budget depends only on the
+ * order of operations, so all replicas agree on whether a result fits.
  *
- * <p>Half of {@link io.pbft.protocol.ProtocolParameters#resultBytesMax} is dealt out among the clients that are
- * registered: each has its {@link #share} whatever the others do. The other half is the {@link #pool} for what
- * clients keep beyond their shares, of which one client gets no more than half. So all results together take {@code
- * resultBytesMax} bytes at most, and no client takes another's share.
+ * <p>Half of {@link io.pbft.protocol.ProtocolParameters#resultBytesMax} is divided among the registered clients, and
+ * each client is guaranteed its {@link #share}. The other half is a {@link #pool} for results beyond a client's share,
+ * and one client may use at most half of the pool. The total therefore never exceeds {@code resultBytesMax}, and no
+ * client can consume another client's share.
  *
- * <p>Results of up to {@link #FREE_BYTES} bytes count nothing and always find room: they are bounded by the number of
- * answers.
+ * <p>Results of up to {@link #FREE_BYTES} bytes are not counted and always fit. The limit on the number of cached
+ * replies bounds their total size.
  *
- * @param share bytes that each client may keep
- * @param max bytes that one client may keep while there is room in the pool; at least its share
- * @param pool bytes that all clients together may keep beyond their shares
- * @param pooled bytes that they keep of it
- * @param kept bytes of each client that keeps any, of those whose operations are run
+ * @param share the bytes guaranteed to each client
+ * @param max the bytes that one client may use while the pool has capacity; at least {@code share}
+ * @param pool the bytes that all clients together may use beyond their shares
+ * @param pooled the bytes of the pool that are in use
+ * @param kept the bytes in use by each client of the batch, omitting clients that use none
  */
 public record ResultBudget(long share, long max, long pool, long pooled, SortedMap<Integer, Long> kept) {
-    /** A result this long takes no more than its entry does. */
+    /** The largest result that is not counted, because it is no larger than the overhead of its entry. */
     public static final int FREE_BYTES = 64;
 
-    /** Room without bounds. */
+    /** A budget without limits. */
     public static final ResultBudget UNBOUNDED =
             new ResultBudget(Long.MAX_VALUE, Long.MAX_VALUE, 0, 0, Collections.emptySortedMap());
 
@@ -36,17 +35,17 @@ public record ResultBudget(long share, long max, long pool, long pooled, SortedM
         kept = Collections.unmodifiableSortedMap(new TreeMap<>(kept));
     }
 
-    /** What a result of {@code size} bytes counts. */
+    /** Returns the bytes that a result of the given size counts against the budget. */
     public static int charge(int size) {
         return size <= FREE_BYTES ? 0 : size;
     }
 
-    /** Goes through the results of one batch in their order. */
+    /** Returns a meter for the results of one batch. */
     public Meter meter() {
         return new Meter(this);
     }
 
-    /** Says of one result after the other whether it finds room. NOT thread-safe. */
+    /** Charges results against the budget in execution order. Not thread-safe. */
     public static final class Meter {
         private final ResultBudget room;
         private final Map<Integer, Long> kept;
@@ -58,7 +57,7 @@ public record ResultBudget(long share, long max, long pool, long pooled, SortedM
             this.pooled = room.pooled;
         }
 
-        /** Takes room for a result of {@code size} bytes; false: there is none, and nothing was taken. */
+        /** Charges a result of {@code size} bytes. Returns false, and charges nothing, if the result does not fit. */
         public boolean take(int client, int size) {
             int charge = charge(size);
             if (charge == 0) {

@@ -6,7 +6,9 @@ import io.pbft.protocol.message.client.Request;
 import java.util.List;
 import java.util.Optional;
 
-/** A core around another one, which answers all questions: what wraps it says only what becomes of inputs and effects. */
+/**
+ * A decorator that delegates all queries to another core, so that an implementation only has to define {@link #step}.
+ */
 public interface WrappedCore extends Core {
     Core core();
 

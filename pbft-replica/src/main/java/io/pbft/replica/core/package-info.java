@@ -1,7 +1,17 @@
 /**
- * The protocol of one replica, as a function of its inputs: no clock, thread, socket, disk, lock, logger or randomness.
- * {@link io.pbft.replica.core.engine.Replica} takes an {@link io.pbft.replica.core.Input} and answers with
- * {@link io.pbft.replica.core.Effect}s; a driver carries them out, in a server or in a simulation.
+ * The PBFT protocol of one replica as a deterministic state machine. The core uses no clock, thread, socket, disk,
+ * lock, logger or randomness. {@link io.pbft.replica.core.engine.Replica} consumes an {@link
+ * io.pbft.replica.core.Input} and emits {@link io.pbft.replica.core.Effect}s, which a driver performs in a server or in
+ * a simulation.
+ *
+ * <p>This package contains the types that the core shares with its driver. The protocol is implemented in the
+ * sub-packages. Each depends only on earlier ones in this list: {@code replicated}, {@code state}, {@code execution},
+ * {@code checkpoint}, {@code monitor}, {@code ordering}, {@code viewchange}, {@code engine}.
+ *
+ * <p>Comments use the notation of Castro and Liskov's papers (OSDI'99 and TOCS'02): f is the number of tolerated
+ * faults, h the last stable checkpoint, K the checkpoint interval and L the window size. A "rule" refers to an entry in
+ * {@code docs/contributing/rules.md}. In identifiers, "border" is the last sequence number of an era, "link" is an era
+ * transition proof, and to "vouch" is to sign a CHECKPOINT or to accept a proposed timestamp.
  */
 @NullMarked
 package io.pbft.replica.core;

@@ -26,12 +26,12 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Checkpoints and garbage collection (TOCS'02, section 2.3.4), and state transfer, where a replica does not have the
- * state of a certified checkpoint (section 2.5). NOT thread-safe.
+ * Implements checkpoints and garbage collection (TOCS'02, section 2.3.4), and starts a state transfer if the replica
+ * lacks the state of a certified checkpoint (section 2.5). Not thread-safe.
  *
- * <p>A certificate moves the window of a replica that has its state. A replica that has not executed as far waits for
- * decisions, and fetches the state when they do not come. A replica whose state at that number is different knows that
- * its state is wrong, and replaces it.
+ * <p>If the replica has the certified state, a certificate advances its window. If it has not executed that far, it
+ * waits for the missing decisions and fetches the state only if they do not arrive. If its own state at that sequence
+ * number differs, that state is incorrect and is replaced.
  */
 public final class Checkpoints {
     /** Status intervals without progress after which a replica behind a stable checkpoint fetches the state. */
@@ -42,16 +42,16 @@ public final class Checkpoints {
     private final CheckpointVotes votes;
     private final DivergenceRecovery split;
 
-    /** Status intervals in a row in which nothing was executed. */
+    /** Consecutive status intervals in which nothing was executed. */
     private int idleIntervals;
 
-    /** What CHECKPOINT was ever promised for above the stable one. */
+    /** The root of every CHECKPOINT that this replica has promised above the stable checkpoint. */
     private final TreeMap<Long, Digest> vouched = new TreeMap<>();
 
-    /** Whether it is known to be no member of the next era. */
+    /** Whether this replica is known not to be a member of the next era. */
     private boolean removed;
 
-    /** The highest certificate whose state is not here yet, or null. */
+    /** The highest certificate whose state is not available locally, or null. */
     private @Nullable CheckpointCertificate ahead;
 
     private long aheadTick;
@@ -61,10 +61,10 @@ public final class Checkpoints {
 
     private long installTick;
 
-    /** A state transfer that begins as soon as nothing is executing. */
+    /** The target of a state transfer that starts as soon as no batch is executing. */
     private @Nullable CheckpointCertificate wanted;
 
-    /** A stable checkpoint whose state is the executed one, while this replica's own checkpoint of it is not durable yet. */
+    /** A stable checkpoint that this replica has executed up to, but whose local snapshot is not durable yet. */
     private @Nullable CheckpointCertificate settling;
 
     public Checkpoints(ReplicaState state, Execution execution) {
@@ -74,7 +74,7 @@ public final class Checkpoints {
         this.split = new DivergenceRecovery(state, votes);
     }
 
-    /** The checkpoint at {@code seq} is durable here: vouch for it. */
+    /** Signs a checkpoint that has become durable locally. */
     public void onSnapshotTaken(Input.SnapshotTaken taken, Effects out) {
         execution.snapshotTaken(taken.seq());
         CheckpointCertificate begun = settling;
@@ -97,7 +97,7 @@ public final class Checkpoints {
         }
     }
 
-    /** What the view began with is durable here at last: the same state, or a wrong one. */
+    /** Compares the local snapshot, which is now durable, with the stable checkpoint that the view started from. */
     private void settle(CheckpointCertificate certificate, Digest root, Effects out) {
         settling = null;
         if (root.equals(certificate.state())) {
@@ -108,7 +108,9 @@ public final class Checkpoints {
         }
     }
 
-    /** Promises CHECKPOINT, once a number: also when the state turned out wrong and was replaced since. */
+    /**
+     * Promises at most one CHECKPOINT per sequence number, even if the state later proved incorrect and was replaced.
+     */
     private void vouch(long seq, Digest root, Effects out) {
         boolean early = seq == state.border() && !DivergenceRecovery.leadsToBorder(state, state.stable.seq());
         if (state.status() != ReplicaReport.Status.REJOINING
@@ -126,9 +128,9 @@ public final class Checkpoints {
     }
 
     /**
-     * Vouches for checkpoints that are durable here and not stable yet. A replica that died before it sent its
-     * CHECKPOINT, or that may vote again after it lost its disk, may be the one that a quorum lacks; without it the
-     * window does not move.
+     * Signs the checkpoints that are durable locally but not yet stable. A replica may have crashed before it sent its
+     * CHECKPOINT, or may just have finished rejoining. If the quorum needs its vote, the window cannot advance without
+     * it.
      */
     public void vouchForOpen(Effects out) {
         execution.roots.tailMap(state.stable.seq(), false).forEach((seq, root) -> vouch(seq, root, out));
@@ -153,7 +155,7 @@ public final class Checkpoints {
         }
     }
 
-    /** A checkpoint is proven stable. */
+    /** Handles the proof that a checkpoint is stable. */
     public void onCertificate(CheckpointCertificate certificate, Effects out) {
         if (certificate.seq() <= state.stable.seq()) {
             state.ignore("stable checkpoint is known");
@@ -173,14 +175,16 @@ public final class Checkpoints {
         }
     }
 
-    /** The root of one's own checkpoint at {@code seq}, if there is one and its state is to stay. */
+    /**
+     * Returns the root of the local checkpoint at {@code seq}, or null if there is none or the state is being replaced.
+     */
     private @Nullable Digest own(long seq) {
         return isReplaced() ? null : execution.roots.get(seq);
     }
 
     /**
-     * Whether the state is being replaced by that of an earlier or later number. Checkpoints of the one before prove
-     * nothing meanwhile: were one at a later number believed, the window would begin above where execution goes on.
+     * Returns whether the state is being replaced by an earlier or later one. Checkpoints of the old state must be
+     * ignored in the meantime. Trusting one of them could move the window above the point at which execution resumes.
      */
     private boolean isReplaced() {
         return state.installing != null || wanted != null;
@@ -196,8 +200,9 @@ public final class Checkpoints {
     }
 
     /**
-     * What a new view begins with is stable, whether or not the state is here. A replica that has executed as far lacks
-     * nothing but its own checkpoint, which a slow disk has yet to keep: the window moves, and nothing is fetched.
+     * Adopts the stable checkpoint that a new view starts from, whether or not its state is available locally. If the
+     * replica has executed that far and is only waiting for a slow disk to persist the snapshot, the window advances
+     * without a state transfer.
      */
     public void adopt(CheckpointCertificate certificate, Effects out) {
         if (certificate.seq() <= state.stable.seq()) {
@@ -215,9 +220,9 @@ public final class Checkpoints {
     }
 
     /**
-     * Whether a checkpoint of one's own, there or further on, will tell whether the state at {@code seq} was right.
-     * There is none where this replica did not know yet that all were to say which state they have ({@link
-     * DivergenceRecovery}).
+     * Returns whether a local checkpoint at or above {@code seq} will show whether the state at {@code seq} was
+     * correct. There may be none if this replica executed an extra checkpoint's sequence number before it detected the
+     * divergence ({@link DivergenceRecovery}).
      */
     private boolean isOnItsWay(long seq) {
         return state.lastExecuted >= seq && (execution.takesSnapshots() || execution.roots.higherKey(seq) != null);
@@ -228,7 +233,7 @@ public final class Checkpoints {
         stands(certificate, out);
     }
 
-    /** The state of the last stable checkpoint is durable here. */
+    /** Runs once the state of the last stable checkpoint is durable locally. */
     private void stands(CheckpointCertificate certificate, Effects out) {
         out.add(new Effect.Truncate(certificate));
         state.note(
@@ -240,7 +245,7 @@ public final class Checkpoints {
         crossBorder(out);
     }
 
-    /** Says which state this replica has at the border, once it is sure to be the right one. */
+    /** Signs the checkpoint at the era boundary as soon as the local state is known to be correct. */
     private void vouchForBorder(Effects out) {
         Digest own = own(state.border());
         if (own != null && state.border() > state.stable.seq()) {
@@ -249,8 +254,8 @@ public final class Checkpoints {
     }
 
     /**
-     * A quorum has come to the border, and the state there is durable here: with that this era is over for this
-     * replica, unless it is no member of the next. Then it stays, for those who still have to come here.
+     * Ends the era once the boundary checkpoint is stable and its state is durable locally. A replica that is not a
+     * member of the next era stays in this era to serve peers that have not reached the boundary.
      */
     private void crossBorder(Effects out) {
         Plan.Approved next = state.registry.plans().following();
@@ -271,7 +276,7 @@ public final class Checkpoints {
         }
     }
 
-    /** Others have gone on to the next era, and prove it. What is not here of the state at its beginning can be had there. */
+    /** Handles the proof that the peers have moved to the next era. Any missing state can be fetched in that era. */
     public void onLink(Link link, Effects out) {
         if (link.plan().plan().era() == state.config.era().number() + 1) {
             go(link, out);
@@ -280,7 +285,10 @@ public final class Checkpoints {
         }
     }
 
-    /** The state is not here yet, but the next promises may lie beyond the old window, and outlive this process. */
+    /**
+     * Advances the window before the state is available. The proof is persisted, because later promises may lie above
+     * the old window and must survive a restart.
+     */
     private void moveWindowAhead(CheckpointCertificate certificate, Effects out) {
         moveWindow(certificate);
         out.add(new Effect.KeepProof(certificate));
@@ -308,8 +316,8 @@ public final class Checkpoints {
     }
 
     /**
-     * How many numbers before a stable checkpoint a laggard gets as decisions: as many as a primary may propose beyond
-     * it. A replica that is further behind fetches the state at once.
+     * Returns how many decisions below a stable checkpoint are retained for lagging replicas. This equals the number of
+     * batches that a primary may propose above it. A replica that is further behind fetches the state immediately.
      */
     private int decisionsKept() {
         return state.parameters.window() - state.parameters.checkpointInterval();
@@ -321,7 +329,7 @@ public final class Checkpoints {
         beginInstall(out);
     }
 
-    /** Begins the state transfer that is wanted, once nothing runs on the state that it replaces. */
+    /** Starts the pending state transfer, unless a batch is still executing on the old state. */
     public void beginInstall(Effects out) {
         CheckpointCertificate target = wanted;
         if (target == null || execution.isRunning()) {
@@ -332,7 +340,8 @@ public final class Checkpoints {
         CheckpointCertificate underWay = state.installing;
         state.installing = target;
         if (underWay != null && isSame(underWay, target)) {
-            // Proven since it was begun. Begun once more, it would take back what is executed once it is here.
+            // The running transfer has the same target, which has been certified since. A second installation would
+            // undo the batches that are executed after the first one completes.
             return;
         }
         installTick = state.tick;
@@ -350,7 +359,7 @@ public final class Checkpoints {
 
     public void onStateInstalled(Input.StateInstalled installed, Effects out) {
         CheckpointCertificate target = state.installing;
-        // The beginning has no proof, and so no root in it.
+        // The genesis checkpoint has no proof and therefore no root to compare.
         if (target == null
                 || target.seq() != installed.seq()
                 || (target.seq() > 0 && !target.state().equals(installed.root()))) {
@@ -379,18 +388,18 @@ public final class Checkpoints {
     }
 
     /**
-     * After each status interval.
+     * Runs after each status interval.
      *
-     * @param idle whether nothing was executed in it
-     * @param behind whether a correct replica has executed more
+     * @param idle whether nothing was executed in the interval
+     * @param behind whether a correct replica has executed further
      */
     public void interval(boolean idle, boolean behind, Effects out) {
         idleIntervals = idle ? idleIntervals + 1 : 0;
-        // Votes that are on their way look like a split for a moment; an idle replica has them.
+        // Votes in flight can briefly look like a divergence. Wait for an idle interval, by which they have arrived.
         boolean apart = votes.split(state.quorum.quorum(), Long.MAX_VALUE) != null;
         state.statesDiffer = apart && (idle || state.statesDiffer);
-        // What f + 1 vouch for may then be what a wrong version made. Before it is fetched, each of the others is asked
-        // for the votes by which to execute.
+        // After a divergence, a state with f + 1 signatures may come from the wrong application version. Allow time to
+        // ask every peer for the votes needed to execute the log before fetching that state.
         int patience = PATIENCE_INTERVALS + (apart ? state.quorum.replicas() : 0);
         if (!isReplaced() && split.goesBack(idle, owesWord(), out)) {
             state.note(
@@ -407,9 +416,9 @@ public final class Checkpoints {
     }
 
     /**
-     * Whether the others lack this replica's word for the state that it has: it has executed its log anew, and comes to
-     * another one than it told of last; or they have told of theirs since, at a number where this one took no
-     * checkpoint.
+     * Returns whether the peers lack a CHECKPOINT for this replica's current state. That is the case if re-execution
+     * produced a different state than it last signed, or if peers have since signed a sequence number at which it took
+     * no checkpoint.
      */
     private boolean owesWord() {
         if (state.status() == ReplicaReport.Status.REJOINING || execution.takesSnapshots()) {
@@ -419,7 +428,10 @@ public final class Checkpoints {
         return hasAnotherState() || votes.othersVouched(state.self, said, state.lastExecuted);
     }
 
-    /** Whether the last checkpoint here that this replica vouched for at that number has another state than it said. */
+    /**
+     * Returns whether the latest local checkpoint that this replica signed now has a different root than the signed
+     * one.
+     */
     private boolean hasAnotherState() {
         for (Map.Entry<Long, Digest> said : vouched.descendingMap().entrySet()) {
             Digest own = execution.roots.get(said.getKey());
@@ -430,7 +442,7 @@ public final class Checkpoints {
         return false;
     }
 
-    /** Those that vouched for another state than this replica, while there is no quorum for one. */
+    /** Returns the replicas that signed a different state than this replica, as long as no state has a quorum. */
     public List<Concern> concerns() {
         CheckpointVotes.@Nullable Split found =
                 state.statesDiffer ? votes.split(state.quorum.quorum(), Long.MAX_VALUE) : null;
@@ -445,7 +457,10 @@ public final class Checkpoints {
                 .toList();
     }
 
-    /** Somebody outside waits for a stable checkpoint at {@code seq} or beyond. Until it is there, nobody else can. */
+    /**
+     * Records that an external task is waiting for a stable checkpoint at or above {@code seq}. Further calls are
+     * ignored until that checkpoint is stable.
+     */
     public void await(long seq) {
         if (awaitedOutside <= state.stable.seq()) {
             awaitedOutside = seq;
@@ -453,17 +468,16 @@ public final class Checkpoints {
     }
 
     /**
-     * The stable checkpoint that is waited for here: to find out whether all have one state again, or by somebody
-     * outside; 0: none.
+     * Returns the stable checkpoint that divergence recovery or an external task is waiting for, or 0 if there is none.
      */
     public long awaited() {
         return Math.max(split.awaited(), awaitedOutside > state.stable.seq() ? awaitedOutside : 0);
     }
 
     /**
-     * Nobody has the decisions any more, nor, it seems, what is being fetched. f + 1 equal CHECKPOINTs are one of a
-     * correct replica, and enough to know what the state is (TOCS'02, section 2.5). They move no window, and nothing is
-     * cut for them.
+     * Fetches a state that has only f + 1 matching CHECKPOINTs. This is the fallback if the peers no longer have the
+     * missing decisions or the target of the current transfer. At least one of the signers is correct, which is enough
+     * to trust the state (TOCS'02, section 2.5), but not to advance the window or truncate the journal.
      */
     private void fetchUnproven(Effects out) {
         long above = state.installing == null ? state.lastExecuted : state.installing.seq();
@@ -476,7 +490,7 @@ public final class Checkpoints {
         }
     }
 
-    /** A replica behind a stable checkpoint that nothing moves any more fetches the state. */
+    /** Starts a state transfer if the replica is behind a stable checkpoint and cannot catch up by executing. */
     public void tick(Effects out) {
         CheckpointCertificate target = ahead;
         if (target == null || wanted != null) {
@@ -484,8 +498,8 @@ public final class Checkpoints {
         }
         long patience = (long) PATIENCE_INTERVALS * state.ticks(state.parameters.statusIntervalMillis());
         if (state.installing != null) {
-            // The others go on, and at some point no longer hold what is being fetched: then only the difference is
-            // fetched anew.
+            // The peers keep advancing and eventually discard the current target. Retargeting fetches only the
+            // difference.
             if (state.tick - installTick >= patience) {
                 install(target, out);
             }
@@ -493,7 +507,7 @@ public final class Checkpoints {
         }
         boolean stuck = state.tick - Math.max(aheadTick, state.progressTick) >= patience;
         if (state.lastExecuted >= target.seq()) {
-            // Executed as far: the certificate waits for this replica's own checkpoint, where there will be one.
+            // The replica has executed far enough, so wait for the local checkpoint if there will be one.
             if (stuck && !isOnItsWay(target.seq())) {
                 install(target, out);
             }
@@ -506,21 +520,25 @@ public final class Checkpoints {
     }
 
     /**
-     * Own CHECKPOINTs that are not stable yet, to be resent. Not the last one alone: where states differ, who started
-     * again may know of no number but an earlier one at which a quorum has vouched.
+     * Resends this replica's CHECKPOINTs that are not stable yet. The latest one is not enough: after a divergence, a
+     * restarted replica may need an earlier sequence number to see a quorum of votes.
      */
     public void repeatOwn(Effects out) {
         vouchForBorder(out);
         votes.of(state.self).forEach(vote -> out.add(new Effect.Broadcast(vote)));
     }
 
-    /** After {@link io.pbft.replica.core.viewchange.ViewChanger#recover}: what the view began with is stable too. */
+    /**
+     * Restores the checkpoint state at startup. Must run after {@link
+     * io.pbft.replica.core.viewchange.ViewChanger#recover}. The checkpoint that the recovered view started from also
+     * counts as stable.
+     */
     public void recover(Recovered recovered, Effects out) {
         CheckpointCertificate begun = Recovered.lastStable(state.stable, recovered.newView());
         if (begun.seq() > state.stable.seq()) {
             state.stable = begun;
             state.provenSeq = begun.seq();
-            // The next NEW-VIEW takes this one's place in the journal, and may begin at an earlier checkpoint.
+            // The next NEW-VIEW replaces this one in the journal and may start from an earlier checkpoint.
             out.add(new Effect.KeepProof(begun));
         }
         for (Signed<Checkpoint> vote : recovered.checkpoints()) {

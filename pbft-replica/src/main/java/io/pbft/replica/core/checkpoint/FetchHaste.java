@@ -1,25 +1,26 @@
 package io.pbft.replica.core.checkpoint;
 
 /**
- * When a replica that fetches a state has no time to lose. Most of a large state can wait while the others go on, who may need
- * the same processors. What they have changed since cannot: it changes again. Time is told to it in ticks. NOT thread-safe.
+ * Decides whether a state transfer is urgent. The bulk of a large state can be fetched slowly, which leaves CPU time to
+ * the peers that are serving clients. The changes that they make in the meantime must be fetched quickly, or the
+ * replica never catches up. Time is passed in as ticks. Not thread-safe.
  */
 public final class FetchHaste {
-    /** So much is fetched at once: to wait for turns would take longer than it costs others. */
+    /** The bytes that are always fetched at full speed, because throttling so little would cost more than it saves. */
     public static final long SMALL_BYTES = 8L << 20;
 
-    /** Where no later target is named for so long, the others have little to do, or wait for this replica. */
+    /** If no newer target appears for this long, the peers are nearly idle or are waiting for this replica. */
     public static final int ALONE_MILLIS = 2_000;
 
-    /** A state that is wanted so soon after the last one came is what the others have done meanwhile. */
+    /** A transfer that starts this soon after the previous one fetches only the changes made in the meantime. */
     static final int SOON_MILLIS = 10_000;
 
-    /** What must have come of the entries that were missing, as a part of them, when a target is given up after a while. */
+    /** A transfer counts as converging if the number of missing entries shrinks by at least 1/16 between checks. */
     private static final int NEARER_PART = 16;
 
     /**
-     * For how many round trips an urgent target is kept to. The tree is fetched a level at a time, and a source that is far away
-     * would otherwise never come to the end of one.
+     * The round trips for which an urgent transfer stays with its target. The tree is fetched level by level, so a
+     * transfer from a distant source would otherwise never finish.
      */
     static final int KEPT_ROUND_TRIPS = 8;
 
@@ -27,29 +28,33 @@ public final class FetchHaste {
     private final long soonTicks;
     private final long aloneTicks;
 
-    /** When the present target began, and when one was last named. */
+    /** When the current target was adopted, and when a target was last announced. */
     private long targetTick;
 
     private long namedTick;
 
-    /** When the last state was there; negative: none has been. */
+    /** When the last transfer finished, or a negative value if none has. */
     private long installedTick = -1;
 
-    /** Entries that were missing when this was last looked at, as a target was given up, and when that was. */
+    /** The number of missing entries at the last convergence check, and the time of that check. */
     private long missingBefore = Long.MAX_VALUE;
 
     private long lookedTick;
 
-    /** The least that was missing of any target since then: a later one begins with all of it, until it finds what is here. */
+    /**
+     * The fewest missing entries of any target since the last check. The minimum is used because a new target starts
+     * with all entries missing until the local ones are found.
+     */
     private long missingLeast = Long.MAX_VALUE;
 
-    /**
-     * Whether no time is to be lost: a state came a moment ago, and what the others have done since is missing; or targets pass
-     * and it comes no nearer.
-     */
+    /** Whether the transfer is urgent, because it closely follows the previous transfer or is not converging. */
     private boolean urgent;
 
-    /** @param keptMillis for how long a target is kept to when there are later ones */
+    /**
+     * Creates the policy for one replica.
+     *
+     * @param keptMillis how long a transfer stays with its target after a newer one appears
+     */
     public FetchHaste(int tickMillis, int keptMillis) {
         this.keptTicks = ticks(keptMillis, tickMillis);
         this.soonTicks = ticks(SOON_MILLIS, tickMillis);
@@ -60,12 +65,12 @@ public final class FetchHaste {
         return Math.max(2, millis / tickMillis);
     }
 
-    /** The others have a target for it, which it may take up later. */
+    /** Records that a new target was announced, which the transfer may adopt later. */
     public void named(long tick) {
         namedTick = tick;
     }
 
-    /** It begins to fetch a state. */
+    /** Records the start of a transfer. */
     public void begins(long tick) {
         urgent = installedTick >= 0 && tick - installedTick < soonTicks;
         missingBefore = Long.MAX_VALUE;
@@ -75,9 +80,11 @@ public final class FetchHaste {
     }
 
     /**
-     * It takes up a later target. One that passed in a moment says nothing of how fast a state comes.
+     * Records a switch to a newer target. Convergence is checked at most once per {@link #SOON_MILLIS}, because a
+     * short-lived target reveals little about the transfer rate.
      *
-     * @param missing entries of the one before that have not come; negative: that is not known, as its root has not
+     * @param missing the entries of the previous target that were not fetched, or a negative value if its root never
+     *     arrived
      */
     public void goesOn(long tick, long missing) {
         targetTick = tick;
@@ -93,24 +100,24 @@ public final class FetchHaste {
         }
     }
 
-    /** A state is here. */
+    /** Records the end of a transfer. */
     public void installed(long tick) {
         installedTick = tick;
     }
 
     /**
-     * Whether there is time to go on with the present target although there is a later one.
+     * Returns whether the transfer may stay with its current target although a newer one exists.
      *
-     * @param roundTrip what sources usually take to answer, in ticks
+     * @param roundTrip the typical response time of the sources, in ticks
      */
     public boolean allowsToKeep(long tick, long roundTrip) {
         return tick - targetTick < (urgent ? Math.min(keptTicks, KEPT_ROUND_TRIPS * roundTrip) : keptTicks);
     }
 
     /**
-     * Whether there is no reason to leave the processors to others.
+     * Returns whether the transfer should run unthrottled.
      *
-     * @param bytes what has come since the transfer began
+     * @param bytes the bytes received since the transfer started
      */
     public boolean hurries(long tick, long bytes) {
         boolean alone = tick - namedTick >= aloneTicks;

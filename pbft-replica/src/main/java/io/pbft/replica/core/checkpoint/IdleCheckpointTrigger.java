@@ -29,7 +29,7 @@ public final class IdleCheckpointTrigger {
     private final long creditMax;
     private final int intervalTicks;
 
-    /** The checkpoint that each replica says to wait for; 0 for none. */
+    /** The checkpoint that each replica reports that it is waiting for, or 0 for none. */
     private final long[] awaited;
 
     /** Consecutive status intervals for which each replica has waited for a checkpoint that is not stable yet. */
@@ -37,7 +37,10 @@ public final class IdleCheckpointTrigger {
 
     private final long[] credit;
 
-    /** Who wanted which number behind the usual end of the window, of the window that begins at {@link #grantedAt}. */
+    /**
+     * The sequence numbers granted in the last interval of the window that starts at {@link #grantedAt}, each with the
+     * replica that requested it.
+     */
     private final TreeMap<Long, Integer> granted = new TreeMap<>();
 
     private long grantedAt;
@@ -52,7 +55,9 @@ public final class IdleCheckpointTrigger {
         Arrays.fill(credit, creditMax);
     }
 
-    /** {@code replica} says that it waits for a stable checkpoint at {@code seq} or beyond; 0: for none. */
+    /**
+     * Records that {@code replica} is waiting for a stable checkpoint at or above {@code seq}, or for none if it is 0.
+     */
     public void awaits(int replica, long seq) {
         awaited[replica] = seq;
     }
@@ -66,7 +71,7 @@ public final class IdleCheckpointTrigger {
         }
     }
 
-    /** Whether a null request is to be ordered at {@code seq}; it is taken off the credit of the one who waits. */
+    /** Returns whether to order a null request at {@code seq}. If so, the waiting replica is charged one credit. */
     public boolean isDue(long seq) {
         boolean quiet = state.tick - state.progressTick >= (long) QUIET_INTERVALS * intervalTicks;
         for (int replica = 0; replica < credit.length; replica++) {
@@ -75,7 +80,7 @@ public final class IdleCheckpointTrigger {
             if (!quiet && !overdue) {
                 continue;
             }
-            // Nobody honest waits for more than its credit is worth.
+            // A correct replica never waits for a checkpoint that the maximum credit cannot reach.
             boolean waits = awaited[replica] - seq <= creditMax && seq <= state.config.checkpointFrom(awaited[replica]);
             if (waits && credit[replica] > 0) {
                 credit[replica]--;
@@ -86,8 +91,8 @@ public final class IdleCheckpointTrigger {
     }
 
     /**
-     * Whether a null request is to be ordered at {@code seq}, behind the usual end of the window: one wants to find out there
-     * whether all have one state again ({@link DivergenceRecovery}).
+     * Returns whether to order a null request at {@code seq} in the last interval of the window, because a replica
+     * needs an extra checkpoint to test whether the states agree again ({@link DivergenceRecovery}).
      */
     public boolean isTry(long seq) {
         return seq > DivergenceRecovery.usualEnd(state) && isWanted(seq) && isGranted(seq);
@@ -98,8 +103,9 @@ public final class IdleCheckpointTrigger {
     }
 
     /**
-     * Whether {@code seq} may be used up to find out whether all have one state again. Each replica has its share of these
-     * numbers, and all others keep count of it: neither a liar nor a primary, nor all views of a long wait together, spend more.
+     * Returns whether {@code seq} may be spent on an extra checkpoint, and records the grant. Each replica has a fixed
+     * share of these sequence numbers, which every other replica tracks. A Byzantine backup, a Byzantine primary or a
+     * long series of view changes therefore cannot spend more than that share.
      */
     public boolean isGranted(long seq) {
         if (grantedAt != state.stable.seq()) {

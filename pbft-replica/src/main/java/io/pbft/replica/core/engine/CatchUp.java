@@ -40,22 +40,22 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Brings up replicas that are behind (TOCS'02, section 5.2, on status messages). Replicas regularly tell each other
- * where they stand. One that is behind asks the others in turn, and gets decisions with their proofs, or the proof of a
- * stable checkpoint when the decisions are gone. One in a lower view is sent the NEW-VIEW. When nothing moves, all
- * replicas resend their open votes. NOT thread-safe.
+ * Helps lagging replicas catch up (TOCS'02, section 5.2, on status messages). Replicas periodically broadcast their
+ * progress in a STATUS. A lagging replica queries its peers in round-robin order and receives decisions with their
+ * certificates, or the proof of a stable checkpoint if the decisions were discarded. A replica in a lower view receives
+ * the NEW-VIEW. If execution stalls, every replica resends its votes for unexecuted sequence numbers. Not thread-safe.
  */
 final class CatchUp {
-    /** Decisions in answer to one question. */
+    /** The maximum number of decisions in one response. */
     static final int DECISIONS_PER_ANSWER = 64;
 
-    /** A vote with its signature, about. */
+    /** The approximate size of a signed vote. */
     private static final long VOTE_BYTES = 114;
 
-    /** Open numbers whose votes are resent at a time. */
+    /** The maximum number of slots whose votes are resent in one round. */
     static final int REPEATED_SLOTS_MAX = 16;
 
-    /** Waiting requests that are passed on to the primary again at a time. */
+    /** The maximum number of queued requests that are forwarded to the primary again in one round. */
     static final int REPEATED_REQUESTS_MAX = 16;
 
     private static final class Peer {
@@ -65,19 +65,19 @@ final class CatchUp {
         long answeredTick = Long.MIN_VALUE / 2;
         int answersThisTick;
 
-        /** The last number that it was answered with, and when. */
+        /** The last sequence number that was sent to the peer, and when. */
         long answeredSeq = -1;
 
         long answeredSeqTick = Long.MIN_VALUE / 2;
 
-        /** Batches that it was sent by their digest, and the tick from which on it may have them again. */
+        /** The batches that the peer fetched by digest, each with the tick at which it may fetch the batch again. */
         final TreeMap<Digest, Long> batchesSent = new TreeMap<>();
 
-        /** The sequence number that its stable checkpoint was last proven to have, for one that rejoins. */
+        /** The highest stable checkpoint that the peer has proven. It determines the rejoin bound. */
         long provenStable = -1;
     }
 
-    /** Questions of one replica that are answered within one tick. */
+    /** The maximum number of catch-up requests from one peer that are served per tick. */
     private static final int ANSWERS_PER_TICK = 4;
 
     private final ReplicaState state;
@@ -93,18 +93,18 @@ final class CatchUp {
     private final AnswerQuota quota;
     private final int intervalTicks;
 
-    /** When each replica that is to join was last shown something. */
+    /** When each learner's STATUS was last handled. */
     private final TreeMap<Integer, Long> learnersShown = new TreeMap<>();
 
     private long executedAtLastInterval;
     private int nextHelper;
 
-    /** Not shared with {@link #nextHelper}: the two could skip the same replica for ever. */
+    /** Separate from {@link #nextHelper}, because a shared counter could skip the same replica forever. */
     private int fetchRounds;
 
     private int decisionsSinceQuestion;
 
-    /** Once executed as far, asks on. */
+    /** The next catch-up request is sent as soon as this sequence number is executed. */
     private long askAgainAfter = Long.MAX_VALUE;
 
     CatchUp(
@@ -136,12 +136,13 @@ final class CatchUp {
 
     void tick(Effects out) {
         padding.tick();
-        // Replicas send their STATUS in different ticks.
+        // Stagger the replicas' STATUS messages across ticks.
         if ((state.tick + state.self) % intervalTicks != 0) {
             return;
         }
         if (complaints.hasOwn()) {
-            // First, since a replica that knows no complaints goes by what the last STATUS awaits.
+            // Send the complaint first. An older replica reads it as an ordinary STATUS and uses the awaited checkpoint
+            // of the last STATUS that it received.
             out.add(new Effect.Broadcast(own(true).asComplaint()));
             complaints.add(state.self, state.view());
         }
@@ -162,7 +163,7 @@ final class CatchUp {
     }
 
     private Status own(boolean answer) {
-        // A replica that rejoins needs everybody's proof of its checkpoint, so it claims to have none.
+        // A rejoining replica needs a checkpoint proof from its peers, so it claims to have no stable checkpoint.
         boolean rejoining = state.status() == ReplicaReport.Status.REJOINING;
         boolean asksForProofs = rejoining && state.rejoinBound < 0;
         return new Status(
@@ -174,13 +175,15 @@ final class CatchUp {
                 clocks.toSay(rejoining ? Math.max(0, state.rejoinBound) : Math.max(state.abstainsUpTo(), awaited())));
     }
 
-    /** The number up to which null requests are of use where nobody asks for anything; 0: there is none. */
+    /**
+     * Returns the sequence number that this replica wants an idle primary to reach with null requests, or 0 for none.
+     */
     private long awaited() {
         long toCopy = state.registry.plans().awaitedCheckpoint(state.lastExecuted, state.stable.seq());
         return Math.max(toCopy, Math.max(checkpoints.awaited(), state.registry.awaited(state.lastExecuted)));
     }
 
-    /** Asks the next one of those that have executed more. */
+    /** Requests decisions from the next peer that is ahead of this replica. */
     private void ask(Effects out) {
         for (int i = 0; i < peers.length; i++) {
             int candidate = (nextHelper + i) % peers.length;
@@ -215,8 +218,8 @@ final class CatchUp {
     }
 
     /**
-     * Something came that belongs to another era. Whoever is behind is sent the link that it lacks, and nothing else; whoever is
-     * ahead is told where this replica stands, and sends it one.
+     * Handles a message from a different era. A sender in an earlier era receives only the transition proof that it
+     * lacks. A sender in a later era receives this replica's STATUS, to which it responds with the proof.
      */
     void onOtherEra(int from, long era, Effects out) {
         state.ignore("of another era");
@@ -241,7 +244,7 @@ final class CatchUp {
         said.says(from, status);
         padding.awaits(from, clocks.awaited(from, status.awaited(), out));
         if (status.stable() <= state.config.era().base().seq()) {
-            // The beginning needs no proof.
+            // The checkpoint that the era starts from needs no proof.
             peer.provenStable =
                     Math.max(peer.provenStable, state.config.era().base().seq());
         }
@@ -265,9 +268,9 @@ final class CatchUp {
     }
 
     /**
-     * Sends decisions to a replica that asked: a limited number of times a tick, and the same not twice within half an
-     * interval, since a question of a few bytes may be answered with megabytes. A replica that needs them again asks
-     * another one, an interval later.
+     * Sends decisions to a lagging replica. A small request can cause megabytes of response, so responses are limited
+     * per tick, and the same decisions are not sent twice within half a status interval. If they are lost, the replica
+     * asks a different peer one interval later.
      */
     private void answer(int from, Status status, Effects out) {
         Peer peer = peers[from];
@@ -298,14 +301,15 @@ final class CatchUp {
     }
 
     /**
-     * Sends one's own PREPARE and COMMIT; false where there is no COMMIT. A replica that started again has executed what its
-     * state says, but holds no certificates for it. A replica that asks one after the other puts them together anew: the
-     * COMMITs to execute the batch, the PREPAREs to give the COMMIT that may be missing.
+     * Sends this replica's PREPARE and COMMIT for {@code seq}, and returns false if it has no COMMIT. A restarted
+     * replica has no commit certificates for the batches that it executed before. The lagging replica rebuilds them by
+     * asking each peer in turn. It needs the COMMITs to execute the batch, and the PREPAREs to cast its own COMMIT if
+     * that one is missing.
      */
     private boolean sendOwnVotes(int to, long seq, Effects out) {
         Slot slot = state.slots.get(seq);
         Signed<Commit> commit = slot == null ? null : slot.commits.of(state.self, slot.commitView);
-        // Votes of a view that this replica has left are not sent, even if they are on its disk.
+        // Never resend a PREPARE from a view that this replica has left, even if it is in the journal.
         Signed<Prepare> prepare = slot == null || !state.normal() ? null : slot.prepares.of(state.self, state.view());
         if (commit == null) {
             return false;
@@ -343,12 +347,12 @@ final class CatchUp {
         if (++decisionsSinceQuestion == DECISIONS_PER_ANSWER) {
             decisionsSinceQuestion = 0;
             nextHelper = from;
-            // Asked again once these are executed: see afterStep.
+            // afterStep requests more decisions once these are executed.
             askAgainAfter = certificate.seq();
         }
     }
 
-    /** Goes on asking without waiting for the next interval while answers keep coming. */
+    /** Requests more decisions after a full response is executed, without waiting for the next status interval. */
     void afterStep(Effects out) {
         if (state.lastExecuted >= askAgainAfter) {
             askAgainAfter = Long.MAX_VALUE;
@@ -357,8 +361,8 @@ final class CatchUp {
     }
 
     /**
-     * A replica that is to join tells where it stands. It is shown what it can copy, or how this era came about: nothing
-     * else, and each once in a status interval.
+     * Handles a learner's STATUS, at most once per status interval. The learner receives only the proof of a checkpoint
+     * to copy or an era transition proof.
      */
     void onLearner(int from, Status status, Effects out) {
         Long last = learnersShown.get(from);
@@ -388,7 +392,7 @@ final class CatchUp {
         checkpoints.onCertificate(certificate, out);
     }
 
-    /** Committed batches whose content is not here: asked of those whose COMMIT says that they had it. */
+    /** Fetches committed batches that are missing locally from the replicas that signed their commit certificates. */
     private void fetchCommitted(Effects out) {
         BatchQuestions questions = new BatchQuestions(state, fetchRounds);
         for (Slot slot : state.slots.tailMap(state.lastExecuted, false).values()) {
@@ -423,8 +427,8 @@ final class CatchUp {
             state.ignore("BATCH-FETCH asks too often");
             return;
         }
-        // A replica that did not get a batch asks another one for it first, and this one after an interval at the
-        // earliest. A large one may be on its way for longer (rule: slow links).
+        // A replica that did not receive a batch tries another peer first, and returns here after one interval at the
+        // earliest. A large batch may be in transit for longer (rule: slow links).
         peer.batchesSent.values().removeIf(againTick -> state.tick >= againTick);
         for (Digest digest : fetch.digests()) {
             if (peer.batchesSent.containsKey(digest)) {
@@ -443,7 +447,7 @@ final class CatchUp {
         }
     }
 
-    /** What a NEW-VIEW takes on the wire, about. */
+    /** Estimates the encoded size of a NEW-VIEW. */
     private long bytes(NewView newView) {
         long votes = newView.proposals().size();
         for (Signed<ViewChange> viewChange : newView.viewChanges()) {
@@ -474,9 +478,10 @@ final class CatchUp {
     }
 
     /**
-     * How far a stable checkpoint must lie for a replica that lost its disk to vote again, once a quorum of others has proven
-     * where they stand; -1 before. What it may have voted for lies at most a window above a checkpoint that a correct replica
-     * had executed, which lies at most a window above that replica's stable one.
+     * Returns the stable checkpoint that a replica must reach before it votes again after losing its disk, or -1 until
+     * a quorum of peers has proven their stable checkpoints. Any earlier vote is at most one window above a checkpoint
+     * that a correct replica had executed. That checkpoint is in turn at most one window above that replica's stable
+     * checkpoint.
      */
     long rejoinBound() {
         int proven = 0;

@@ -24,18 +24,25 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A replica that is to join, in the era before it does: it copies the state of stable checkpoints, and says that it is ready once
- * it is as near to the others as a member that lags. It promises nothing, and nobody counts on it. NOT thread-safe.
+ * The core of a replica that will become a member in the next era. It copies the state of stable checkpoints and
+ * reports that it is ready once it lags no further than a member may. It makes no promises and counts toward no quorum.
+ * Not thread-safe.
  *
  * <pre>
- *   STATUS -> the others      STABLE-PROOF -> install it      within a window of it: REQUEST "ready"      LINK -> the next era
+ * every status interval            broadcast STATUS
+ * on STABLE-PROOF                  install that checkpoint
+ * within one window of the proof   submit a "ready" REQUEST
+ * on LINK                          move to the next era
  * </pre>
  */
 public final class Learner implements Core {
-    /** After this long in vain it goes on with a later checkpoint: the others may not hold the one that it copies any more. */
+    /** After this long, a transfer switches to a newer checkpoint, because the peers may have discarded the old one. */
     private static final int PATIENCE_MILLIS = 10_000;
 
-    /** It says that it is ready in another session after so many times, as one that was heard too early does nothing. */
+    /**
+     * The learner opens a new session after this many "ready" requests. A request that was executed too early has no
+     * effect, and its retransmissions are never executed again.
+     */
     private static final int SAID_IN_A_SESSION = 8;
 
     private static final int EPOCH_RANDOM_BITS = 20;
@@ -49,14 +56,14 @@ public final class Learner implements Core {
     private Digest root;
     private long agreedTimeMillis;
 
-    /** The last stable checkpoint that it was shown. */
+    /** The latest stable checkpoint for which the learner has received a proof. */
     private CheckpointCertificate newest = CheckpointCertificate.GENESIS;
 
     private @Nullable CheckpointCertificate installing;
     private long installTick;
     private long said;
 
-    /** @param recovered what it has copied before it was started anew */
+    /** Creates a learner that resumes from the state it copied before its last restart. */
     public Learner(Config config, Recovered recovered) {
         this.config = config;
         this.intervalTicks = Math.max(
@@ -85,7 +92,7 @@ public final class Learner implements Core {
         }
         out.add(new Effect.Broadcast(new Status(config.era().firstView(), false, stateSeq, newest.seq(), true, 0)));
         copy(out);
-        // Where the end of the era is known, nobody waits any more.
+        // Once the era boundary is fixed, the cluster is no longer waiting for learners.
         if (isReady() && newest.border().isEmpty()) {
             long epoch = agreedTimeMillis << EPOCH_RANDOM_BITS | said++ / SAID_IN_A_SESSION;
             out.add(new Effect.Ask(new Request(
@@ -107,7 +114,7 @@ public final class Learner implements Core {
         }
     }
 
-    /** Whether it lags no more than a member may. */
+    /** Returns whether the copied state is within one window of the latest stable checkpoint. */
     private boolean isReady() {
         return newest.seq() > 0
                 && stateSeq > 0

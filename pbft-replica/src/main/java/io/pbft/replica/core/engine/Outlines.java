@@ -19,18 +19,21 @@ import java.util.Optional;
 import java.util.TreeMap;
 
 /**
- * How a backup comes from an {@link Outline} to its proposal: with the requests that it holds, or else with the batch that it
- * asks the primary for. {@link Agreement} sees whole, verified proposals only, so nobody votes without the batch (rule: spread
- * requests). NOT thread-safe.
+ * Reconstructs a proposal from an {@link Outline} on a backup. The backup uses the requests that clients sent to it
+ * directly, and fetches the batch from the primary if any are missing. {@link Agreement} accepts only complete,
+ * verified proposals, so a replica never votes without the batch (rule: spread requests). Not thread-safe.
  */
 final class Outlines {
     private final ReplicaState state;
     private final Agreement agreement;
 
-    /** For each number the view of the last outline. One is completed: its few bytes may cost the digest of megabytes. */
+    /**
+     * The view of the last outline for each sequence number. Only the first outline per view is reconstructed, because
+     * a small outline can force the replica to hash megabytes.
+     */
     private final TreeMap<Long, Long> taken = new TreeMap<>();
 
-    /** By number, those whose batches were asked for. */
+    /** The PRE-PREPAREs whose batches are being fetched, by sequence number. */
     private final TreeMap<Long, Signed<PrePrepare>> lacking = new TreeMap<>();
 
     Outlines(ReplicaState state, Agreement agreement) {
@@ -63,7 +66,10 @@ final class Outlines {
                 && (slot == null || slot.acceptedIn(state.view()) == null);
     }
 
-    /** The primary answers a few questions in a tick, and sends a large batch once in a request timeout. */
+    /**
+     * Retries the pending fetches. The primary serves only a few fetches per tick, and sends a large batch at most once
+     * per request timeout.
+     */
     void tick(Effects out) {
         taken.headMap(state.stable.seq(), true).clear();
         if (!lacking.isEmpty()) {
@@ -87,7 +93,7 @@ final class Outlines {
         }
     }
 
-    /** Takes a verified batch; returns whether an outline waited for it. */
+    /** Handles a verified batch and returns whether an outline was waiting for it. */
     boolean onBatch(Batch batch, Effects out) {
         boolean wanted = false;
         for (Signed<PrePrepare> prePrepare : List.copyOf(lacking.values())) {

@@ -64,24 +64,24 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * The protocol of one replica: PBFT in its signed form (Castro and Liskov, OSDI'99; TOCS'02), as a function of its inputs.
- * NOT thread-safe.
+ * The protocol of one replica: PBFT with signatures (Castro and Liskov, OSDI'99 and TOCS'02), as a deterministic
+ * function of its inputs. Not thread-safe.
  *
- * <p>Each step takes one input: a handler checks it (what does not fit is ignored, with a reason that is counted), changes the
- * state and emits effects. After it, whatever became possible is done: execution goes on, the primary proposes, reads are
- * answered. The parts and what they own:
+ * <p>Each step passes one input to a handler, which validates it, updates the state and emits effects. An input that
+ * does not apply is ignored and counted by reason. The step then performs any work that the input unblocked: it answers
+ * reads, executes the next batch and, on the primary, proposes. The components are:
  *
  * <ul>
- *   <li>{@link Agreement}: the normal case, PRE-PREPARE, PREPARE, COMMIT;
- *   <li>{@link Spreading}, {@link Outlines}: requests that go from their clients to all replicas;
- *   <li>{@link Execution}: running what committed, replies, reads, the client table;
- *   <li>{@link Checkpoints}: checkpoints, the window, state transfer;
- *   <li>{@link PrimaryWatch}: when a view is to be left;
- *   <li>{@link ViewChanger}: VIEW-CHANGE, NEW-VIEW;
- *   <li>{@link CatchUp}: status, decisions for those who lag, repetition of what is open;
- *   <li>{@link PrimaryPace}, {@link Turnaround}, {@link Complaints}: whether the primary is slow to everybody;
- *   <li>{@link IdleCheckpointTrigger}: null requests up to a checkpoint that somebody waits for;
- *   <li>{@link EventSubscriptions}: clients that follow events, which {@link io.pbft.replica.core.replicated.EventLog} keeps.
+ *   <li>{@link Agreement}: the normal case (PRE-PREPARE, PREPARE and COMMIT)
+ *   <li>{@link Spreading}, {@link Outlines}: requests that clients broadcast to all replicas
+ *   <li>{@link Execution}: execution of committed batches, replies, reads and the client table
+ *   <li>{@link Checkpoints}: checkpoints, the window and state transfer
+ *   <li>{@link PrimaryWatch}: the decision to leave a view
+ *   <li>{@link ViewChanger}: VIEW-CHANGE and NEW-VIEW
+ *   <li>{@link CatchUp}: STATUS, decisions for lagging replicas and retransmission
+ *   <li>{@link PrimaryPace}, {@link Turnaround}, {@link Complaints}: detection of a slow primary
+ *   <li>{@link IdleCheckpointTrigger}: null requests that lead to an awaited checkpoint
+ *   <li>{@link EventSubscriptions}: subscriptions to the {@link io.pbft.replica.core.replicated.EventLog}
  * </ul>
  */
 public final class Replica implements Core {
@@ -100,7 +100,7 @@ public final class Replica implements Core {
     private final Outlines outlines;
     private final RequestForwarder passingOn;
 
-    /** What recovery has to say; it leaves with the first step. */
+    /** The effects of recovery, which are emitted with the first step. */
     private final Effects pending = new Effects();
 
     public Replica(Config config, Recovered recovered) {
@@ -127,7 +127,7 @@ public final class Replica implements Core {
         recover(recovered);
     }
 
-    /** Puts everything back to where the journal and the state say that it was: the same view, the same promises. */
+    /** Restores the view, the promises and the execution state from the journal and the last checkpoint. */
     private void recover(Recovered recovered) {
         execution.restart(recovered.stateSeq(), recovered.stateRoot(), recovered.system());
         viewChanger.recover(recovered, pending);
@@ -169,8 +169,8 @@ public final class Replica implements Core {
                 slot.agreedView = Math.max(slot.agreedView, vote.statement().view());
             }
         }
-        // A NEW-VIEW's checkpoint may have passed what was promised while the state is still the one before it: a fast
-        // read waits for the promise all the same. Of what the journal's own checkpoint passed, the promises are gone.
+        // An up-to-date read must wait for every promised COMMIT. The journal has dropped the COMMITs below its own
+        // checkpoint, so start from the stable checkpoint. The state may still be older than a NEW-VIEW's checkpoint.
         state.commitPromised = state.stable.seq();
         for (Signed<Commit> vote : recovered.commits()) {
             state.commitPromised =
@@ -216,11 +216,10 @@ public final class Replica implements Core {
         settle(out);
     }
 
-    /** Does whatever the input made possible. */
+    /** Performs the work that the last input unblocked. */
     private void settle(Effects out) {
         checkpoints.beginInstall(out);
-        // Reads first: they are answered from the state as it is after the last executed number, before the next one
-        // runs.
+        // Answer reads first, so that they see the state after the last executed batch, before the next batch starts.
         execution.answerReads(out);
         followers.answer(out);
         execution.runNext(out);
@@ -293,7 +292,7 @@ public final class Replica implements Core {
         }
     }
 
-    /** From a replica that is to join: the verifier lets nothing else through, nor anybody else who is no member. */
+    /** Handles a message from a learner. The verifier rejects messages from all other non-members. */
     private void onLearner(Verified<?> message, Effects out) {
         if (message.type() == MessageType.STATUS) {
             catchUp.onLearner(message.from().index(), message.message(Status.class), out);
@@ -332,7 +331,7 @@ public final class Replica implements Core {
         }
     }
 
-    /** Takes a request; returns whether it waits from now on. */
+    /** Handles a request and returns whether it was added to the queue. */
     private boolean isNew(Verified<?> message, Effects out) {
         Signed<Request> request = request(message);
         if (!state.registry.isCurrent(request.statement().client(), message.key())) {
@@ -350,7 +349,7 @@ public final class Replica implements Core {
         return false;
     }
 
-    /** A replica that lost its disk votes again beyond everything that it could have voted for. */
+    /** Lets a rejoining replica vote again once it has passed every sequence number that it could have voted on. */
     private void rejoin(Effects out) {
         if (state.status() != ReplicaReport.Status.REJOINING) {
             return;
@@ -358,7 +357,7 @@ public final class Replica implements Core {
         if (state.rejoinBound < 0) {
             state.rejoinBound = catchUp.rejoinBound();
         }
-        // Who crossed into an era without the state of its beginning needs just that.
+        // A replica that entered an era without the era's initial state needs only that state.
         boolean lacksState = !state.lostDisk && state.installing != null;
         if (state.rejoinBound >= 0
                 && !lacksState

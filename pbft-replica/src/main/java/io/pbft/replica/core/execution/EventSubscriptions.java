@@ -37,12 +37,12 @@ import org.jspecify.annotations.Nullable;
  * position.
  */
 public final class EventSubscriptions {
-    /** Questions of one client, and of all, that wait. */
+    /** The maximum number of waiting requests per client, and in total. */
     static final int PER_CLIENT_MAX = 64;
 
     static final int WAITING_MAX = 4_096;
 
-    /** A client that still waits has asked again by then. */
+    /** A request expires after this long. A client that is still interested has resent it by then. */
     static final int FORGOTTEN_MILLIS = 10_000;
 
     public static final int SCAN_BYTES_MAX = 1 << 20;
@@ -61,7 +61,7 @@ public final class EventSubscriptions {
     private static final class Waiting {
         Follow question;
 
-        /** It is not answered before this number is executed. */
+        /** The request is not answered before this sequence number is executed. */
         long notBefore;
 
         long askedTick;
@@ -123,13 +123,13 @@ public final class EventSubscriptions {
             return;
         }
         if (question.upToDate() && state.status() == ReplicaReport.Status.REJOINING) {
-            // It has forgotten what it promised.
+            // A rejoining replica does not know which COMMITs it promised.
             state.ignore("FOLLOW while rejoining");
             return;
         }
         if (question.upToDate()
                 && (state.isAtBorder() || !state.registry.plans().mayRead(question.era()))) {
-            // As in Execution: a quorum of the members that its client knows may have missed what this era decided.
+            // As with reads, a quorum of the members that the client knows may have missed this era's decisions.
             state.ignore("FOLLOW across the border of an era");
             return;
         }
@@ -155,7 +155,7 @@ public final class EventSubscriptions {
         queue(owner, asked);
     }
 
-    /** Questions of a client that are not answered. */
+    /** Returns the number of unanswered requests from a client. */
     int waits(int client) {
         Client known = clients.get(client);
         return known == null ? 0 : known.byId.size();
@@ -343,7 +343,7 @@ public final class EventSubscriptions {
                 .toList();
     }
 
-    /** The first of these that find room in one link. */
+    /** Returns the longest prefix of {@code events} that fits into a link of {@code room} bytes. */
     private static List<Emitted> fitting(List<Emitted> events, int room) {
         int left = room - EventChain.LINK_BYTES;
         int count = 0;

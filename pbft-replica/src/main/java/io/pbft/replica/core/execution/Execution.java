@@ -40,33 +40,34 @@ import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Executes what committed, in order and once, and answers clients. However a decision arrives, it ends here: there is
- * one {@code lastExecuted}, which moves by one, or to an installed checkpoint. NOT thread-safe.
+ * Executes committed batches exactly once and in order, and replies to clients. Every decision passes through this
+ * class, regardless of how it arrived. {@code lastExecuted} either advances by one or jumps to an installed checkpoint.
+ * Not thread-safe.
  */
 public final class Execution {
-    /** Settled requests of one client that are answered again within one tick. */
+    /** The maximum number of retransmitted requests per client and tick that are answered from the reply cache. */
     public static final int ANSWERS_AGAIN_PER_TICK = 16;
 
-    /** Request timeouts for which the null requests up to one checkpoint count as progress where the log is filling up. */
+    /** The number of request timeouts for which null requests up to one checkpoint count as progress. */
     public static final int ROOM_TIMEOUTS = 8;
 
-    /** What an answer takes besides its result, about: the leaf, its path and a share of the signature. */
+    /** The approximate size of a reply without its result: the leaf, its Merkle path and a share of the signature. */
     private static final int ANSWER_BYTES = 512;
 
     /** The quota charge for signing a reply, which takes about as long as hashing this many bytes. */
     public static final int SIGNATURE_BYTES = 16 << 10;
 
-    /** Of a list of who is registered, besides what it lists. */
+    /** The size of a page of registrations without its entries. */
     private static final int PAGE_HEAD_BYTES = 32;
 
-    /** A result no longer than its digest is sent by everyone. */
+    /** Every replica sends a result of up to this size in full, because a digest would save little. */
     private static final int SMALL_RESULT_BYTES = 2 * Digest.SIZE;
 
     static final Bytes TIME_KEY = Bytes.utf8("T");
 
     private static final Bytes STANDING = new AdminOperation.Standing().encode();
 
-    /** A batch that runs now. */
+    /** The batch that is currently executing. */
     private record Running(
             long seq, Digest digest, Batch batch, List<Request> requests, List<ClientTable.Planned> planned) {}
 
@@ -75,20 +76,22 @@ public final class Execution {
     private final WaitingReads reads = new WaitingReads();
     private long executedOperations;
 
-    /** The view and the checkpoint interval of the last null request that made room, and when they began to. */
+    /**
+     * The view and checkpoint of the current run of null requests, and when that run started. See {@link #makesRoom}.
+     */
     private long roomView = Slot.NEVER;
 
     private long roomInterval;
     private long roomSinceTick;
 
-    /** Whether verifier and transport have to learn who is served. */
+    /** Whether the verifier and the transport need an updated set of client keys. */
     private boolean servesOthers = true;
 
     private long answeredAgainTick;
     private final TreeMap<Integer, Integer> answeredAgain = new TreeMap<>();
     private final AnswerQuota quota;
 
-    /** The roots of checkpoints taken here that are not below the stable one. */
+    /** The roots of the local checkpoints at or above the stable checkpoint. */
     public final TreeMap<Long, Digest> roots = new TreeMap<>();
 
     public Execution(ReplicaState state) {
@@ -96,7 +99,7 @@ public final class Execution {
         this.quota = new AnswerQuota(state);
     }
 
-    /** Checkpoints whose snapshot is on its way to the disk. */
+    /** The checkpoints whose snapshots are not durable yet. */
     private final TreeSet<Long> snapshots = new TreeSet<>();
 
     public boolean takesSnapshots() {
@@ -115,7 +118,7 @@ public final class Execution {
         return executedOperations;
     }
 
-    /** Begins the next batch when it is there and nothing else runs. */
+    /** Starts the next batch if it is committed and available, and no batch or state transfer is running. */
     public void runNext(Effects out) {
         if (servesOthers && state.registry.exists()) {
             out.add(new Effect.Serve(state.registry.keys(), state.registry.successions()));
@@ -137,7 +140,7 @@ public final class Execution {
         if (batch == null || committed == null) {
             return;
         }
-        // The null request leaves the agreed time alone; a time that would go back counts as the one before.
+        // The agreed time never decreases. A null request or an earlier timestamp leaves it unchanged.
         long timeMillis = Math.max(state.agreedTimeMillis, batch.timeMillis());
         state.agreedTimeMillis = timeMillis;
         ExecutionParameters terms = ExecutionParameters.at(state.config.terms(), slot.seq);
@@ -162,8 +165,9 @@ public final class Execution {
     }
 
     /**
-     * What of a batch is executed. A request that is not signed with the key that its client has now is taken out before
-     * anything else looks at it: it gets no answer, uses up no number, begins no session and is no progress.
+     * Returns the requests of a batch that are signed with their client's current key. Any other request is dropped
+     * before further processing. It gets no reply, consumes no request number, opens no session and does not count as
+     * progress.
      */
     private List<Request> admitted(long seq, Batch batch) {
         List<Request> admitted = new ArrayList<>(batch.requests().size());
@@ -181,16 +185,17 @@ public final class Execution {
         return request.client() >= Administrators.FIRST_ID;
     }
 
-    /** Whether the application runs it, and not the registry. */
+    /** Returns whether the application executes the operation. Otherwise the registry does. */
     private boolean isForService(long seq, ClientTable.Planned planned) {
         return !isAdministrators(planned.request())
                 || state.registry.isForService(seq, planned.operation(), state.agreedTimeMillis);
     }
 
     /**
-     * Where the log is filling up, null requests are how it gets empty, and where all wait for a number they lead to it: that
-     * is progress, for as long as a checkpoint interval of them takes on a slow network, and no longer. A correct primary
-     * orders nothing between them while the log is full, so a request in their midst gives a lying one no more time.
+     * Returns whether a null request counts as progress. Null requests are needed to reach the checkpoint that frees a
+     * full log, or a sequence number that all replicas are waiting for. They count only for as long as one checkpoint
+     * interval of them takes on a slow network. A correct primary orders nothing else while the log is full, so a
+     * Byzantine primary must not gain time by interleaving a client request.
      */
     private boolean makesRoom(long seq, Batch batch) {
         if (!batch.requests().isEmpty() || !(state.logSize.fillsUp() || state.awaitsNumber())) {
@@ -236,14 +241,13 @@ public final class Execution {
             }
         }
         InvariantViolation.check(next == executed.results().size(), "each call has one result");
-        // Behind all others: these found room for their results before any of this was there.
+        // Administrative operations run last, because the other results were charged against a budget without them.
         for (ClientTable.Planned planned : administrators) {
             answers.add(answer(planned, administer(done.seq(), planned)));
         }
         executedOperations += next + administrators.size();
-        // A null request is no progress. Nor is a request that was executed before, or never will be, unless somebody
-        // here waits for it: anybody can keep old requests, and a primary that orders nothing else would never be
-        // replaced.
+        // A null request is not progress. Neither is an already settled request, unless it was in the local queue.
+        // Otherwise a primary could replay old requests forever and never be replaced.
         boolean progress = next > 0 || !administrators.isEmpty();
         for (Request request : done.requests()) {
             if (state.queue.contradicts(request)) {
@@ -269,7 +273,7 @@ public final class Execution {
         if (state.config.isCheckpoint(done.seq())) {
             Map<Bytes, Optional<Bytes>> changes = state.clients.checkpoint(state.agreedTimeMillis);
             state.events.trim();
-            // A backup that waits for what the primary has given up would read no more from its client.
+            // If a backup kept requests that the primary has dropped, it could stop reading from their client.
             state.queue.dropSettled(state.clients);
             takeSnapshot(done.seq(), changes, out);
         } else if (state.statesDiffer && DivergenceRecovery.isTry(state, done.seq(), done.batch())) {
@@ -285,11 +289,11 @@ public final class Execution {
         out.add(new Effect.TakeSnapshot(seq, changes));
     }
 
-    /** A change by an administrator holds from the next batch on. */
+    /** Executes an administrative operation. Any change takes effect with the next batch. */
     private ClientTable.Cached administer(long seq, ClientTable.Planned planned) {
         int client = planned.request().client();
         ResultBudget room = state.clients.room(Collections.singleton(client));
-        // Whoever fills what all share must not keep administrators from finding out whom to revoke.
+        // Shrink the page if the shared pool is full, so that administrators can still find the client to revoke.
         Map<Integer, PublicKey> learners = state.registry.learners();
         boolean hasRoom = room.meter().take(client, AdminResult.Page.BYTES);
         long pageBytes = hasRoom ? AdminResult.Page.BYTES : room.share() - PAGE_HEAD_BYTES;
@@ -307,8 +311,8 @@ public final class Execution {
     }
 
     /**
-     * What waits was verified with the key of before, and must not be proposed under another. Whoever has none any more never
-     * gets one again: nobody may ask for what it was answered.
+     * Handles a client's key change. Its queued requests were verified with the old key and must not be proposed under
+     * the new one. Revocation is permanent, so a revoked client's cached replies are discarded too.
      */
     private void hasAnotherKey(int client) {
         servesOthers = true;
@@ -318,12 +322,15 @@ public final class Execution {
         }
     }
 
-    /** The same where a plan says who is to join. What they were answered stays: more of theirs may run in this batch. */
+    /**
+     * Handles key changes among the learners. Their cached replies are retained, because this batch may contain more of
+     * their requests.
+     */
     private void learnersAreOthers(Map<Integer, PublicKey> before) {
         servesOthers(before, state.registry.learners());
     }
 
-    /** The same where the registry came with another state. */
+    /** Handles key changes that arrived with an installed state. */
     private void registryReplaced(Map<Integer, PublicKey> before) {
         servesOthers(before, state.registry.keys());
         servesOthers |= !state.registry.successions().isEmpty();
@@ -349,7 +356,10 @@ public final class Execution {
         return answer(request.client(), request.epoch(), planned.number(), reply, isFull(request, reply));
     }
 
-    /** Whether this replica sends the result, and not its digest alone: so do all where the one that was named is no member. */
+    /**
+     * Returns whether this replica sends the full result instead of its digest. Every replica does so if the result is
+     * small or the designated replier is not a member.
+     */
     private boolean isFull(Request request, ClientTable.Cached reply) {
         return !state.members.has(request.replier())
                 || request.replier() == state.self
@@ -371,8 +381,8 @@ public final class Execution {
     }
 
     /**
-     * Answers again what was executed of {@code request} and is still remembered (TOCS'02, section 2.3.1). A bounded number of
-     * times a tick for each client: an answer costs a signature, and an old request costs its sender nothing.
+     * Resends the cached replies for {@code request} (TOCS'02, section 2.3.1). This is rate-limited per client, because
+     * each reply costs a signature, whereas replaying an old request costs the sender nothing.
      */
     public void answerAgain(Request request, Effects out) {
         if (answeredAgainTick != state.tick) {
@@ -385,7 +395,7 @@ public final class Execution {
             return;
         }
         if (state.clients.contradicts(request)) {
-            // Its client has no use for the answer to another operation.
+            // The cached reply belongs to a different operation and would be useless to the client.
             state.contradicts(request, out);
             return;
         }
@@ -404,7 +414,7 @@ public final class Execution {
         }
     }
 
-    /** A client has the digest of a result and wants the result. */
+    /** Sends the full result to a client that has received only its digest. */
     public void onReplyFetch(NodeId client, long epoch, long number, Effects out) {
         ClientTable.Cached reply = state.clients.cached(client.index(), epoch, number);
         if (reply == null) {
@@ -420,9 +430,9 @@ public final class Execution {
     }
 
     /**
-     * A query outside of the order. One that must be up to date waits until everything is executed for which this replica had
-     * promised COMMIT when it came: a quorum promised COMMIT for every write that a client was told of, so any quorum of such
-     * answers has a correct one among them that has seen the write.
+     * Handles an unordered read. An up-to-date read waits until this replica has executed every batch for which it had
+     * promised a COMMIT when the read arrived. A quorum has promised a COMMIT for every acknowledged write, so any
+     * quorum of read replies includes a correct replica that has executed the write.
      */
     public void onRead(NodeId client, ReadRequest request, Effects out) {
         if (state.status() == ReplicaReport.Status.REJOINING) {
@@ -430,7 +440,7 @@ public final class Execution {
         } else if (client.index() >= Administrators.FIRST_ID) {
             standing(client, request, out);
         } else if (state.isAtBorder() || !state.registry.plans().mayRead(request.era())) {
-            // Its client would count answers of two eras, and miss what the later one has decided.
+            // The client would count replies from two eras and could miss decisions of the later era.
             state.ignore("READ-REQUEST across the border of an era");
         } else if (running == null
                 && state.installing == null
@@ -449,8 +459,9 @@ public final class Execution {
     }
 
     /**
-     * Administrators ask which era is in force, and nothing else, outside of the order: where the members of a new one need the
-     * newest of them to order anything, that one is started with the answer.
+     * Answers an administrator's query for the active era, which is the only unordered read that administrators may
+     * send. It must work without ordering, because a new era may be unable to order anything until its newest member is
+     * started with this response.
      */
     private void standing(NodeId administrator, ReadRequest request, Effects out) {
         if (!state.registry.serves(administrator.index())
@@ -471,8 +482,8 @@ public final class Execution {
     }
 
     /**
-     * Answers the reads whose time has come. They wait in the order of what they wait for. None is answered while the state is
-     * being replaced: the one before may be known to be wrong, and which of the two is there the store alone knows.
+     * Answers the waiting reads that have become ready, in queue order. No read is answered during a state transfer,
+     * because the old state may be incorrect and only the store knows which of the two states is current.
      */
     public void answerReads(Effects out) {
         if (state.installing != null) {
@@ -484,7 +495,7 @@ public final class Execution {
     }
 
     private void query(int reader, ReadRequest request, Effects out) {
-        // It may have been served when it asked.
+        // The client may have been revoked while the read was waiting.
         if (!state.registry.serves(reader)) {
             state.ignore("READ-REQUEST of a client that is not served");
             return;
@@ -499,14 +510,14 @@ public final class Execution {
                 state.registry.rights(reader)));
     }
 
-    /** See {@link io.pbft.replica.core.Core#mayRead}: as {@link #onRead} and {@link #query} have it for a read that comes now. */
+    /** Implements {@link io.pbft.replica.core.Core#mayRead}, consistently with {@link #onRead} and {@link #query}. */
     public Optional<Rights> mayRead(int client) {
         boolean answers =
                 state.status() != ReplicaReport.Status.REJOINING && state.installing == null && !state.isAtBorder();
         return answers && state.registry.serves(client) ? Optional.of(state.registry.rights(client)) : Optional.empty();
     }
 
-    /** What the system's entries of a state say; 0 where they say nothing. */
+    /** Returns the agreed time in the system entries of a state, or 0 if it is absent. */
     public static long agreedTimeMillis(List<StateView.Entry> system) {
         for (StateView.Entry entry : system) {
             if (entry.key().equals(TIME_KEY)) {
@@ -516,7 +527,7 @@ public final class Execution {
         return 0;
     }
 
-    /** The state is now that of the checkpoint at {@code seq}, whatever was executed before. */
+    /** Resets execution to the checkpoint at {@code seq}, regardless of what was executed before. */
     public void restart(long seq, Digest root, List<StateView.Entry> system) {
         InvariantViolation.check(running == null, "nothing runs while the state is replaced");
         snapshots.clear();

@@ -13,16 +13,17 @@ import java.util.Optional;
 import java.util.TreeMap;
 
 /**
- * The system's entries in a cluster that begins with a state, and not with nothing: who is registered, and the agreed time, which
- * goes on where it was. Nobody has asked for anything yet. Stateless and thread-safe.
+ * Builds the system entries for a cluster that starts from an existing application state. They contain the
+ * registrations and the agreed time, which continues from its previous value, but no client sessions. Stateless and
+ * thread-safe.
  */
 public final class FirstState {
     private FirstState() {}
 
-    /** As {@link io.pbft.replica.core.Effect.TakeSnapshot} has them. */
+    /** Returns the entries in the form that {@link io.pbft.replica.core.Effect.TakeSnapshot} uses. */
     public static Map<Bytes, Optional<Bytes>> entries(GenesisRegistry founders, Bytes agreedTime) {
         Map<Bytes, Optional<Bytes>> entries = new TreeMap<>();
-        // Who is registered at first does not depend on the rest.
+        // The initial registrations do not depend on the rest of the configuration.
         ProtocolParameters any = ProtocolParameters.DEFAULT;
         Config config = new Config(0, new Quorum(4), 0, any, List.of(ExecutionParameters.of(0, 0, any)), founders);
         new Registry(config).drain(founders.after() + 1, entries);
@@ -30,7 +31,10 @@ public final class FirstState {
         return entries;
     }
 
-    /** Whether the system's entry with this key is the agreed time: milliseconds since 1970 (8). */
+    /**
+     * Returns whether {@code key} names the system entry for the agreed time (8 bytes, milliseconds since the Unix
+     * epoch).
+     */
     public static boolean isAgreedTime(Bytes key) {
         return key.equals(Execution.TIME_KEY);
     }

@@ -6,28 +6,28 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Fast reads that wait until what this replica had committed to before they came is executed. Where nothing commits for a while
- * they would fill the memory: so each client has its own room, and all together have some. For what finds none its client does
- * not wait long, and has it ordered. NOT thread-safe.
+ * Queues unordered reads until the batches that they must observe are executed. The queue would exhaust memory if
+ * execution stalled, so it has a limit per client and a total limit. If a read does not fit, its client soon falls back
+ * to an ordered request. Not thread-safe.
  */
 final class WaitingReads {
-    /** Of one client, in bytes of operations, with {@link #READ_BYTES} for each. */
+    /** The limit per client. Each read counts as the size of its operation plus {@link #READ_BYTES}. */
     static final long CLIENT_BYTES_MAX = 4L << 20;
 
     static final long BYTES_MAX = 32L << 20;
 
     static final int READ_BYTES = 1 << 10;
 
-    /** @param afterSeq what must be executed first */
+    /** A read that can be answered once {@code afterSeq} is executed. */
     record Waiting(long afterSeq, int client, ReadRequest request) {}
 
-    /** In the order of what they wait for. */
+    /** Ordered by the sequence number that each read is waiting for. */
     private final ArrayDeque<Waiting> reads = new ArrayDeque<>();
 
     private final TreeMap<Integer, Long> bytesOfClients = new TreeMap<>();
     private long bytes;
 
-    /** Whether there is room for it. */
+    /** Queues a read, or returns false if it would exceed a limit. */
     boolean add(Waiting read) {
         long more = bytes(read);
         if (bytes + more > BYTES_MAX || bytesOfClients.getOrDefault(read.client(), 0L) + more > CLIENT_BYTES_MAX) {
@@ -39,7 +39,7 @@ final class WaitingReads {
         return true;
     }
 
-    /** Takes out the next one that waits for nothing more; null: there is none. */
+    /** Removes and returns the first read if it is ready, and otherwise returns null. */
     @Nullable
     Waiting poll(long executedSeq) {
         Waiting first = reads.peek();

@@ -9,23 +9,23 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * Which backups find the primary's {@link Turnaround} too long, and whether they are enough to replace it (rule: turnaround).
- * NOT thread-safe.
+ * Tracks which backups find the primary's {@link Turnaround} too long, and whether they are enough to replace it (rule:
+ * turnaround). Not thread-safe.
  *
- * <p>One backup cannot tell a slow primary from its own slow connection. So it first complains, which binds it to nothing, and
- * leaves the view once so many complain that every quorum has one of them.
+ * <p>A single backup cannot distinguish a slow primary from its own slow connection. It therefore first sends a
+ * non-binding complaint, and leaves the view only when every possible quorum contains a backup that complains.
  *
- * <p>Liars may complain of anybody, and all primaries may be slow. So a replica helps to replace f different ones at most in
- * {@link #REMEMBERED_TIMEOUTS} of the longest view-change timeouts.
+ * <p>Byzantine replicas can complain about any primary, and all primaries may be slow. A replica therefore helps to
+ * replace at most f different primaries within {@link #REMEMBERED_TIMEOUTS} maximum view-change timeouts.
  */
 public final class Complaints {
-    /** Longest view-change timeouts for which a view that was left for its primary's pace counts, and is shown. */
+    /** How long the replacement of a slow primary is counted and reported, in maximum view-change timeouts. */
     static final int REMEMBERED_TIMEOUTS = 10;
 
-    /** Status intervals after which a complaint ends that is not repeated. */
+    /** The number of status intervals after which a complaint expires unless it is repeated. */
     static final int VALID_INTERVALS = 3;
 
-    /** Why a view is left, for the log. */
+    /** The logged reason for leaving the view. */
     static final String REASON = "backups complain that the primary is slow";
 
     private record Left(long view, long tick) {}
@@ -34,10 +34,10 @@ public final class Complaints {
     private final Peers peers;
     private final Turnaround turnaround;
 
-    /** When each backup complained last in this view, this one too. */
+    /** When each backup, including this one, last complained in this view. */
     private final Map<Integer, Long> complainedTick = new TreeMap<>();
 
-    /** By its primary, the last view that this replica left since that was slow. */
+    /** For each primary, the last view that this replica left because that primary was slow. */
     private final Map<Integer, Left> left = new TreeMap<>();
 
     public Complaints(ReplicaState state, Peers peers, Turnaround turnaround) {
@@ -50,27 +50,29 @@ public final class Complaints {
         complainedTick.clear();
     }
 
-    /** Whether this replica has to complain. */
+    /** Returns whether this replica should send a complaint. */
     public boolean hasOwn() {
         return state.normal() && state.installing == null && turnaround.isTooLong() && mayAccuse(state.primary());
     }
 
-    /** A liar that comes back into office is not spared for having been replaced before. */
+    /**
+     * A primary that was replaced before can be accused again, so a Byzantine replica gains nothing from its next turn.
+     */
     private boolean mayAccuse(int primary) {
         List<Integer> slow = concerns().stream().map(Concern::replica).toList();
         return slow.contains(primary) || slow.size() < state.quorum.faulty();
     }
 
-    /** {@code replica} has sent a complaint of the primary of {@code view}. */
+    /** Records a complaint from {@code replica} about the primary of {@code view}. */
     public void add(int replica, long view) {
         if (view == state.view()) {
             complainedTick.put(replica, state.tick);
         }
     }
 
-    /** Whether this replica is to leave its view. */
+    /** Returns whether there are enough complaints for this replica to leave its view. */
     boolean areEnough() {
-        // It stands by its complaint for as long as others may count on it.
+        // Use the recorded complaint, so that this replica honors it for as long as its peers may count it.
         if (!complains(state.self)) {
             return false;
         }
@@ -86,13 +88,16 @@ public final class Complaints {
         return tick != null && state.tick - tick < validTicks;
     }
 
-    /** Its last complaint may have been lost, and it sends no other. */
+    /**
+     * A replica that has left the view counts as complaining. Its last complaint may have been lost, and it sends no
+     * more.
+     */
     private boolean hasLeft(int replica) {
         Status said = peers.said(replica);
         return said != null && said.view() > state.view();
     }
 
-    /** This replica leaves its view since the primary is slow. */
+    /** Records that this replica is leaving its view because the primary is slow. */
     void leaves() {
         left.put(state.primary(), new Left(state.view(), state.tick));
     }

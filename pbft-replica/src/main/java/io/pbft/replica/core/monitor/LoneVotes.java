@@ -12,17 +12,17 @@ import java.util.Arrays;
 import java.util.List;
 
 /**
- * Replicas that left their view while the others go on in it. One alone changes no view, and after its VIEW-CHANGE it
- * may not vote in the view that it left: so it executes what the others decide, and the cluster has a vote less. It
- * gets its vote back with the next view. Where none begins by itself, the primary gives up its view once that replica
- * has caught up: all follow a primary that leaves, and nobody waits for a timeout. NOT thread-safe.
+ * Restores the vote of a replica that left its view while its peers stayed. A single VIEW-CHANGE does not change the
+ * view, but its sender may no longer vote in the old view. That replica still executes its peers' decisions, but the
+ * cluster has one vote less until the next view. If no view change happens anyway, the primary resigns once the replica
+ * has caught up. All backups follow a resigning primary immediately, so no timeout is involved. Not thread-safe.
  *
- * <p>A replica that says that it left may be lying. So each primary follows each replica once in
- * {@link #FOLLOWED_AGAIN_AFTER} of the longest view-change timeouts: a liar costs at most n view changes in that time,
- * none of which waits for anybody.
+ * <p>A Byzantine replica can falsely claim to have left. Each primary therefore resigns for a given replica at most
+ * once per {@link #FOLLOWED_AGAIN_AFTER} maximum view-change timeouts. In that period a Byzantine replica causes at
+ * most n view changes, none of which waits for a timeout.
  */
 public final class LoneVotes {
-    /** Longest view-change timeouts after which one replica may be followed again. */
+    /** The number of maximum view-change timeouts before a primary resigns for the same replica again. */
     static final int FOLLOWED_AGAIN_AFTER = 10;
 
     private static final long NEVER = -1;
@@ -30,7 +30,7 @@ public final class LoneVotes {
     private final ReplicaState state;
     private final Peers peers;
 
-    /** From when on each replica has been alone; {@link #NEVER}: it is not. */
+    /** The tick since which each replica has been alone in a view change, or {@link #NEVER}. */
     private final long[] aloneSinceTick;
 
     private final long[] followedTick;
@@ -72,12 +72,15 @@ public final class LoneVotes {
         return aloneSinceTick[replica] != NEVER && state.tick - aloneSinceTick[replica] >= patienceTicks();
     }
 
-    /** A view change that is under way takes no longer. */
+    /** Returns the time within which an ordinary view change is expected to finish. */
     private long patienceTicks() {
         return state.ticks(state.parameters.fairnessTimeoutMillis());
     }
 
-    /** Whether this replica, the primary, gives up its view so that another one gets its vote back. */
+    /**
+     * Returns whether this replica, as the primary, should resign now to restore a peer's vote. A resignation is
+     * recorded.
+     */
     public boolean isFollowed() {
         long againTicks = (long) FOLLOWED_AGAIN_AFTER * state.ticks(state.parameters.viewChangeTimeoutMaxMillis());
         for (int replica = 0; replica < aloneSinceTick.length; replica++) {
@@ -90,7 +93,7 @@ public final class LoneVotes {
         return false;
     }
 
-    /** Otherwise its vote would come too late, and it might leave again. */
+    /** A replica that still lags would vote too late and might leave the next view too. */
     private boolean hasCaughtUp(int replica) {
         Status said = peers.said(replica);
         return said != null && said.lastExecuted() >= state.lastExecuted - state.parameters.checkpointInterval();

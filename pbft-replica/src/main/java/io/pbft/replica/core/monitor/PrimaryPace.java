@@ -10,43 +10,45 @@ import io.pbft.replica.core.state.Slot;
 import java.util.List;
 
 /**
- * Finds a primary that is slow to everybody, though not slow enough for the request timer (rule: slow primary), by the
- * time that it takes to propose what this replica told it of. NOT thread-safe.
+ * Detects a primary that delays all requests, but not enough to trigger the request timer (rule: slow primary). It
+ * measures how long the primary takes to propose the requests that this backup forwarded. Not thread-safe.
  *
- * <p>A correct primary proposes at once what it knows while its pipeline has room. So a backup counts how long a request that it
- * handed to the primary stays unproposed, and of that only the ticks in which <em>nothing at all is in flight here</em>: then the
- * pipeline is empty, and neither agreement, nor disks, nor execution can be what is waited for. A request that was proposed only
- * after half of the request timeout of such ticks counts as slow.
+ * <p>A correct primary proposes a known request immediately if its pipeline has capacity. The backup therefore counts
+ * only the ticks in which the request is unproposed and <em>no batch is in flight locally</em>. During those ticks the
+ * pipeline is empty, so the delay cannot be due to agreement, disks or execution. A request is slow if these ticks add
+ * up to half of the request timeout.
  *
- * <p>Aardvark (NSDI'09, section 4.1.3) demands of each view a share of the throughput of those before it and asks for more and
- * more, so that every primary is replaced in the end. Here nobody is ever replaced without cause, so the judgement needs all of:
+ * <p>Aardvark (NSDI'09, section 4.1.3) requires each view to reach a rising share of the throughput of earlier views,
+ * so it eventually replaces every primary. This class replaces a primary only for cause, and requires all of the
+ * following:
  *
  * <ul>
- *   <li>a period of at least the fairness timeout with at least {@link #SAMPLES_MIN} requests, three of four of them slow;
- *   <li>little work done in it: fewer operations, and bytes, for each fairness timeout than one batch may hold. Where more
- *       is done the primary is busy, not slow;
- *   <li>fewer than f views in a row that this replica found slow before. Of f + 1 primaries one is correct, so where all were
- *       slow it is the network or the machines. It counts anew once a primary has been quick.
+ *   <li>A period of at least the fairness timeout contains at least {@link #SAMPLES_MIN} requests, and three quarters
+ * of them were slow.
+ *   <li>The primary proposed at most one full batch of operations and bytes per fairness timeout in that period. A
+ * primary that proposes more is busy rather than slow.
+ *   <li>This replica found fewer than f consecutive earlier views slow. One of f + 1 primaries is correct, so if all of
+ * them are slow, the cause is the network or the hardware. A fast primary resets the count.
  * </ul>
  *
- * <p>Nobody but the primary can make a request slow: the time runs from when this replica itself sent the request to the primary,
- * not from when a client or another replica says that it did. Clients whose answers take long tell all replicas of some of their
- * requests at once, so that there is something to measure.
+ * <p>Only the primary can make a request look slow, because the measurement starts when this replica itself forwards
+ * the request and relies on no claim by a client or peer. To provide samples, clients that see slow replies send some
+ * of their requests to all replicas immediately.
  *
- * <p>This is what one backup may act on by itself. {@link Turnaround} is told the same, and finds shorter delays.
+ * <p>A single backup may act on this result. {@link Turnaround} receives the same events and detects shorter delays.
  */
 public final class PrimaryPace {
-    /** With fewer requests the primary is not judged. */
+    /** The minimum number of requests needed to evaluate the primary. */
     static final int SAMPLES_MIN = 4;
 
-    /** Fairness timeouts after which a period with too few requests is forgotten. */
+    /** The number of fairness timeouts after which a period with too few requests is discarded. */
     static final int PERIODS_MAX = 8;
 
     private final ReplicaState state;
     private final Peers peers;
     private final Turnaround turnaround;
 
-    /** Ticks in which nothing was in flight here: the clock that requests are measured by. */
+    /** The number of ticks in which no batch was in flight locally. Delays are measured on this clock. */
     private long emptyTicks;
 
     private long periodTick;
@@ -55,7 +57,7 @@ public final class PrimaryPace {
     private long operations;
     private long bytes;
 
-    /** Views in a row whose primary this replica found slow. */
+    /** Consecutive views whose primary this replica found slow. */
     private int slowViews;
 
     public PrimaryPace(ReplicaState state, Peers peers, Turnaround turnaround) {
@@ -66,8 +68,8 @@ public final class PrimaryPace {
 
     void viewBegins() {
         turnaround.viewBegins();
-        // The others may have found this replica slow in the view before. It does not judge itself, so it counts that
-        // view all the same: otherwise it would be the one that accuses a primary more than the others do, and leave
+        // The peers may have found this replica slow in the previous view. A primary does not evaluate itself, so count
+        // that view anyway. Otherwise this replica could accuse one more primary than its peers and leave the view
         // alone.
         if (state.members.primary(state.view() - 1) == state.self) {
             slowViews = Math.min(slowViews + 1, state.quorum.faulty());
@@ -83,7 +85,7 @@ public final class PrimaryPace {
         bytes = 0;
     }
 
-    /** This replica sends {@code request} to the primary; without a connection it has not told it. */
+    /** Records that {@code request} was forwarded to the primary. It does not count if the primary is disconnected. */
     public void told(Request request) {
         if (state.isConnected(state.primary())) {
             state.queue.told(request, emptyTicks);
@@ -91,10 +93,10 @@ public final class PrimaryPace {
         }
     }
 
-    /** A proposal of another replica, the primary, is accepted. */
+    /** Records that this replica accepted a proposal. */
     public void proposed(long seq, Batch batch) {
         for (int i = 0; i < batch.requests().size(); i++) {
-            // What is signed with another key than its client's is never executed, and may be the primary's own.
+            // A request under a key other than its client's is never executed, and the primary may have forged it.
             if (state.registry.admits(seq, batch, i)) {
                 proposed(batch.requests().get(i).statement());
             }
@@ -120,9 +122,9 @@ public final class PrimaryPace {
         return Math.max(1, state.patienceTicks(state.parameters.requestTimeoutMillis()) / 2);
     }
 
-    /** One tick of a backup in its view; true when the primary is to be replaced. */
+    /** Advances one tick on a backup in the normal case, and returns whether the primary should be replaced. */
     boolean tick() {
-        // A replica that is behind does not know what is in flight.
+        // A lagging replica cannot know which batches are in flight.
         boolean empty = !peers.areAhead() && !inFlight();
         if (empty) {
             emptyTicks++;
@@ -159,8 +161,8 @@ public final class PrimaryPace {
     }
 
     /**
-     * Whether a batch of this view is under way here. One without requests, or with such alone as are old or not their clients',
-     * hides no idleness.
+     * Returns whether a batch of this view with real work is in flight. Batches that contain only settled requests,
+     * forged requests or none do not count, so the primary cannot hide its idleness behind them.
      */
     private boolean inFlight() {
         for (Slot slot : state.slots.tailMap(state.lastExecuted, false).values()) {
@@ -173,8 +175,8 @@ public final class PrimaryPace {
     }
 
     /**
-     * Goes on where it ended the last time: to look through a window of old requests in each tick would take all the
-     * time.
+     * Resumes at the position of the previous call, because rescanning a window of settled requests on every tick would
+     * be too slow.
      */
     private boolean hasWork(Slot slot, Batch batch) {
         List<Signed<Request>> requests = batch.requests();

@@ -8,34 +8,34 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Whether this replica goes on in its view: the request timer, fairness, and the pace of the primary (TOCS'02, section 2.3.5;
- * Aardvark, NSDI'09, section 4). NOT thread-safe.
+ * Decides when this replica leaves its view, based on the request timer, fairness and the speed of the primary
+ * (TOCS'02, section 2.3.5; Aardvark, NSDI'09, section 4). Not thread-safe.
  *
- * <p>A backup stays in its view as long as something is executed. It leaves when a request waits and nothing at all is
- * executed for the request timeout, or when one request is passed over again and again. Each failed view doubles the
- * timeouts, up to the configured limit; progress resets them.
+ * <p>A backup leaves the view if a request is waiting and nothing is executed for the request timeout, or if the
+ * primary keeps skipping a request. Each failed view doubles the timeouts up to the configured limit, and progress
+ * resets them.
  *
- * <p>Some replicas have a reason to wait longer, and every one of these reasons ends:
+ * <p>The request timeout is extended in four cases, always by a bounded amount:
  *
  * <ul>
- *   <li>a primary that has not been there since this replica started gets {@link #ABSENT_PATIENCE} request timeouts, and one
- *       from when it arrives; so does one that has no quorum to lead yet;
- *   <li>a replica that lacks what others have executed gets that from them first: {@link #LATE_PATIENCE} request timeouts;
- *   <li>so does the primary itself. Where nothing is executed for so long, another may do better;
- *   <li>a replica that fetches a state has the longest view-change timeout.
+ *   <li>A primary that has not connected since this replica started, or that has no quorum to lead yet, gets {@link
+ * #ABSENT_PATIENCE} request timeouts. Once it arrives, it gets one request timeout from that moment.
+ *   <li>A lagging replica waits {@link #LATE_PATIENCE} request timeouts, so that it can catch up first.
+ *   <li>The primary waits equally long. If nothing is executed in that time, a different primary may do better.
+ *   <li>A replica in a state transfer waits at least the maximum view-change timeout.
  * </ul>
  *
- * The last three count from when the others were last seen to go on. Without these ends two replicas that excuse a silent primary
- * would wait for ever, since a third one alone changes no view.
+ * <p>In the last three cases, the timer restarts whenever the peers make progress. Without these bounds, two replicas
+ * could excuse a silent primary forever, and the third could not change the view by itself.
  */
 public final class PrimaryWatch {
     /**
-     * Request timeouts for a primary that was never connected since this replica started: the processes of a cluster do
-     * not start at the same moment, and connections take time. One that never comes is replaced.
+     * The number of request timeouts granted to a primary that has not connected since this replica started. Replicas
+     * do not start simultaneously, and connecting takes time. A primary that never connects is still replaced.
      */
     public static final int ABSENT_PATIENCE = 2;
 
-    /** Request timeouts that a replica waits if it is behind the others, or is the primary. */
+    /** The number of request timeouts that a lagging replica or the primary waits. */
     public static final int LATE_PATIENCE = 4;
 
     private final ReplicaState state;
@@ -43,7 +43,7 @@ public final class PrimaryWatch {
     private final PrimaryPace pace;
     private final Complaints complaints;
 
-    /** The last tick at which nothing waited here. */
+    /** The last tick at which this replica was not waiting for the primary. */
     private long idleSinceTick;
 
     public PrimaryWatch(ReplicaState state, Peers peers, PrimaryPace pace, Complaints complaints) {
@@ -59,7 +59,7 @@ public final class PrimaryWatch {
         complaints.viewBegins();
     }
 
-    /** Counts one tick in a view. Returns why the view must be left, or null. */
+    /** Advances one tick in the normal case. Returns the reason to leave the view, or null to stay. */
     public @Nullable String tick() {
         if (judgesPrimary() && pace.tick()) {
             complaints.leaves();
@@ -69,7 +69,8 @@ public final class PrimaryWatch {
             complaints.leaves();
             return Complaints.REASON;
         }
-        // A request that was settled by another one runs no timer: the next one would find little of it left.
+        // A request that another request has settled must not run the timer, or it would use up the next request's
+        // time.
         state.queue.dropSettledFirsts(state.clients);
         if (!isWaiting()) {
             idleSinceTick = state.tick;
@@ -81,7 +82,10 @@ public final class PrimaryWatch {
         return judge();
     }
 
-    /** No primary may propose while the checkpoint of a full log is being written (rule: slow links). */
+    /**
+     * Returns whether the checkpoint of a full log is being written. No primary can propose meanwhile (rule: slow
+     * links).
+     */
     private boolean awaitsCheckpoint() {
         return state.logSize.isFull(0)
                 && state.lastExecuted >= state.config.checkpointFrom(state.stable.seq() + 1)
@@ -102,7 +106,7 @@ public final class PrimaryWatch {
                     state.tick, late ? LATE_PATIENCE * fairnessTicks : fairnessTicks, state.clients)) {
                 return "a request is passed over";
             }
-            // Where others go on without this replica, it is its own connection that is down.
+            // If the peers make progress without this replica, the fault lies with its own connection.
             if (!late
                     && state.longDisconnected(state.primary())
                     && waitedTicks >= state.ticks(state.parameters.disconnectedTimeoutMillis())) {
@@ -112,9 +116,10 @@ public final class PrimaryWatch {
         return waitedTicks >= patienceTicks() ? "no request is executed" : null;
     }
 
-    /** The tick from which the request timer counts. */
+    /** Returns the tick at which the request timer started. */
     private long sinceTick() {
-        // Nothing reaches a primary that is not there. A liar gains that once in the life of this replica.
+        // A primary cannot receive requests before it arrives. A Byzantine primary can exploit this only once per start
+        // of this replica.
         long arrivedTick = state.arrivals.sinceTick(state.primary());
         long sinceTick = Math.max(arrivedTick, Math.max(idleSinceTick, state.progressTick));
         return isExcused() ? Math.max(sinceTick, peers.progressTick()) : sinceTick;
@@ -135,19 +140,18 @@ public final class PrimaryWatch {
         return !judgesPrimary() || peers.areAhead();
     }
 
-    /** The timer that runs, for observers. */
+    /** Returns the running timer, for monitoring. */
     public Optional<ReplicaReport.Timer> timer() {
         return isWaiting()
                 ? Optional.of(new ReplicaReport.Timer(ReplicaReport.Awaited.REQUEST, sinceTick(), patienceTicks()))
                 : Optional.empty();
     }
 
-    /** Whether something is known that should be executed in this view. */
+    /** Returns whether this replica knows of work that should be executed in this view. */
     private boolean isWaiting() {
         if (state.awaitsNumber() || !state.queue.isEmpty()) {
-            // Where the era is to end, or administrators are to begin, that is what all wait for; once the era has
-            // ended,
-            // nobody is to blame for what waits.
+            // A pending era boundary or registry activation counts as work. Once the era has ended, the primary is not
+            // responsible for the requests that remain queued.
             return !state.isAtBorder();
         }
         for (Slot slot : state.slots.tailMap(state.lastExecuted, false).values()) {

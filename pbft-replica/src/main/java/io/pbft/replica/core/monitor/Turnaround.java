@@ -9,24 +9,28 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Whether the primary takes much longer to propose a request than the replicas then take to agree on it, as one backup sees it
- * (rule: turnaround). The word is Prime's (TDSC'11). NOT thread-safe.
+ * Detects, on one backup, that the primary takes much longer to propose a request than the replicas take to agree on it
+ * (rule: turnaround). The term comes from Prime (TDSC'11). Not thread-safe.
  *
- * <p>From a backup to the primary and back a request takes two messages and a synchronous write. So does agreement, which needs
- * no primary. So agreement is the measure, on every network and disk, and no timeout has to fit them.
+ * <p>The turnaround from a backup to the primary and back takes two messages and one fsync. Agreement takes the same,
+ * and does not depend on the primary. It therefore serves as a baseline on any network and disk, without a tuned
+ * timeout.
  *
- * <p>One request is followed at a time, so that one pause of the primary is one sample, however many have waited for it.
+ * <p>Only one request is tracked at a time, so one pause of the primary yields one sample, regardless of how many
+ * requests it delays.
  */
 public final class Turnaround {
-    /** A turnaround may be so many times as long as agreement. */
+    /** The maximum ratio of turnaround to agreement time. */
     static final int AGREEMENTS_MAX = 3;
 
-    /** What it may take besides: this part of the request timeout, but no fewer ticks than can be counted well. */
+    /**
+     * The additional slack is the request timeout divided by this value, but at least enough ticks to measure reliably.
+     */
     static final int SLACK_DIVISOR = 32;
 
     static final int SLACK_TICKS_MIN = 3;
 
-    // What a slow machine may take for its work. Where that adds up to the time that has passed, the primary is busy.
+    // The estimated cost of work on a slow machine. The primary counts as busy if the costs add up to the elapsed time.
     private static final long REQUEST_MICROS = 2_000;
     private static final long OPERATION_MICROS = 100;
     private static final long BYTES_PER_MICRO = 4;
@@ -38,14 +42,14 @@ public final class Turnaround {
     private int turnaroundTicks;
     private int agreementTicks;
 
-    /** Of the requests that were followed in this period: one for each tick at most. */
+    /** The samples of this period, at most one per tick. */
     private final List<Integer> turnarounds = new ArrayList<>();
 
     private final List<Integer> agreements = new ArrayList<>();
     private long workMicros;
     private long periodTick;
 
-    /** Until when the last judgement stands, where it was against the primary. */
+    /** The tick until which the last finding that the primary is slow remains valid. */
     private long tooLongUntilTick;
 
     public Turnaround(ReplicaState state) {
@@ -65,9 +69,9 @@ public final class Turnaround {
         agreements.clear();
     }
 
-    /** This replica has sent {@code request}, which waits in its queue, to the primary. */
+    /** Records that a queued request was forwarded to the primary. */
     void told(Request request) {
-        // The way of a large one is no measure of the primary: votes are small.
+        // The transmission time of a large request is not comparable with that of small votes.
         if (followed == null && !state.isLarge(request.operationBytes())) {
             followed = request;
             sawProposal = false;
@@ -76,7 +80,7 @@ public final class Turnaround {
         }
     }
 
-    /** The primary proposes {@code request}, of which something is left to be done. */
+    /** Records that the primary proposed an unsettled request. */
     void proposed(Request request) {
         sawProposal |= followed != null && followed.digest().equals(request.digest());
         workMicros += REQUEST_MICROS
@@ -84,7 +88,11 @@ public final class Turnaround {
                 + request.operationBytes() / BYTES_PER_MICRO;
     }
 
-    /** @param empty whether nothing is in flight here */
+    /**
+     * Advances one tick.
+     *
+     * @param empty whether no batch is in flight locally
+     */
     void tick(boolean empty) {
         if (followed != null) {
             follow(followed, empty);
@@ -97,7 +105,7 @@ public final class Turnaround {
         boolean enough = turnarounds.size() >= PrimaryPace.SAMPLES_MIN;
         if (enough || elapsed >= PrimaryPace.PERIODS_MAX * periodTicks || isBusy(elapsed)) {
             boolean tooLong = enough && !isBusy(elapsed) && quartile(turnarounds, 1) >= allowedTicks();
-            // Long enough for the periods of the other backups to end.
+            // Keep the finding until the other backups have finished their periods.
             tooLongUntilTick = tooLong ? state.tick + 2 * periodTicks : 0;
             beginPeriod();
         }
@@ -105,15 +113,17 @@ public final class Turnaround {
 
     private void follow(Request request, boolean empty) {
         switch (state.clients.settled(request) ? RequestQueue.Stage.GONE : state.queue.stage(request)) {
-            // Behind a queue the gaps between batches add up: each is a proposal's way, and shorter than its agreement.
+            // Busy ticks are subtracted. Otherwise the gaps between batches would add up for a request behind a queue,
+            // although each gap is only one proposal's transit time and is shorter than its agreement.
             case UNPROPOSED -> turnaroundTicks += empty && !awaitsCheckpoint() ? 1 : -1;
             case PROPOSED -> agreementTicks++;
             case GONE -> {
                 if (turnarounds.isEmpty()) {
-                    // The time in which nobody asked is no part of what the primary is judged by.
+                    // Exclude the idle time before the first sample from the period.
                     beginPeriod();
                 }
-                // Otherwise it was proposed before it came here, or its client has seen to it that it need not be.
+                // If no proposal was seen, the request was proposed before it arrived here, or its client made it
+                // obsolete.
                 turnarounds.add(sawProposal ? turnaroundTicks : 0);
                 agreements.add(agreementTicks);
                 followed = null;
@@ -121,7 +131,7 @@ public final class Turnaround {
         }
     }
 
-    /** Then no primary may propose a request. */
+    /** Returns whether the window or the log is full, in which case no primary may propose a request. */
     private boolean awaitsCheckpoint() {
         return state.lastExecuted >= DivergenceRecovery.usualEnd(state) || state.logSize.isFull(0);
     }
@@ -139,7 +149,7 @@ public final class Turnaround {
         return samples.stream().sorted().toList().get(which * samples.size() / 4);
     }
 
-    /** Whether three of four turnarounds were too long in the last period of this view, which is not long ago. */
+    /** Returns whether three quarters of the turnarounds were too long in the most recent period of this view. */
     boolean isTooLong() {
         return state.tick < tooLongUntilTick;
     }

@@ -37,8 +37,9 @@ import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The normal case (TOCS'02, sections 2.3.1 and 2.3.2): requests are queued, the primary proposes batches, replicas PREPARE and
- * COMMIT, several sequence numbers at a time. NOT thread-safe.
+ * Implements the normal case (TOCS'02, sections 2.3.1 and 2.3.2). Requests are queued, the primary proposes them in
+ * batches, and the replicas vote with PREPARE and COMMIT. Several sequence numbers can be in flight at once. Not
+ * thread-safe.
  */
 public final class Agreement {
     private final ReplicaState state;
@@ -52,12 +53,12 @@ public final class Agreement {
 
     private final Pipeline pipeline;
 
-    /** Bytes of operations that this primary has proposed and that are not durable here yet, by sequence number. */
+    /** The sizes of the batches that this primary has proposed but that are not in its log yet, by sequence number. */
     private final TreeMap<Long, Long> onTheWay = new TreeMap<>();
 
     private long bytesOnTheWay;
 
-    /** Proposals of this view that a correct primary cannot have made yet, by sequence number: see {@link #isEarly}. */
+    /** Deferred proposals of this view, by sequence number. See {@link #isEarly}. */
     private final TreeMap<Long, Proposal> early = new TreeMap<>();
 
     public Agreement(
@@ -79,9 +80,9 @@ public final class Agreement {
     }
 
     /**
-     * Handles a request that is not settled, from its client or passed on by another replica.
+     * Handles an unsettled request that came from its client or was forwarded by a peer.
      *
-     * @return whether it waits from now on
+     * @return whether the request was added to the queue
      */
     public boolean onRequest(NodeId from, Signed<Request> request, Effects out) {
         Request statement = request.statement();
@@ -107,7 +108,10 @@ public final class Agreement {
         }
     }
 
-    /** Proposes while the pipeline has room and another batch is worth its cost. */
+    /**
+     * Proposes batches while the pipeline has capacity and another batch is worth its cost, then any null requests that
+     * are due.
+     */
     public void propose(Effects out) {
         pipeline.executed(state.lastExecuted, state.tick);
         while (hasRoom() && !isFull() && state.queue.hasUnproposed() && isWorthABatch()) {
@@ -156,15 +160,15 @@ public final class Agreement {
     }
 
     /**
-     * Whether everything up to a checkpoint is proposed. The checkpoint makes room; null requests beyond it would not
-     * speed it up.
+     * Returns whether all sequence numbers up to the next checkpoint are proposed. That checkpoint frees the log, and
+     * further null requests would not speed it up.
      */
     private boolean awaitsCheckpoint() {
         long next = state.config.checkpointFrom(nextSeq);
         return next - state.parameters.checkpointInterval() > state.stable.seq();
     }
 
-    /** Removes what this primary proposed once it is in the log, or behind it. */
+    /** Stops counting one of this primary's proposals as pending once the driver has delivered it back. */
     private void cameBack(PrePrepare prePrepare) {
         if (prePrepare.replica() == state.self && prePrepare.view() == state.view()) {
             Long bytes = onTheWay.remove(prePrepare.seq());
@@ -172,22 +176,19 @@ public final class Agreement {
         }
     }
 
-    /**
-     * Whether a null request is to be ordered since all wait for the border, or for administrators to begin, and nothing
-     * else leads there.
-     */
+    /** Returns whether a null request is needed to reach the era boundary or the activation of the registry. */
     private boolean isNextOnTheWayToTheBorder() {
         if (DivergenceRecovery.leadsToBorder(state, state.stable.seq())) {
-            // All of them at once: nobody is served before they have passed, and nothing else is to be gathered
-            // meanwhile.
+            // Propose the whole last interval at once. No client is served until it is executed, and there is nothing
+            // to batch in the meantime.
             return isAbleToPropose() && nextSeq <= state.border();
         }
         return state.awaitsNumber() && hasRoom() && !state.queue.hasUnproposed();
     }
 
     private boolean hasRoom() {
-        // The last checkpoint interval of the window is left free, so that a backup whose window moves a little later
-        // than the primary's still has room for everything that is proposed.
+        // Leave the last checkpoint interval of the window free, so that a backup whose window advances slightly later
+        // than the primary's can still accept every proposal.
         return mayPropose() && nextSeq <= DivergenceRecovery.usualEnd(state);
     }
 
@@ -199,7 +200,7 @@ public final class Agreement {
         return state.isPrimary() && state.installing == null && state.wallMillis > 0;
     }
 
-    /** The numbers up to {@code seq} are used. */
+    /** Marks all sequence numbers up to {@code seq} as used. */
     public void numbersTaken(long seq) {
         nextSeq = Math.max(nextSeq, seq + 1);
     }
@@ -208,7 +209,7 @@ public final class Agreement {
         return nextSeq - 1;
     }
 
-    /** A view begins, and {@code seq} is the last number that it proposes again. */
+    /** Resets the proposer for a new view, whose last re-proposed sequence number is {@code seq}. */
     public void viewBegins(long seq) {
         nextSeq = seq + 1;
         pipeline.clear();
@@ -240,7 +241,7 @@ public final class Agreement {
                 early.put(prePrepare.seq(), proposal);
                 state.ignore("PRE-PREPARE in the last interval of its primary's window");
             } else if (carriedOver != null || timely(proposal)) {
-                // The time of carried-over batches was checked when they prepared.
+                // The timestamp of a re-proposed batch was checked when the batch was first prepared.
                 accept(slot, proposal, out);
             } else {
                 slot.keepSpare(prePrepare.digest(), proposal.batch());
@@ -250,9 +251,10 @@ public final class Agreement {
     }
 
     /**
-     * Whether a correct primary cannot have proposed this yet, as far as is known here: the last interval of its window is kept
-     * to find out whether all have one state, where states differ ({@link DivergenceRecovery}). A faulty one must not use it up before
-     * anybody knows that they do. The primary's window may have moved a moment earlier than this one's.
+     * Returns whether, judging by the checkpoints known locally, a correct primary cannot have made this proposal yet.
+     * The last interval of the window is reserved for {@link DivergenceRecovery}, and a Byzantine primary must not
+     * consume it before a divergence is detected. Such a proposal is deferred rather than dropped, because the
+     * primary's window may have advanced slightly earlier.
      */
     private boolean isEarly(Proposal proposal) {
         PrePrepare prePrepare = proposal.prePrepare().statement();
@@ -265,7 +267,7 @@ public final class Agreement {
         return !(proposal.batch().requests().isEmpty() && granted);
     }
 
-    /** Agrees to what came early, once its time has come. */
+    /** Processes the deferred proposals that are no longer early. */
     public void agreeToEarly(Effects out) {
         for (Proposal proposal : List.copyOf(early.values())) {
             if (!isEarly(proposal)) {
@@ -275,19 +277,19 @@ public final class Agreement {
         }
     }
 
-    /** Whether this replica may agree to the proposed time; it always may to its own. */
+    /** Returns whether the proposed timestamp is acceptable. A primary always accepts its own. */
     private boolean timely(Proposal proposal) {
         long time = proposal.batch().timeMillis();
         return time == 0 || proposal.prePrepare().statement().replica() == state.self || clocks.vouchFor(time);
     }
 
-    /** Accepts a PRE-PREPARE of this view, and agrees to it where this replica is a backup. */
+    /** Accepts a PRE-PREPARE of the current view. A backup also votes for it with a PREPARE. */
     public void accept(Slot slot, Proposal proposal, Effects out) {
         slot.accept(proposal);
         state.held.proposed(proposal.batch());
         if (slot.seq > state.lastExecuted) {
-            // What a new view carries over and was executed here is not on its way: a request in it may have come again
-            // since, and wait for a batch of its own.
+            // A re-proposed batch that is already executed locally is not in flight. One of its requests may have been
+            // queued again since, and then needs a new batch.
             pace.proposed(slot.seq, proposal.batch());
         }
         PrePrepare prePrepare = proposal.prePrepare().statement();
@@ -304,9 +306,10 @@ public final class Agreement {
     }
 
     /**
-     * A replica that votes for another digest than that of the PRE-PREPARE accepted here lies, or the primary told it
-     * of another batch. So it is shown the PRE-PREPARE, without the batch: if the primary lied, it then has both. Once
-     * for each view and number, and no longer than the vote: a liar gets no more out than it puts in.
+     * Sends the accepted PRE-PREPARE, without its batch, to a replica that voted for a different digest. Either that
+     * replica is Byzantine or the primary equivocated, in which case the replica now has both PRE-PREPAREs as evidence.
+     * The message is no larger than the vote and is sent once per replica, view and sequence number, so it cannot be
+     * used for amplification.
      */
     private void showPrePrepare(Slot slot, Vote vote, Effects out) {
         Signed<PrePrepare> accepted = slot.acceptedIn(vote.view());
@@ -323,8 +326,8 @@ public final class Agreement {
     }
 
     /**
-     * A PRE-PREPARE without its batch is no proposal. It may be evidence against the primary of its view; it opens no
-     * slot and changes none.
+     * Checks a PRE-PREPARE that arrived without its batch for evidence of equivocation. It is not a proposal, so it
+     * never creates or changes a slot.
      */
     public void onShownPrePrepare(Signed<PrePrepare> shown, Effects out) {
         PrePrepare prePrepare = shown.statement();
@@ -355,7 +358,10 @@ public final class Agreement {
         }
     }
 
-    /** prepared(m, v, n, i): the PRE-PREPARE and matching PREPAREs of enough backups (TOCS'02, section 2.3.2). */
+    /**
+     * Sends a COMMIT once prepared(m, v, n, i) is true, which requires the PRE-PREPARE and matching PREPAREs from
+     * enough backups (TOCS'02, section 2.3.2).
+     */
     void checkPrepared(Slot slot, Effects out) {
         Signed<PrePrepare> accepted = slot.acceptedIn(state.view());
         if (!state.normal() || accepted == null || slot.commitView >= state.view()) {
@@ -375,7 +381,7 @@ public final class Agreement {
         out.add(new Effect.Bind(new Promise.CommitTo(commit, certificate, notKept)));
     }
 
-    /** A COMMIT counts whatever its view: a quorum of equal ones is final. */
+    /** Handles a COMMIT from any view, because a quorum of matching COMMITs is final regardless of the current view. */
     public void onCommit(Signed<Commit> vote, Effects out) {
         Commit commit = vote.statement();
         if (!state.inWindow(commit.seq())) {
@@ -398,7 +404,7 @@ public final class Agreement {
         }
     }
 
-    /** Resends own votes for the first open numbers, when nothing has moved for a while. */
+    /** Resends this replica's votes for the first {@code max} unexecuted slots. Called when execution has stalled. */
     public void repeatOpen(int max, Effects out) {
         int repeated = 0;
         for (Slot slot : state.slots.tailMap(state.lastExecuted, false).values()) {
@@ -417,8 +423,9 @@ public final class Agreement {
     }
 
     /**
-     * A large proposal may still be on its way, and a copy would delay all that follows it. Its outline comes behind it, and who
-     * lacks the batch then asks for it (rule: slow links).
+     * Returns the message with which to resend a proposal. A large proposal may still be in transit, and a second copy
+     * would delay everything behind it. Its outline is sent instead, and a backup that still lacks the batch fetches it
+     * (rule: slow links).
      */
     private Message again(Proposal proposal) {
         if (!state.isLarge(LogSize.bytes(proposal.batch())) || !state.isPastVersion1()) {

@@ -5,40 +5,43 @@ import io.pbft.replica.core.state.LogSize;
 import java.util.TreeMap;
 
 /**
- * What a primary has proposed and not executed yet, and whether another batch beside it is worth its cost. NOT thread-safe.
+ * Tracks the primary's batches in flight (proposed but not executed) and decides whether to start another one. Not
+ * thread-safe.
  *
- * <p>A batch costs every replica the same votes, synchronous writes and messages whatever is in it, and while nothing is under
- * way nobody gains by waiting. So one batch goes at once, and what comes meanwhile gathers for the next one. There are two
- * reasons for more than one at a time:
+ * <p>Every batch costs each replica the same votes, fsyncs and messages, regardless of its contents. If no batch is in
+ * flight, waiting gains nothing, so the primary proposes immediately and collects later requests for the next batch. It
+ * runs several batches concurrently in two cases:
  *
  * <ul>
- *   <li><em>There is much to do.</em> What waits goes when it is as much as all that is under way, and no small batch: batches
- *       grow with the load.
- *   <li><em>The others are far away.</em> Then a batch spends its time on the way, nobody is busy with it, and who
- *       comes after it need not wait until it is through. Small batches follow each other at even intervals, at most as
- *       many at a time as the pipeline is deep.
+ *   <li><em>High load.</em> The queued operations are proposed once they are as many as those in flight and exceed a
+ * minimum. Batches therefore grow with the load.
+ *   <li><em>High latency.</em> A batch then spends most of its time in transit while the replicas are idle, so later
+ * requests need not wait for it. Small batches follow at even intervals, up to the pipeline depth.
  * </ul>
  *
- * <p>Far or busy: a batch that takes long does not tell which. On overloaded replicas that are near each other, more
- * batches would only make each of them take longer, so that the replicas look farther away. So the time counts that a
- * batch takes which has the replicas <em>to itself</em>. Near replicas see many of these; where several batches are
- * always under way, one is run alone now and then.
+ * <p>The duration of a batch does not show whether the replicas are distant or overloaded. On overloaded replicas, more
+ * batches would make each one slower, which would look like even higher latency. Latency is therefore measured only on
+ * batches that run <em>alone</em>. On a fast network most batches do. If batches always overlap, one is periodically
+ * run alone.
  *
- * <p><em>No more than the network carries</em> (rule: slow links). Beyond two full batches, no more bytes are under way than were
- * executed of late: in the time of one way, and a part of the request timeout. More would only queue up on the primary's link,
- * where nobody can tell it from what was lost. Where the link has room, the bound doubles with each round.
+ * <p>The bytes in flight are also limited to the measured throughput (rule: slow links). Beyond two full batches, they
+ * may not exceed the bytes executed within the last batch latency plus a fraction of the request timeout. Any excess
+ * would only queue on the primary's link, where the backups could not distinguish it from message loss. If the link has
+ * spare capacity, the limit doubles with each round.
  */
 public final class Pipeline {
-    /** Fewer operations than these are no reason for a second batch. */
+    /** The minimum number of queued operations that justifies a concurrent batch. */
     public static final int WORTH_OPERATIONS = 32;
 
-    /** A batch that takes fewer ticks by itself is being worked on, not travelling. */
+    /** The minimum duration of a lone batch that indicates network latency rather than processing time. */
     public static final int FAR_TICKS = 4;
 
-    /** After so many batches one is run alone. */
+    /** One batch runs alone after this many overlapping batches. */
     static final int ALONE_EVERY = 256;
 
-    /** The quickest of the last so many, to twice as many, counts: others may have been delayed by something else. */
+    /**
+     * The latency estimate is the minimum of the last n to 2n samples, because unrelated delays can inflate a sample.
+     */
     private static final int QUICKEST_OF = 4;
 
     private static final long NONE = -1;
@@ -54,24 +57,31 @@ public final class Pipeline {
     private long operations;
     private long bytes;
 
-    /** Bytes that were executed of late, by tick, and their sum. */
+    /** The recently executed bytes by tick, and their sum. */
     private final TreeMap<Long, Long> carried = new TreeMap<>();
 
     private long carriedBytes;
     private long lastTick;
 
-    /** The batch under way that has been alone so far. */
+    /** The sequence number of the batch in flight that has not overlapped with any other so far. */
     private long alone = NONE;
 
     private int sinceAlone;
 
-    /** What batches took that were alone, in ticks: the last complete {@value #QUICKEST_OF}, and those since. */
+    /**
+     * The shortest duration of a lone batch, in ticks, in the last complete group of {@value #QUICKEST_OF} samples and
+     * in the current group.
+     */
     private long quickestBefore = Long.MAX_VALUE;
 
     private long quickest = Long.MAX_VALUE;
     private int counted;
 
-    /** @param queueTicks for how long a batch may wait behind others on its way */
+    /**
+     * Creates an empty pipeline.
+     *
+     * @param queueTicks how long a batch may queue behind other batches on the network
+     */
     Pipeline(int depth, int operationsMax, int bytesMax, int queueTicks) {
         this.queueTicks = queueTicks;
         this.depth = depth;
@@ -88,7 +98,7 @@ public final class Pipeline {
         lastTick = tick;
     }
 
-    /** All up to {@code seq} is executed. */
+    /** Records that all batches up to {@code seq} are executed. */
     void executed(long seq, long tick) {
         while (!underWay.isEmpty() && underWay.firstKey() <= seq) {
             var first = underWay.pollFirstEntry();
@@ -115,7 +125,7 @@ public final class Pipeline {
         }
     }
 
-    /** A view begins: nothing of its primary is under way. How far the others are does not change by it. */
+    /** Empties the pipeline for a new view. The latency estimate remains valid. */
     void clear() {
         underWay.clear();
         operations = 0;
@@ -123,10 +133,10 @@ public final class Pipeline {
         alone = NONE;
     }
 
-    /** Whether what waits, which is not nothing, is to be proposed now. */
+    /** Returns whether the queued requests should be proposed now. The queue must not be empty. */
     boolean isWorthABatch(long waitingOperations, long waitingBytes, long tick) {
         if (operations == 0) {
-            // Null requests are no reason to wait: where they follow one another, there would be no end of it.
+            // Do not wait for null requests, because a continuous run of them would starve the clients.
             return true;
         }
         return sinceAlone < ALONE_EVERY
@@ -136,7 +146,10 @@ public final class Pipeline {
                         || isNextOnItsWay(tick));
     }
 
-    /** With what its requests take besides their operations. Another one goes beside it, so that links and processors overlap. */
+    /**
+     * Returns the size of a full batch including request overhead. A second batch may accompany it, so that
+     * transmission and processing overlap.
+     */
     private int fullBatchBytes() {
         return bytesMax + bytesMax / 8;
     }
@@ -145,7 +158,7 @@ public final class Pipeline {
         return way() >= FAR_TICKS && (tick - lastTick) * depth >= way();
     }
 
-    /** The ticks that a batch takes by itself; 0 until one has. */
+    /** Returns the estimated duration of a lone batch in ticks, or 0 if there is no sample yet. */
     private long way() {
         long way = Math.min(quickest, quickestBefore);
         return way == Long.MAX_VALUE ? 0 : way;

@@ -4,20 +4,21 @@ import io.pbft.replica.core.state.ReplicaState;
 import java.util.TreeMap;
 
 /**
- * Requests that clients brought and that had nothing to wait for: executed before, known already, or refused. Each costs a
- * signature all the same, and nothing else limits them. A correct client repeats some after a pause. So they count as if they
- * waited, until {@link #FORGOTTEN_PER_SECOND} have been forgotten in each second. NOT thread-safe.
+ * Counts each client's redundant requests, which are already executed, already queued or rejected. Each still costs a
+ * signature verification, and no queue quota limits them. They therefore count toward the client's queued requests, and
+ * the count decays by {@link #FORGOTTEN_PER_SECOND} per second. This leaves room for a correct client's
+ * retransmissions. Not thread-safe.
  */
 public final class RedundantRequestMeter {
     public static final int FORGOTTEN_PER_SECOND = 500;
 
-    /** Of each that is not forgotten yet there may be a part left. */
+    /** Counts are stored in thousandths of a request, so that they can decay gradually. */
     private static final int THOUSANDTHS = 1_000;
 
     private final ReplicaState state;
     private final TreeMap<Integer, Brought> byClient = new TreeMap<>();
 
-    /** How much counted at that tick. */
+    /** A client's count as of the given tick. */
     private record Brought(long thousandths, long tick) {}
 
     public RedundantRequestMeter(ReplicaState state) {
@@ -38,7 +39,7 @@ public final class RedundantRequestMeter {
             return 0;
         }
         long millis = (state.tick - before.tick()) * state.parameters.tickMillis();
-        // A thousandth in a millisecond is one in a second.
+        // One request per second equals one thousandth per millisecond.
         return Math.max(0, before.thousandths() - millis * FORGOTTEN_PER_SECOND);
     }
 }
