@@ -16,15 +16,19 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * How backups tell the primary of requests that wait, so that whoever sends to a few replicas only is served (TOCS'02, section
- * 2.3.1). NOT thread-safe.
+ * Forwards queued requests from a backup to the primary, so that a client is served even if it reaches only some
+ * replicas (TOCS'02, section 2.3.1). Not thread-safe.
  *
- * <p>Clients turn to all replicas when answers are late, and answers are late when the primary's link is full. So of a large
- * request the primary gets a {@link Notice}, and asks for what it lacks (rule: slow links). That takes a round trip more. So that
- * no timer ends for it, a request that nothing waits before goes whole: its execution starts the timer anew.
+ * <p>Clients resend to all replicas when replies are late, which happens when the primary's link is saturated. For a
+ * large request the backup therefore sends only a {@link Notice}, and the primary fetches the request if it lacks it
+ * (rule: slow links). The extra round trip must not make the request timer expire, so a request that arrives at an
+ * empty queue is forwarded in full. Its execution restarts the timer.
  */
 public final class RequestForwarder {
-    /** For this part of the request timeout the client's own copy may still be on its way to the primary. */
+    /**
+     * A notice is delayed by the request timeout divided by this value, because the client's own copy may still be in
+     * transit to the primary.
+     */
     public static final int NOTICE_DIVISOR = 8;
 
     private final ReplicaState state;
@@ -34,10 +38,10 @@ public final class RequestForwarder {
 
     private final Deque<Due> due = new ArrayDeque<>();
 
-    /** When large requests were sent, within the last half of a request timeout. */
+    /** When each large request was forwarded in full, for the last half request timeout. */
     private final TreeMap<Digest, Long> sent = new TreeMap<>();
 
-    /** When notices were sent, within the last request timeout. Each lets the primary ask once. */
+    /** When each notice was sent, for the last request timeout. A notice entitles the primary to one fetch. */
     private final TreeMap<Digest, Long> noticed = new TreeMap<>();
 
     public RequestForwarder(ReplicaState state, PrimaryPace pace) {
@@ -49,7 +53,7 @@ public final class RequestForwarder {
         return state.normal() && !state.isPrimary();
     }
 
-    /** Its client has brought it just now. */
+    /** Forwards or announces a request that just arrived from its client. */
     void taken(Signed<Request> request, Effects out) {
         if (!isBackup()) {
             return;
@@ -62,7 +66,7 @@ public final class RequestForwarder {
         }
     }
 
-    /** A view has begun: perhaps only the old primary knew what waits here. */
+    /** Hands the queued requests to the primary of a new view, because only the old primary may have known them. */
     public void handOver(Effects out) {
         sent.clear();
         if (isBackup()) {
@@ -70,7 +74,10 @@ public final class RequestForwarder {
         }
     }
 
-    /** These have waited for {@code ticks} or longer. Where nothing at all has happened meanwhile, the first one goes whole. */
+    /**
+     * Forwards requests again that have waited at least {@code ticks}. If nothing was executed or announced in the
+     * meantime, the first one is sent in full.
+     */
     public void again(List<Signed<Request>> requests, long ticks, Effects out) {
         if (isBackup()) {
             boolean isQuiet = sent.isEmpty() && noticed.isEmpty() && state.tick - state.progressTick >= ticks;
@@ -99,7 +106,7 @@ public final class RequestForwarder {
         if (notice.wanted()) {
             onWanted(from, notice, out);
         } else if (state.queue.at(notice) == null && !state.clients.settled(notice)) {
-            // Also before its view has begun here: it will lead that view with what it has.
+            // Fetch the request even if the view has not started here yet, because this replica is about to lead it.
             out.add(new Effect.Send(ReplicaState.to(from), notice.asWanted()));
         }
     }

@@ -11,11 +11,15 @@ import java.util.TreeMap;
 import java.util.function.BiConsumer;
 
 /**
- * When a request that was spread joins the primary's queue: once the backups hold it (rule: spread requests). It waits before the
- * queue, and not in a batch, so a client that sends to some only delays nobody but itself. NOT thread-safe.
+ * Delays a request that its client broadcast until the backups report that they have it, and then adds it to the
+ * primary's queue (rule: spread requests). The request waits outside the queue and outside any batch, so a client that
+ * sends to only some replicas delays only itself. Not thread-safe.
  */
 public final class Spreading {
-    /** The longest wait is this part of the request timeout: half of the time after which a client asks again. */
+    /**
+     * The maximum delay is the request timeout divided by this value, which is half of the client's retransmission
+     * delay.
+     */
     public static final int PATIENCE_DIVISOR = 4;
 
     private final ReplicaState state;
@@ -24,13 +28,20 @@ public final class Spreading {
 
     private record Wait(long sinceTick, long dueTick) {}
 
-    /** @param queue takes a request as if it had come now, and to this replica alone */
+    /**
+     * Creates the component for one replica.
+     *
+     * @param queue handles a request as if it had just been sent to this replica only
+     */
     public Spreading(ReplicaState state, BiConsumer<Verified<?>, Effects> queue) {
         this.state = state;
         this.queue = queue;
     }
 
-    /** This replica holds {@code request} from now on. */
+    /**
+     * Handles a newly stored broadcast request. A backup notifies the primary, and the primary starts to wait for the
+     * backups.
+     */
     public void holds(Digest request, Effects out) {
         if (state.isPrimary()) {
             long patience = Math.max(1, state.ticks(state.parameters.requestTimeoutMillis()) / PATIENCE_DIVISOR);
@@ -74,7 +85,7 @@ public final class Spreading {
             waits.remove(request);
             state.held.take(request).ifPresent(spread -> queue.accept(spread, out));
         } else if (holding >= state.quorum.prepares()) {
-            // The others may be faulty. They get as long again as these took.
+            // The remaining backups may be faulty, so give them only as much additional time as the first ones took.
             long dueTick = Math.min(wait.dueTick(), 2 * state.tick - wait.sinceTick() + 1);
             waits.put(request, new Wait(wait.sinceTick(), dueTick));
         }

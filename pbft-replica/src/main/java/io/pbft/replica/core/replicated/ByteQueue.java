@@ -7,23 +7,26 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * Bytes one behind the other, which go in the order in which they came. Each has a position, which it keeps. They stand in
- * arrays that are used again: what lives for some seconds and comes all the time would otherwise fill the collector's old
- * generation over and over. NOT thread-safe.
+ * A FIFO queue of bytes in which each byte has a fixed position. The bytes are stored in reusable chunks, because a
+ * steady stream of data that lives for a few seconds would otherwise keep filling the garbage collector's old
+ * generation. Not thread-safe.
  */
 public final class ByteQueue {
     static final int CHUNK_BYTES = 16 << 10;
 
-    /** By their number: the first byte of a chunk stands at this times {@link #CHUNK_BYTES}. */
+    /** The chunks by index. Chunk i starts at position i * {@link #CHUNK_BYTES}. */
     private final TreeMap<Long, byte[]> chunks = new TreeMap<>();
 
-    /** Not more than are in use, or than came between the last two removals: as many are likely to come again. */
+    /**
+     * Free chunks for reuse. Their number is limited to the chunks in use or the chunks added between the last two
+     * removals, whichever is greater, because a similar number is likely to be needed again.
+     */
     private final ArrayDeque<byte[]> spares = new ArrayDeque<>();
 
     private long end;
     private long endAtRemoval;
 
-    /** The position of what is added next. */
+    /** Returns the position of the next byte to be added. */
     public long end() {
         return end;
     }
@@ -39,7 +42,7 @@ public final class ByteQueue {
         }
     }
 
-    /** A copy of {@code count} bytes from {@code from} on, which must be there. */
+    /** Copies {@code count} bytes starting at position {@code from}. The bytes must still be in the queue. */
     public byte[] copy(long from, int count) {
         byte[] copy = new byte[count];
         int copied = 0;
@@ -54,7 +57,7 @@ public final class ByteQueue {
         return copy;
     }
 
-    /** What stands before {@code position} is not needed any more. */
+    /** Releases the bytes before {@code position}. */
     public void removeBefore(long position) {
         Map<Long, byte[]> gone = chunks.headMap(position / CHUNK_BYTES);
         gone.values().forEach(spares::push);
@@ -66,7 +69,7 @@ public final class ByteQueue {
         }
     }
 
-    /** What it takes in memory. */
+    /** Returns the allocated memory in bytes. */
     long allocated() {
         return (long) CHUNK_BYTES * (chunks.size() + spares.size());
     }

@@ -25,47 +25,50 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Which operations of which sessions have been executed, with the results that clients may still ask for. It makes
- * execution exactly-once across retransmission, view change, restart and state transfer, and so it is part of the
- * replicated state: it changes only by executing, the same on every replica, and its entries go into every
- * checkpoint's digest.
+ * Records which operations of each session were executed, and caches the results that clients may still request. The
+ * table makes execution exactly-once across retransmissions, view changes, restarts and state transfers. It is
+ * therefore part of the replicated state: only execution changes it, and every checkpoint digest covers its entries.
  *
- * <p>A client has sessions, told apart by their epochs; a session has numbers. Everything below a session's low mark
- * was executed and acknowledged by the client and is forgotten; of what lies in the window above, the executed
- * numbers are those with a cached result. When a client opens more sessions than are remembered, its least recently
- * used one is forgotten, and from then on no epoch up to the forgotten one's can begin a session: a replayed request
- * of a forgotten session is refused, never executed anew. All these decisions depend on the order of operations and
- * on the agreed time alone.
+ * <p>A client has sessions, which are identified by their epochs, and each session numbers its operations. The client
+ * has acknowledged all operations below the session's low watermark, so their results are discarded. In the window
+ * above the watermark, an operation was executed if it has a cached result.
+ *
+ * <p>If a client opens too many sessions, its least recently used session is evicted. From then on, no epoch up to the
+ * evicted one can open a session, so a replayed request of an evicted session is rejected instead of executed again.
+ * All of these decisions depend only on the order of operations and the agreed time.
  *
  * <h2>Bounds</h2>
- * A client that never acknowledges anything must not fill the replicas' memory. Its sessions together hold at most
- * twice {@link ProtocolParameters#sessionWindow} answers, besides those of the batch that runs: for more, its least
- * recently used sessions are forgotten. {@link ResultBudget} limits the bytes of results, before an operation takes
- * effect. A session that ended leaves the results of its last operations unacknowledged, so idle sessions are forgotten
- * where their results are in the way: a client's own after {@link #IDLE_MILLIS}, when its next request finds more than
- * half of what it may keep taken, or more than half of the pool; others after {@link #LONG_IDLE_MILLIS}, at a
- * checkpoint that finds more than half of the pool taken by clients beyond their shares.
  *
- * <p>NOT thread-safe.
+ * <p>A client that never acknowledges results must not exhaust the replicas' memory. Its sessions cache at most twice
+ * {@link ProtocolParameters#sessionWindow} replies in total, plus those of the running batch. Beyond that, its least
+ * recently used sessions are evicted. {@link ResultBudget} limits the bytes of results before an operation takes
+ * effect.
+ *
+ * <p>A finished session leaves its last results unacknowledged, so idle sessions are evicted under memory pressure. A
+ * request evicts its own client's sessions that were idle for {@link #IDLE_MILLIS} if more than half of the client's
+ * limit or of the pool is in use. A checkpoint evicts sessions that were idle for {@link #LONG_IDLE_MILLIS} from the
+ * clients that exceed their shares, if more than half of the pool is in use.
+ *
+ * <p>Not thread-safe.
  */
 public final class ClientTable {
-    /** Bits of an epoch below its milliseconds. */
+    /** The number of random low bits in an epoch. The remaining bits are a timestamp in milliseconds. */
     public static final int EPOCH_RANDOM_BITS = 20;
 
-    /** A client that had nothing outstanding for so long begins another session. */
+    /** A client opens a new session after it has had no outstanding request for this long. */
     static final long IDLE_MILLIS = 1_000;
 
-    /** No client waits this long for a result that exists. */
+    /** No client takes this long to collect an available result. */
     static final long LONG_IDLE_MILLIS = 60_000;
 
     private static final byte FLOOR = 'F';
     private static final byte SESSION = 'S';
     private static final byte REPLY = 'R';
 
-    /** What was answered to an executed operation. */
+    /** The cached reply to an executed operation. */
     public record Cached(long seq, long timeMillis, Digest operation, Outcome outcome, Bytes result) {}
 
-    /** An operation that execution looks at: either it is to be run, or its outcome is known without running it. */
+    /** An operation of an admitted request. It is executed unless {@code refused} already determines its outcome. */
     public record Planned(
             Request request,
             long number,
@@ -78,7 +81,7 @@ public final class ClientTable {
         long lastUsedMillis;
         final TreeMap<Long, Cached> replies = new TreeMap<>();
         final TreeSet<Long> executing = new TreeSet<>();
-        /** Numbers whose replies the last checkpoint holds. */
+        /** The operation numbers whose replies are stored in the last checkpoint. */
         final TreeSet<Long> persisted = new TreeSet<>();
 
         boolean holdsResults() {
@@ -92,10 +95,10 @@ public final class ClientTable {
     }
 
     private static final class Sessions {
-        /** No epoch up to this one begins a session any more. */
+        /** The highest epoch that can no longer open a session. */
         long floor = -1;
 
-        /** Answers that are kept, and operations that run. */
+        /** The number of cached replies plus running operations. */
         int answers;
 
         final TreeMap<Long, Session> byEpoch = new TreeMap<>();
@@ -113,13 +116,13 @@ public final class ClientTable {
     private final TreeMap<Integer, Sessions> clients = new TreeMap<>();
     private final KeptResults results;
 
-    /** Since the last checkpoint: sessions that changed or went, and clients whose floor rose. */
+    /** The changes since the last checkpoint: modified sessions, evicted sessions and clients whose floor rose. */
     private final TreeSet<SessionKey> changedSessions = new TreeSet<>();
 
     private final TreeMap<SessionKey, TreeSet<Long>> forgotten = new TreeMap<>();
     private final TreeSet<Integer> raisedFloors = new TreeSet<>();
 
-    /** @param registered how many clients there are at most */
+    /** Creates an empty table for at most {@code registered} clients. */
     public ClientTable(ProtocolParameters parameters, int registered) {
         this(ExecutionParameters.of(0, registered, parameters));
     }
@@ -129,7 +132,7 @@ public final class ClientTable {
         this.results = new KeptResults(terms.resultBytesMax(), terms.clients());
     }
 
-    /** What is executed next is executed under {@code next}. */
+    /** Sets the parameters for subsequent operations. */
     public void under(ExecutionParameters next) {
         if (!next.equals(terms)) {
             terms = next;
@@ -137,7 +140,10 @@ public final class ClientTable {
         }
     }
 
-    /** Whether there is nothing left to do for {@code request}: each of its operations was executed, or never will be. */
+    /**
+     * Returns whether {@code request} is settled, which means that each of its operations was executed or never will
+     * be.
+     */
     public boolean settled(Request request) {
         return settled(request.client(), request.epoch(), request.first(), request.last());
     }
@@ -163,13 +169,15 @@ public final class ClientTable {
         return true;
     }
 
-    /** Whether {@code request}'s session can never be served again. */
+    /** Returns whether the request's session has expired permanently. */
     public boolean expired(Request request) {
         Sessions sessions = clients.get(request.client());
         return sessions != null && request.epoch() <= sessions.floor && !sessions.byEpoch.containsKey(request.epoch());
     }
 
-    /** Whether another operation was executed under a number of {@code request}, as far as that is remembered. */
+    /**
+     * Returns whether a cached reply shows that a different operation was executed under one of the request's numbers.
+     */
     public boolean contradicts(Request request) {
         Session session = find(request.client(), request.epoch());
         if (session == null) {
@@ -184,7 +192,7 @@ public final class ClientTable {
         return false;
     }
 
-    /** What was answered to an operation, while it is remembered. */
+    /** Returns the cached reply to an operation, or null if there is none. */
     public @Nullable Cached cached(int client, long epoch, long number) {
         Session session = find(client, epoch);
         return session == null ? null : session.replies.get(number);
@@ -195,7 +203,10 @@ public final class ClientTable {
         return sessions == null ? null : sessions.byEpoch.get(epoch);
     }
 
-    /** Decides what executing {@code request} at {@code seq} means, and remembers that its operations run now. */
+    /**
+     * Determines which operations of {@code request} are executed or rejected at {@code seq}, and marks the former as
+     * running.
+     */
     public List<Planned> admit(long seq, long timeMillis, Request request) {
         List<Planned> planned = new ArrayList<>(request.operations().size());
         Sessions sessions = clients.computeIfAbsent(request.client(), client -> new Sessions());
@@ -228,7 +239,9 @@ public final class ClientTable {
         return planned;
     }
 
-    /** Makes sure that the request's session exists; otherwise says why it cannot. */
+    /**
+     * Opens the request's session if necessary. Returns null on success, and otherwise the reason for the rejection.
+     */
     private @Nullable Outcome open(Sessions sessions, Request request, long timeMillis) {
         long epoch = request.epoch();
         if (sessions.byEpoch.containsKey(epoch)) {
@@ -237,16 +250,15 @@ public final class ClientTable {
         if (epoch <= sessions.floor) {
             return Outcome.SESSION_EXPIRED;
         }
-        // Twice: a faulty primary may keep the agreed time as far behind the replicas' clocks as a client's may be
-        // ahead.
+        // Allow twice the skew. The client's clock may be ahead by the skew, and a Byzantine primary may hold the
+        // agreed time back by the same amount.
         if (epoch >>> EPOCH_RANDOM_BITS > timeMillis + 2L * terms.clockSkewMillis()) {
             return Outcome.SESSION_IN_FUTURE;
         }
         if (sessions.byEpoch.size() >= terms.sessionsPerClient()) {
             OptionalLong oldest = leastRecentlyUsed(sessions, session -> true);
             if (oldest.isEmpty() || oldest.getAsLong() > epoch) {
-                // For good: the client may submit the operation again in another session, and then this one must not
-                // run.
+                // The rejection must be permanent, because the client may resubmit the operation in a new session.
                 raiseFloor(request.client(), sessions, epoch);
                 return Outcome.SESSION_EXPIRED;
             }
@@ -256,10 +268,10 @@ public final class ClientTable {
         return null;
     }
 
-    /** Forgets results that the client has acknowledged. */
+    /** Discards the results that the client has acknowledged. */
     private void acknowledge(Request request, Sessions sessions, Session session) {
         session.low = Math.max(session.low, request.lowest());
-        // Mostly it has all of them, and a whole map is emptied in one step.
+        // Usually all results are acknowledged, and clearing the whole map takes constant time.
         boolean all = session.replies.ceilingKey(session.low) == null;
         SortedMap<Long, Cached> below = all ? session.replies : session.replies.headMap(session.low);
         release(request.client(), sessions, below.values());
@@ -273,7 +285,7 @@ public final class ClientTable {
         sessions.answers -= replies.size();
     }
 
-    /** Forgets sessions of the same client whose answers are in the way of this request's. */
+    /** Evicts other sessions of the same client to make room for this request's replies. */
     private void makeRoom(Request request, Sessions sessions, long timeMillis) {
         Session own = sessions.byEpoch.get(request.epoch());
         int answersMax = 2 * terms.sessionWindow();
@@ -292,7 +304,7 @@ public final class ClientTable {
         }
     }
 
-    /** Forgets all that {@code client} was answered, for good. Nothing of it runs. */
+    /** Permanently evicts all sessions of {@code client}, which must have no running operation. */
     public void forgetClient(int client) {
         Sessions sessions = clients.get(client);
         if (sessions != null) {
@@ -320,7 +332,7 @@ public final class ClientTable {
         raisedFloors.add(client);
     }
 
-    /** The session without operations that run, of those that {@code which} names, that was used longest ago. */
+    /** Returns the epoch of the least recently used session that matches {@code which} and has no running operation. */
     private static OptionalLong leastRecentlyUsed(Sessions sessions, Predicate<Session> which) {
         OptionalLong epoch = OptionalLong.empty();
         long seq = Long.MAX_VALUE;
@@ -334,12 +346,12 @@ public final class ClientTable {
         return epoch;
     }
 
-    /** What the operations admitted last, which are of these clients, may leave behind. */
+    /** Returns the result budget for the operations that were just admitted for these clients. */
     public ResultBudget room(Set<Integer> clientsOfThem) {
         return results.room(clientsOfThem);
     }
 
-    /** An admitted operation has run. */
+    /** Caches the reply to an admitted operation. */
     public void executed(Planned planned, Cached reply) {
         Session session = InvariantViolation.present(
                 find(planned.request().client(), planned.request().epoch()), "what was executed has a session");
@@ -348,7 +360,10 @@ public final class ClientTable {
         results.add(planned.request().client(), reply.result().size());
     }
 
-    /** A checkpoint is taken: what changed in the table's entries since the last one. */
+    /**
+     * Evicts long-idle sessions if the pool is under pressure, and returns the entries changed since the last
+     * checkpoint.
+     */
     public Map<Bytes, Optional<Bytes>> checkpoint(long timeMillis) {
         for (int client : results.pressing()) {
             Sessions sessions = sessionsOf(client);
@@ -363,7 +378,10 @@ public final class ClientTable {
         return drainChanges();
     }
 
-    /** What changed in the table's entries, where nothing is forgotten: for a checkpoint that not every replica may take. */
+    /**
+     * Returns the entries changed since the last checkpoint without evicting any session. This makes it safe for an
+     * extra checkpoint, which some replicas may not take.
+     */
     public Map<Bytes, Optional<Bytes>> drainChanges() {
         TreeMap<Bytes, Optional<Bytes>> changes = new TreeMap<>();
         for (Map.Entry<SessionKey, TreeSet<Long>> gone : forgotten.entrySet()) {
@@ -405,7 +423,7 @@ public final class ClientTable {
         session.persisted.addAll(session.replies.keySet());
     }
 
-    /** Replaces everything by what a checkpoint holds. Entries that are not this table's are skipped. */
+    /** Replaces the table with the contents of a checkpoint. Unrelated entries are skipped. */
     public void load(List<StateView.Entry> entries) {
         clients.clear();
         results.clear();
@@ -506,12 +524,12 @@ public final class ClientTable {
         throw new InvariantViolation("the client table holds an outcome with code " + code);
     }
 
-    /** Bytes of results that are kept for all clients; those that count nothing left out. */
+    /** Returns the bytes of all cached results, excluding small results that the budget does not count. */
     public long resultBytes() {
         return results.total();
     }
 
-    /** Answers that are kept for all clients, and operations that run. */
+    /** Returns the number of cached replies plus running operations, for all clients. */
     public int answers() {
         int count = 0;
         for (Sessions sessions : clients.values()) {
@@ -520,7 +538,7 @@ public final class ClientTable {
         return count;
     }
 
-    /** Sessions that are remembered, of all clients. */
+    /** Returns the number of sessions of all clients. */
     int sessions() {
         int count = 0;
         for (Sessions sessions : clients.values()) {

@@ -18,29 +18,29 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 
 /**
- * The events that operations emitted, as far back as they are kept: a part of the replicated state. It changes by
- * executing alone, and what is written of it follows from the order alone, not from when a replica started or took a
- * checkpoint: events stand in blocks, one for so many sequence numbers, and the oldest blocks go when a new one begins,
- * and at the checkpoints that every replica takes.
+ * Stores the most recent events that operations emitted, as part of the replicated state. Only execution changes the
+ * log, and its stored form depends only on the order of operations, not on when a replica started or took an extra
+ * checkpoint. Events are grouped into blocks that each cover a fixed range of sequence numbers. The oldest blocks are
+ * evicted only when a new block starts and at regular checkpoints.
  *
  * <pre>
- *   'E' | number before its first one (8) | part (2)  -> links of an {@link EventChain}, cut into parts wherever that falls
- *   'G'                                               -> the number up to which events are gone, or were not kept (8)
+ * 'E' | sequence number before the block (8) | part (2) -&gt; links of an {@link EventChain}, split at any byte
+ * 'G'                                                   -&gt; last sequence number whose events are unavailable (8)
  * </pre>
  *
- * <p>A cluster whose terms keep no events has neither. NOT thread-safe.
+ * <p>If the execution parameters disable events, the state contains neither key. Not thread-safe.
  */
 public final class EventLog {
     private static final byte BLOCK = 'E';
     private static final Bytes GONE_KEY = Bytes.utf8("G");
 
-    /** Leaves room for the key beside it in a value of the state. */
+    /** The maximum size of one part, which leaves room for its key within the size limit of a state entry. */
     private static final int PART_BYTES_MAX = 240 << 10;
 
-    /** What a block costs besides its events, about: an entry of the state, and what memory it takes. */
+    /** The approximate overhead of a block in the state and in memory. */
     static final int BLOCK_BYTES = 256;
 
-    /** Nothing is kept, and nothing is in the state. */
+    /** The value of {@link #gone} if events are disabled and the state contains no log entries. */
     private static final long NOT_KEPT = -1;
 
     private static final class Block {
@@ -48,50 +48,50 @@ public final class EventLog {
         int parts;
     }
 
-    /** Where a batch's link stands in {@link #links}. */
+    /** The position of a batch's link in {@link #links}. */
     private record Batch(long from, int bytes) {
         long to() {
             return from + bytes;
         }
     }
 
-    /** Sequence numbers of a block. */
+    /** The number of sequence numbers that one block covers. */
     private static final int NUMBERS = 16;
 
     private final int numbers;
-    /** By sequence number. */
+    /** The batches by sequence number. */
     private final TreeMap<Long, Batch> batches = new TreeMap<>();
 
-    /** All batches as they are written: where nobody follows, nothing else is made of their events. */
+    /** All batches in encoded form. Events are decoded only for subscribers. */
     private final ByteQueue links = new ByteQueue();
 
-    /** The events of the batch that is executed now; none once it is among {@link #batches}. */
+    /** The encoded events of the current batch, until it is added to {@link #batches}. */
     private final WireWriter open = new WireWriter();
 
     private long openSeq;
     private long openMillis;
     private int openCount;
 
-    /** What followers asked for last: most of them ask for the same. */
+    /** The most recently decoded batch, cached because most subscribers read the same one. */
     private List<Emitted> lastRead = List.of();
 
-    /** By the number before their first one. */
+    /** The blocks, keyed by the sequence number before their first one. */
     private final TreeMap<Long, Block> blocks = new TreeMap<>();
 
-    /** Blocks that the last checkpoint does not have as they are. */
+    /** The blocks that changed since the last checkpoint. */
     private final TreeSet<Long> changed = new TreeSet<>();
 
-    /** Entries of the state that are to go with the next checkpoint. */
+    /** The keys that the next checkpoint deletes. */
     private final TreeSet<Bytes> removed = new TreeSet<>();
 
-    /** Of all blocks, without {@link #BLOCK_BYTES} for each. */
+    /** The total size of all blocks, excluding {@link #BLOCK_BYTES} per block. */
     private long bytes;
 
     private int bytesMax;
     private long gone = NOT_KEPT;
     private boolean goneChanged;
 
-    /** How often everything was replaced. */
+    /** How many times the log was loaded from a checkpoint. */
     private long loads;
 
     private long decodedBytes;
@@ -100,12 +100,12 @@ public final class EventLog {
         this(NUMBERS);
     }
 
-    /** @param numbers how many sequence numbers a block has: part of the format */
+    /** Creates a log whose blocks cover {@code numbers} sequence numbers. The value is part of the stored format. */
     EventLog(int numbers) {
         this.numbers = numbers;
     }
 
-    /** What is executed from {@code seq} on keeps so many bytes of events. */
+    /** Sets the retention limit in bytes, effective from {@code seq}. */
     public void under(int eventBytesMax, long seq) {
         bytesMax = eventBytesMax;
         if (isKept() && gone == NOT_KEPT) {
@@ -114,12 +114,12 @@ public final class EventLog {
         }
     }
 
-    /** Whether the events of what is executed now are kept. */
+    /** Returns whether events are currently retained. */
     public boolean isKept() {
         return bytesMax > 0;
     }
 
-    /** The number up to which there are none any more. */
+    /** Returns the last sequence number whose events are unavailable. */
     public long gone() {
         return gone;
     }
@@ -133,7 +133,7 @@ public final class EventLog {
         return decodedBytes;
     }
 
-    /** An operation of the batch at {@code seq} emitted these. */
+    /** Appends the events of one operation in the batch at {@code seq}. */
     public void add(long seq, long timeMillis, int client, List<Input.Event> events) {
         if (events.isEmpty() || !isKept()) {
             return;
@@ -143,7 +143,7 @@ public final class EventLog {
             end();
             InvariantViolation.check(batches.isEmpty() || batches.lastKey() < seq, "batches are executed one by one");
             if (!blocks.containsKey(start)) {
-                // A checkpoint may be far away, and each batch may bring some megabytes.
+                // Trim now, because the next checkpoint may be far off and each batch can add megabytes.
                 trim();
             }
             openSeq = seq;
@@ -159,7 +159,7 @@ public final class EventLog {
         count(InvariantViolation.present(blocks.get(start), "a batch has its block"), open.size() - before);
     }
 
-    /** The last batch gets no more events. */
+    /** Closes the current batch. */
     private void end() {
         if (openCount == 0) {
             return;
@@ -179,7 +179,7 @@ public final class EventLog {
         bytes += more;
     }
 
-    /** The events of each batch from {@code seq} on that has any, in order. */
+    /** Returns the events from {@code seq} onward in order, grouped by batch. Batches without events are omitted. */
     public Iterable<List<Emitted>> from(long seq) {
         end();
         return () ->
@@ -196,9 +196,9 @@ public final class EventLog {
         return lastRead;
     }
 
-    // The state
+    // Checkpoints
 
-    /** A checkpoint is taken: what changed since the last one. */
+    /** Adds the entries that changed since the last checkpoint to {@code changes}. */
     public void drain(Map<Bytes, Optional<Bytes>> changes) {
         end();
         removed.forEach(key -> changes.put(key, Optional.empty()));
@@ -214,8 +214,9 @@ public final class EventLog {
     }
 
     /**
-     * Lets the oldest blocks go, at a moment that follows from the order. The last one stays, however large: nobody could
-     * follow otherwise.
+     * Evicts the oldest blocks until the log fits its limit. Call this only at points that the order of operations
+     * determines. While events are enabled, the newest block is retained regardless of its size, so that subscribers
+     * can keep up.
      */
     public void trim() {
         end();
@@ -261,7 +262,7 @@ public final class EventLog {
                 .array());
     }
 
-    /** Replaces everything by what a checkpoint holds. Entries that are not the log's are passed over. */
+    /** Replaces the log with the contents of a checkpoint. Unrelated entries are skipped. */
     public void load(List<StateView.Entry> entries) {
         batches.clear();
         lastRead = List.of();
@@ -293,7 +294,7 @@ public final class EventLog {
         }
     }
 
-    /** What was added from {@code from} on is a block of so many bytes. */
+    /** Indexes the batches of the block that starts at position {@code from} and has the given size. */
     private void findBatches(long from, int bytes) {
         WireReader in = new WireReader(links.copy(from, bytes));
         while (in.remaining() > 0) {

@@ -9,8 +9,8 @@ import java.util.Set;
 import java.util.TreeMap;
 
 /**
- * Counts the bytes of results that are kept for clients, against the bounds of {@link ResultBudget}. It follows from what
- * {@link ClientTable} holds, and is counted anew when that is loaded. NOT thread-safe.
+ * Tracks the bytes of cached results against the limits of {@link ResultBudget}. The counts are derived from the {@link
+ * ClientTable} and are rebuilt when it is loaded. Not thread-safe.
  */
 public final class KeptResults {
     private long share;
@@ -21,14 +21,18 @@ public final class KeptResults {
     private long total;
 
     /**
-     * @param bytesMax all that may be kept
-     * @param clients how many are registered
+     * Creates an empty account.
+     *
+     * @param bytesMax the limit for all clients together
+     * @param clients the number of registered clients
      */
     public KeptResults(int bytesMax, int clients) {
         bounds(bytesMax, clients);
     }
 
-    /** From now on other bounds hold. Where more is kept than they allow, nothing finds room until enough is let go. */
+    /**
+     * Changes the limits. If the usage exceeds the new limits, further results are rejected until enough are released.
+     */
     public void bounds(int bytesMax, int clients) {
         pool = bytesMax / 2;
         share = pool / Math.max(1, Math.min(clients, Limits.CLIENTS_MAX));
@@ -37,7 +41,7 @@ public final class KeptResults {
         kept.values().forEach(bytes -> pooled += beyondShare(bytes));
     }
 
-    /** Counts a result that found room. */
+    /** Adds a result that fit the budget. */
     public void add(int client, int size) {
         long bytes = ResultBudget.charge(size);
         move(client, bytes);
@@ -47,7 +51,10 @@ public final class KeptResults {
                 "the results that are kept have their room");
     }
 
-    /** Counts a result that found room once, perhaps under other bounds. */
+    /**
+     * Adds a result from a checkpoint without checking it, because different limits may have applied when it was
+     * cached.
+     */
     void addLoaded(int client, int size) {
         move(client, ResultBudget.charge(size));
     }
@@ -86,14 +93,14 @@ public final class KeptResults {
         total = 0;
     }
 
-    /** Bytes that are kept for all clients. */
+    /** Returns the bytes in use by all clients. */
     long total() {
         return total;
     }
 
     /**
-     * Whether what the client keeps may be in the way of what it asks for: more than half of what it may keep is taken,
-     * or others leave it hardly more than its share.
+     * Returns whether the client's cached results may crowd out its next ones. That is the case if it uses more than
+     * half of its limit, or if more than half of the pool is in use.
      */
     boolean isPressed(int client) {
         return kept(client) > max / 2 || (kept(client) > 0 && isPoolPressed());
@@ -103,7 +110,7 @@ public final class KeptResults {
         return pooled > pool / 2;
     }
 
-    /** The clients that hold what others may need, where more than half of that is taken; in ascending order. */
+    /** Returns the clients that exceed their shares, in ascending order, if more than half of the pool is in use. */
     List<Integer> pressing() {
         List<Integer> clients = new ArrayList<>();
         if (isPoolPressed()) {
@@ -116,7 +123,7 @@ public final class KeptResults {
         return clients;
     }
 
-    /** What the results of these clients find. */
+    /** Returns the current budget for these clients. */
     public ResultBudget room(Set<Integer> clients) {
         TreeMap<Integer, Long> theirs = new TreeMap<>();
         for (int client : clients) {

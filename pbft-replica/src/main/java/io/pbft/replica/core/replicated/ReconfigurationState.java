@@ -20,28 +20,29 @@ import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Where the era ends that this replica is in, and what follows: a part of the replicated state, which execution alone
- * changes.
+ * Records where the current era ends and which plan follows it. This is part of the replicated state, so only execution
+ * changes it.
  *
- * <p><b>The border.</b> A plan that is adopted at s takes effect behind the first checkpoint that lies a whole window
- * after s. Nobody votes for a number that is more than a window above a stable checkpoint. So whoever could vote for
- * one above the border knows a stable checkpoint above s, and every CHECKPOINT above s names the border ({@link
- * #borderAt}). That is why nothing above it is ever prepared, and nothing has to be undone there.
+ * <p><b>Era boundary.</b> A plan that is adopted at sequence number s takes effect after B, the first checkpoint at or
+ * above s + L. No replica votes more than one window (L) above a stable checkpoint. To vote above B, a replica would
+ * therefore need a stable checkpoint above s, and every such CHECKPOINT names the boundary ({@link #borderAt}). As a
+ * result, nothing above B is ever prepared in this era, and nothing needs to be rolled back.
  *
  * <pre>
- *   s                        B = first checkpoint from s + L on
- *   |--- the era goes on ----|--- the next one
- *   ^ from here on each CHECKPOINT says: the era ends at B, with this plan
+ * s                        B = first checkpoint at or above s + L
+ * |--- the era continues --|--- next era
+ * ^ from here on, each CHECKPOINT names B and the plan
  *
- *   'P' | 0        ->  the keys of the replicas that the cluster began with, once there is a plan
- *   'P' | era (8)  ->  s (8) | B (8) | the plan that made the era, with its signatures
- *   'W'            ->  who is ready (8), bit I for replica I | the plan that waits, with its signatures
+ * 'P' | 0        -&gt;  the keys of the cluster's initial replicas, written with the first plan
+ * 'P' | era (8)  -&gt;  s (8) | B (8) | the signed plan that created the era
+ * 'W'            -&gt;  ready learners (8), bit i for replica i | the signed plan that waits for learners
  * </pre>
  *
- * <p><b>Who is new.</b> A replica without the state has no vote to give, and may never come. So a plan with new replicas waits
- * until each of them has said that it has the state. Until then they are learners: served, and counted nowhere.
+ * <p><b>New replicas.</b> A replica cannot vote without the state, and it may never start. A plan that adds replicas
+ * therefore waits until each of them has reported that it has the state. Until then they are learners, which can copy
+ * the state but count toward no quorum.
  *
- * <p>NOT thread-safe.
+ * <p>Not thread-safe.
  */
 public final class ReconfigurationState {
     static final byte PLAN = 'P';
@@ -54,7 +55,7 @@ public final class ReconfigurationState {
         }
     }
 
-    /** A plan that waits for new replicas, and those of them that have the state. */
+    /** A plan that is waiting for its new replicas, and the IDs of the replicas that are ready. */
     private record Awaited(Plan.Approved approved, TreeSet<Integer> ready) {
         Optional<PublicKey> key(int replica) {
             return keyOf(approved, replica);
@@ -66,21 +67,24 @@ public final class ReconfigurationState {
 
     private @Nullable Awaited awaited;
 
-    /** Whether it has changed since the last checkpoint, and whether that has one. */
+    /** Whether the waiting plan changed since the last checkpoint, and whether that checkpoint contains one. */
     private boolean awaitedChanged;
 
     private boolean awaitedKept;
 
-    /** Where it was last said who is to join. What is ordered there beside it was admitted before. */
+    /**
+     * The sequence number at which the learners last changed. The other requests in that batch were admitted under the
+     * previous learners' keys.
+     */
     private long awaitedAt;
 
-    /** The keys of the replicas that the cluster began with: whoever came later learns them from the state. */
+    /** The keys of the cluster's initial replicas. Replicas that join later read them from the state. */
     private List<PublicKey> first;
 
-    /** Since the last checkpoint. */
+    /** The eras whose plans were adopted since the last checkpoint. */
     private final TreeSet<Long> made = new TreeSet<>();
 
-    /** The number of the first era that had the members of this one, by the same keys. */
+    /** The first era of the unbroken series that has the same members and keys as the current era. */
     private long sameSince;
 
     public ReconfigurationState(Config config) {
@@ -97,19 +101,19 @@ public final class ReconfigurationState {
         return byEra.get(era() + 1);
     }
 
-    /** What follows after this era, or null. */
+    /** Returns the adopted plan for the next era, or null. */
     public Plan.@Nullable Approved following() {
         Adopted next = next();
         return next == null ? null : next.approved();
     }
 
-    /** The last number of this era; {@link Long#MAX_VALUE} while nothing is to follow. */
+    /** Returns the last sequence number of this era, or {@link Long#MAX_VALUE} if no plan is adopted. */
     public long border() {
         Adopted next = next();
         return next == null ? Long.MAX_VALUE : next.border();
     }
 
-    /** What the state after {@code seq}, a number of this era, says of its end. */
+    /** Returns the era boundary as recorded in the state after {@code seq}, which must belong to this era. */
     public Optional<Border> borderAt(long seq) {
         Adopted next = next();
         return next == null || seq < next.at()
@@ -118,8 +122,8 @@ public final class ReconfigurationState {
     }
 
     /**
-     * Whether {@code plan} can follow. What it is compared to is the state, and the era in force, so that all replicas
-     * find the same.
+     * Checks whether {@code plan} can follow this era. The verdict depends only on the replicated state and the active
+     * era, so it is the same on all replicas.
      */
     AdminResult.Verdict judge(Plan plan) {
         if (next() != null) {
@@ -128,7 +132,7 @@ public final class ReconfigurationState {
         if (plan.era() != era() + 1) {
             return AdminResult.Verdict.OUTDATED;
         }
-        // Whoever is new has no state, and may never start: those who stay must be able to go on without it.
+        // New replicas have no state and may never start, so the retained replicas must form a quorum by themselves.
         Map<Integer, PublicKey> members = members(era());
         long staying = plan.replicas().stream()
                 .filter(replica -> replica.publicKey().equals(members.get(replica.id())))
@@ -136,7 +140,7 @@ public final class ReconfigurationState {
         return staying < plan.members().quorum().quorum() ? AdminResult.Verdict.TOO_FEW_STAY : AdminResult.Verdict.DONE;
     }
 
-    /** The keys of an era's members. Those of the first stand in no plan. */
+    /** Returns the keys of an era's members. The first era has no plan, so its keys are stored separately. */
     private Map<Integer, PublicKey> members(long era) {
         TreeMap<Integer, PublicKey> keys = new TreeMap<>();
         Adopted adopted = byEra.get(era);
@@ -157,14 +161,14 @@ public final class ReconfigurationState {
                 .findFirst();
     }
 
-    /** Replicas of a plan whose numbers nobody has now. */
+    /** Returns the replicas of a plan whose IDs are not members of the current era. */
     private List<ReplicaInfo> newIn(Plan.Approved approved) {
         return approved.plan().replicas().stream()
                 .filter(replica -> !config.era().members().has(replica.id()))
                 .toList();
     }
 
-    /** Those who are to join, and may copy the state until then. */
+    /** Returns the replicas that are about to join and may copy the state in the meantime. */
     List<ReplicaInfo> learners() {
         Awaited waiting = awaited;
         Plan.Approved following = waiting == null ? following() : waiting.approved();
@@ -172,8 +176,8 @@ public final class ReconfigurationState {
     }
 
     /**
-     * Takes a plan that {@link #judge} found possible, as soon as all who are new in it are ready. One without anybody new ends
-     * the waiting, and nothing else.
+     * Stores a plan that passed {@link #judge}, and adopts it once all of its new replicas are ready. A plan without
+     * new replicas only cancels the waiting plan.
      */
     public void await(long seq, Plan.Approved approved) {
         Awaited before = awaited;
@@ -192,7 +196,10 @@ public final class ReconfigurationState {
         goOnWhenAllAreReady(seq);
     }
 
-    /** A learner has the state. In the batch that says who is to join it may be one that is not any more: it says so again. */
+    /**
+     * Records that a learner has the state. The report is rejected in a batch that changes the learners, because it may
+     * come from a replaced learner. A current learner repeats its report.
+     */
     public AdminResult.Verdict ready(long seq, int replica) {
         Awaited waiting = awaited;
         if (seq == awaitedAt) {
@@ -216,7 +223,7 @@ public final class ReconfigurationState {
         }
     }
 
-    /** Whom the cluster waits for. */
+    /** Returns a concern for each learner that is not ready. */
     public List<Concern> concerns() {
         Awaited waiting = awaited;
         return waiting == null
@@ -227,13 +234,16 @@ public final class ReconfigurationState {
                         .toList();
     }
 
-    /** The checkpoint that learners copy, where a plan waits for them: one that tells of it; 0: none. */
+    /**
+     * Returns the checkpoint to reach so that the learners of a waiting plan have a state to copy. Returns 0 if no plan
+     * is waiting or this era already has a stable checkpoint above its base.
+     */
     public long awaitedCheckpoint(long lastExecuted, long stable) {
         long base = config.era().base().seq();
         return awaited != null && stable <= base ? config.checkpointFrom(Math.max(lastExecuted, base + 1)) : 0;
     }
 
-    /** Takes a plan that {@link #judge} found possible. */
+    /** Adopts a plan that passed {@link #judge}. */
     void adopt(long seq, Plan.Approved approved) {
         awaitedChanged |= awaited != null;
         awaited = null;
@@ -242,7 +252,7 @@ public final class ReconfigurationState {
         made.add(approved.plan().era());
     }
 
-    /** Whether a replica has this key, or had it: nobody else may. */
+    /** Returns whether a past, present or joining replica has this key. No other node may use such a key. */
     boolean hasReplica(PublicKey key) {
         return first.contains(key)
                 || byEra.values().stream()
@@ -252,9 +262,8 @@ public final class ReconfigurationState {
     }
 
     /**
-     * Whether a client that counts the members of {@code era} may have an answer outside of the order. It takes a
-     * quorum of them for one that knows all that was written before: which holds while they are the members of this era
-     * too.
+     * Returns whether a client that knows the members of {@code era} may read without ordering. The client assumes that
+     * a quorum of those members has seen every earlier write, which is true only if they are still the current members.
      */
     public boolean mayRead(long era) {
         return era >= sameSince && era <= era();
@@ -283,9 +292,9 @@ public final class ReconfigurationState {
                 waiting == null ? List.of() : List.copyOf(waiting.ready()));
     }
 
-    // The state
+    // Checkpoints
 
-    /** A checkpoint is taken: what changed since the last one. */
+    /** Adds the entries that changed since the last checkpoint to {@code changes}. */
     void drain(Map<Bytes, Optional<Bytes>> changes) {
         if (made.contains(1L)) {
             Bytes keys = first.stream().map(PublicKey::encoded).reduce(Bytes.EMPTY, Bytes::concat);
@@ -335,7 +344,7 @@ public final class ReconfigurationState {
                 ByteBuffer.allocate(1 + Long.BYTES).put(PLAN).putLong(era).array());
     }
 
-    /** Replaces everything by what a checkpoint holds. Entries of others are passed over. */
+    /** Replaces all plans with the contents of a checkpoint. Unrelated entries are skipped. */
     void load(List<StateView.Entry> entries) {
         byEra.clear();
         made.clear();

@@ -35,31 +35,32 @@ import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The clients and administrators, their keys and rights: a part of the replicated state, which only execution changes.
- * So all replicas execute a sequence number for the same clients, whenever they reach it.
+ * Stores the clients and administrators with their keys and permissions. The registry is part of the replicated state
+ * and only execution changes it, so all replicas execute a sequence number with the same registrations.
  *
- * <p><b>Who may refuse what.</b> Replicas stand at different numbers, so none refuses a proposal for what its registry says.
- * A batch names the key of each request's client, the signature is verified by that, and whether it is the client's key is
- * decided here, when the batch is executed: where it is not, the request is passed over as if it had never been ordered. A
- * change holds from the next batch on.
+ * <p><b>Key checks.</b> Replicas are at different sequence numbers, so a replica must not reject a proposal based on
+ * its registry. Instead, a batch carries a key for each request, and the signature is verified against that key.
+ * Execution then checks that the key is the client's current key. If it is not, the request is skipped as if it had
+ * never been ordered. A change takes effect with the next batch.
  *
- * <p>A cluster without administrators has none of this: its clients are those of {@code cluster.json}.
+ * <p>A cluster without administrators has no registry and reads its clients from {@code cluster.json}.
  *
- * <p><b>How a running cluster of version 1 gets there.</b> Each replica starts anew with {@link GenesisRegistry} that hold
- * {@link GenesisRegistry#NOT_YET}, one after the other, and does as before. Then an administrator's {@code Begin} is executed at some
- * s, and registrations hold after s + L, L being the window. Whoever proposes or accepts a number above that knows a stable
- * checkpoint from s on, so it has executed s or installed its state: nobody takes such a batch for one without keys.
+ * <p><b>Upgrade from version 1.</b> The replicas restart one at a time with a {@link GenesisRegistry} that is marked
+ * {@link GenesisRegistry#NOT_YET}, and behave as before. An administrator's {@code Begin} is then executed at some
+ * sequence number s, and the registry is active after s + L, where L is the window. A replica that proposes or accepts
+ * a higher sequence number knows a stable checkpoint at or above s, so it has executed s or installed a later state. No
+ * replica therefore mistakes such a batch for one without keys.
  *
  * <pre>
- *   'C' | id (4)       -> a {@link Registration}
- *   'B' | id (4)       -> the same as the cluster began with it, where it was changed since
- *   'N'                -> the configuration's number (8) | how many administrators sign a change (4)
- *   'H' | number (8)   -> the change, or the plan, that made the configuration with this number, with its signatures
- *   'A'                -> the number after which all this holds (8), where an administrator's {@code Begin} was executed
- *   'P', 'W'           -> {@link ReconfigurationState}
+ * 'C' | id (4)       -&gt; a {@link Registration}
+ * 'B' | id (4)       -&gt; the initial registration, if it has changed since
+ * 'N'                -&gt; configuration number (8) | number of administrators that must sign a change (4)
+ * 'H' | number (8)   -&gt; the signed change or plan that created this configuration
+ * 'A'                -&gt; sequence number after which the registry is active (8), if {@code Begin} was executed
+ * 'P', 'W'           -&gt; see {@link ReconfigurationState}
  * </pre>
  *
- * <p>NOT thread-safe.
+ * <p>Not thread-safe.
  */
 public final class Registry {
     private static final byte REGISTRATION = 'C';
@@ -73,21 +74,21 @@ public final class Registry {
     private final TreeMap<Integer, Registration> byId = new TreeMap<>();
     private final TreeMap<Bytes, Integer> byKey = new TreeMap<>();
 
-    /** As the cluster began with them: those that were changed since. */
+    /** The initial values of the registrations that have changed since. */
     private final TreeMap<Integer, Registration> first = new TreeMap<>();
 
     private final TreeMap<Long, Bytes> history = new TreeMap<>();
 
-    /** For each node that was changed, the numbers of the configurations that this made. */
+    /** For each changed node, the numbers of the configurations that changed it. */
     private final TreeMap<Integer, TreeSet<Long>> changesOf = new TreeMap<>();
 
     private long number;
     private int clients;
 
-    /** All this holds after this number. */
+    /** The sequence number after which the registry is active. */
     private long after;
 
-    /** Since the last checkpoint. */
+    /** The IDs whose registrations changed since the last checkpoint. */
     private final TreeSet<Integer> changed = new TreeSet<>();
 
     private final TreeSet<Long> made = new TreeSet<>();
@@ -104,12 +105,12 @@ public final class Registry {
         begin();
     }
 
-    /** Which replicas there are to be. */
+    /** Returns the state of membership changes. */
     public ReconfigurationState plans() {
         return plans;
     }
 
-    /** What the cluster began with: it stands in the first checkpoint, and nowhere before. */
+    /** Loads the initial registrations. They are first stored with the next checkpoint. */
     private void begin() {
         number = GenesisRegistry.FIRST_NUMBER;
         founders.registered().forEach(this::put);
@@ -122,7 +123,7 @@ public final class Registry {
             byKey.remove(before.key().encoded());
             clients -= isServedClient(before) ? 1 : 0;
         }
-        // Also of one that is not served any more: its key may be the reason, and comes back under no other number.
+        // Index revoked keys too. A key may have been revoked because it leaked, so it must not return under a new ID.
         byKey.put(next.key().encoded(), next.id());
         clients += isServedClient(next) ? 1 : 0;
     }
@@ -131,39 +132,42 @@ public final class Registry {
         return one.active() && !one.isAdministrator();
     }
 
-    /** Whether the state says who the clients are. */
+    /** Returns whether the cluster has a registry, which may not be active yet. */
     public boolean exists() {
         return founders.exist();
     }
 
-    /** Whether it says who the clients are when {@code seq} is executed. */
+    /** Returns whether the registry is active when {@code seq} is executed. */
     public boolean isInForce(long seq) {
         return exists() && seq > after;
     }
 
-    /** The number after which it is in force, as long as that is to come; 0: there is nothing to wait for. */
+    /** Returns the sequence number after which the registry becomes active, or 0 if no activation is pending. */
     public long awaited(long lastExecuted) {
         return lastExecuted < after && after != GenesisRegistry.NOT_YET ? after : 0;
     }
 
-    /** Whether it came into force here since the last question, by an administrator's {@code Begin}. */
+    /** Returns true once, on the first call after an administrator's {@code Begin} has taken effect. */
     public boolean hasBegun(long lastExecuted) {
         boolean has = !noticed && founders.after() == GenesisRegistry.NOT_YET && isInForce(lastExecuted + 1);
         noticed |= has;
         return has;
     }
 
-    /** Whether administrators may ask for something in the batch behind this one: that it begin, if nothing else. */
+    /**
+     * Returns whether the next batch may contain administrators' requests. Before activation they can request only
+     * {@code Begin}.
+     */
     public boolean hears(long lastExecuted) {
         return isInForce(lastExecuted + 1) || (exists() && after == GenesisRegistry.NOT_YET);
     }
 
-    /** Clients that are served now. */
+    /** Returns the number of active clients. */
     public int clients() {
         return clients;
     }
 
-    /** Whether a node may ask for anything, by whatever key. */
+    /** Returns whether a node may send requests, without checking its key. */
     public boolean serves(int id) {
         return !exists() || key(id) != null;
     }
@@ -174,7 +178,7 @@ public final class Registry {
         return found != null && !found.active();
     }
 
-    /** The key of a node that is served, or null. */
+    /** Returns the key of an active node or learner, or null. */
     @Nullable
     PublicKey key(int id) {
         if (Learners.has(id)) {
@@ -184,7 +188,7 @@ public final class Registry {
         return found == null || !found.active() ? null : found.key();
     }
 
-    /** Whether what was verified with {@code key} is still its client's. */
+    /** Returns whether {@code key} is still the client's key. */
     public boolean isCurrent(int id, @Nullable PublicKey key) {
         return !exists() || (key != null && key.equals(key(id)));
     }
@@ -194,7 +198,7 @@ public final class Registry {
         return found == null ? Rights.ALL : found.rights();
     }
 
-    /** All that are served, for those who verify and connect. */
+    /** Returns the keys of all active nodes and learners, for the verifier and the transport. */
     public Map<Integer, PublicKey> keys() {
         TreeMap<Integer, PublicKey> keys = new TreeMap<>();
         byId.values().stream().filter(Registration::active).forEach(one -> keys.put(one.id(), one.key()));
@@ -202,14 +206,14 @@ public final class Registry {
         return keys;
     }
 
-    /** Replicas that are to join, by the numbers with which they ask. */
+    /** Returns the learners' keys by the client IDs under which they send requests. */
     public Map<Integer, PublicKey> learners() {
         TreeMap<Integer, PublicKey> keys = new TreeMap<>();
         plans.learners().forEach(replica -> keys.put(Learners.client(replica.id()), replica.publicKey()));
         return keys;
     }
 
-    /** How the administrators came to their keys, in order; nothing where they have those that the cluster began with. */
+    /** Returns the administrators' key changes in order. The list is empty if they still have their initial keys. */
     public List<Succession> successions() {
         TreeMap<Long, Succession> found = new TreeMap<>();
         for (TreeSet<Long> numbers :
@@ -224,7 +228,10 @@ public final class Registry {
         return List.copyOf(found.values());
     }
 
-    /** A batch of these requests, with the keys of their clients: each was verified with the one that its client has now. */
+    /**
+     * Builds a batch that carries the clients' keys if the registry is active. Each request must have been verified
+     * with its client's current key.
+     */
     public Batch batch(long seq, long timeMillis, List<Signed<Request>> requests) {
         if (!isInForce(seq)) {
             return new Batch(timeMillis, requests);
@@ -236,23 +243,27 @@ public final class Registry {
         return new Batch(timeMillis, requests, keys);
     }
 
-    /** Whether request {@code index} of the batch at {@code seq} is to be executed: it is signed with its client's key of now. */
+    /**
+     * Returns whether request {@code index} of the batch at {@code seq} is signed with its client's current key and may
+     * be executed.
+     */
     public boolean admits(long seq, Batch batch, int index) {
         if (!isInForce(seq)) {
-            // It was verified with the clients' keys. Where it names others, those were looked at instead.
+            // A batch without keys was verified against the configured keys. Keys in the batch would have bypassed
+            // them.
             return batch.keys().isEmpty();
         }
         int client = batch.requests().get(index).statement().client();
         return !batch.keys().isEmpty() && batch.keys().get(index).equals(key(client));
     }
 
-    // What administrators ask for
+    // Administrative operations
 
     /**
-     * What came of an administrator's operation.
+     * The result of an administrative operation.
      *
-     * @param changed who has another key, or is served for the first time, or no more; empty: all are served as before, but for
-     *     {@link Learners}
+     * @param changed the node that was registered, revoked or given a new key, if any; changes to {@link Learners} are
+     *     not reported
      */
     public record Executed(Bytes result, OptionalInt changed) {
         Executed(AdminResult result) {
@@ -261,17 +272,17 @@ public final class Registry {
     }
 
     /**
-     * Runs an administrator's operation, or a learner's, ordered at {@code seq}.
+     * Executes an administrator's or learner's operation that was ordered at {@code seq}.
      *
-     * @param client who asked for it
-     * @param pageBytes about how long a list may be; one entry always fits
+     * @param client the sender
+     * @param pageBytes the approximate size limit of a listing; one entry always fits
      */
     public Executed execute(long seq, int client, Bytes operation, long timeMillis, long pageBytes) {
         AdminOperation asked;
         try {
             asked = AdminOperation.decode(operation);
         } catch (MalformedMessage e) {
-            // The verifier lets none through but the empty one.
+            // The empty operation is the only malformed one that passes the verifier.
             return new Executed(Bytes.EMPTY, OptionalInt.empty());
         }
         if (Learners.has(client) || asked instanceof AdminOperation.Ready) {
@@ -289,7 +300,7 @@ public final class Registry {
         }
         AdminResult.Verdict forService = judgeForService(asked, timeMillis);
         if (forService != null) {
-            // It was refused, because otherwise the application would have executed it.
+            // The verdict is a rejection, because otherwise the application would have executed the operation.
             return new Executed(new AdminResult.Made(forService, number));
         }
         if (asked instanceof AdminOperation.Make make) {
@@ -326,7 +337,9 @@ public final class Registry {
         return new Executed(proof(((AdminOperation.Proof) asked).number()));
     }
 
-    /** Whether the application executes this operation of an administrator, ordered at {@code seq}, and not the registry. */
+    /**
+     * Returns whether the application, rather than the registry, executes this administrative operation at {@code seq}.
+     */
     public boolean isForService(long seq, Bytes operation, long timeMillis) {
         if (!isInForce(seq)) {
             return false;
@@ -402,8 +415,9 @@ public final class Registry {
     }
 
     /**
-     * Whether these signatures have had their effect. A plan that waited, and that another one took the place of, is for the same
-     * era still: a single administrator could bring back whom all have removed.
+     * Returns whether this signed plan was already executed. A waiting plan that was replaced still names the next era.
+     * If it could be replayed, a single administrator could bring back a replica that the administrators jointly
+     * removed.
      */
     private boolean wasMade(Plan plan) {
         for (Bytes made : history.descendingMap().values()) {
@@ -438,10 +452,11 @@ public final class Registry {
             return AdminResult.Verdict.KEY_IN_USE;
         }
         if (before != null && !next.active() && !before.key().equals(next.key())) {
-            // Whose key is whose would depend on whether a replica has lived through this or loaded it.
+            // If a revocation changed the key, the key index would differ between a replica that executed it and a
+            // replica that loaded it from a checkpoint.
             return AdminResult.Verdict.NOT_POSSIBLE;
         }
-        // Numbers are given one after the other, so that whoever lists the clients leaves no gap.
+        // Client IDs are assigned consecutively, so that a listing of the clients has no gaps.
         int free = byId.headMap(Administrators.FIRST_ID).size();
         boolean possible = next.isAdministrator()
                 ? before != null && next.active()
@@ -449,7 +464,7 @@ public final class Registry {
         return possible ? AdminResult.Verdict.DONE : AdminResult.Verdict.NOT_POSSIBLE;
     }
 
-    /** Returns whose key is another one now, if anybody's. */
+    /** Applies a change and returns the ID of the node if its effective key changed. */
     private OptionalInt make(Change.Approved approved) {
         Registration next = approved.change().next();
         Registration founder = byId.get(next.id());
@@ -464,7 +479,7 @@ public final class Registry {
         return Objects.equals(before, key(next.id())) ? OptionalInt.empty() : OptionalInt.of(next.id());
     }
 
-    /** {@code operation} makes the configuration with the next number. */
+    /** Records {@code operation} in the history under the next configuration number. */
     private void remember(Bytes operation) {
         number++;
         history.put(number, operation);
@@ -484,7 +499,7 @@ public final class Registry {
         return new AdminResult.Page(at, founders.needed(), page, false);
     }
 
-    /** As many as fill a page, from {@code from} on, as they were when the configuration had this number. */
+    /** Returns enough registrations to fill a page, starting at ID {@code from}, as of configuration {@code then}. */
     private List<Registration> registeredAt(long then, int from) {
         List<Registration> found = new ArrayList<>();
         if (then < GenesisRegistry.FIRST_NUMBER || then > number) {
@@ -510,7 +525,7 @@ public final class Registry {
         return found;
     }
 
-    /** The change that made the configuration with this number; null: a plan did, or nothing yet. */
+    /** Returns the change that created a configuration, or null if a plan created it or it does not exist. */
     private @Nullable Change change(long of) {
         Bytes found = history.get(of);
         return found != null && AdminOperation.decode(found) instanceof AdminOperation.Make make
@@ -522,9 +537,11 @@ public final class Registry {
         return new Registration(next.id(), next.key(), next.name(), next.rights(), next.active(), number);
     }
 
-    // The state
+    // Checkpoints
 
-    /** A checkpoint is taken at {@code seq}: what changed since the last one. */
+    /**
+     * Adds the entries that changed since the last checkpoint to {@code changes}, for the checkpoint at {@code seq}.
+     */
     public void drain(long seq, Map<Bytes, Optional<Bytes>> changes) {
         if (begun) {
             changes.put(
@@ -571,7 +588,7 @@ public final class Registry {
         return Bytes.wrap((bytes == Integer.BYTES ? key.putInt((int) value) : key.putLong(value)).array());
     }
 
-    /** Replaces everything by what a checkpoint holds. Entries that are not the registry's are passed over. */
+    /** Replaces the registry with the contents of a checkpoint. Unrelated entries are skipped. */
     public void load(List<StateView.Entry> entries) {
         byId.clear();
         byKey.clear();

@@ -16,7 +16,11 @@ public final class StoredSuccessions {
 
     private StoredSuccessions() {}
 
-    /** @param systemEntry looks up a key in the system keyspace of the checkpoint */
+    /**
+     * Returns the key changes in order.
+     *
+     * @param systemEntry looks up a key in the system keyspace of the checkpoint
+     */
     public static List<Succession> read(Function<Bytes, Optional<Bytes>> systemEntry) {
         List<Succession> found = new ArrayList<>();
         for (long number = GenesisRegistry.FIRST_NUMBER + 1; ; number++) {

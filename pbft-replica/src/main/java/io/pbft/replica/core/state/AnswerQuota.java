@@ -9,7 +9,7 @@ import java.util.TreeMap;
  * up. NOT thread-safe.
  */
 public final class AnswerQuota {
-    /** At once. The last answer may exceed it by itself. */
+    /** The burst size. The last response of a burst may exceed it. */
     public static final long BYTES_MAX = 4L << 20;
 
     public static final long BYTES_PER_MILLI = 64L << 10;
@@ -17,7 +17,7 @@ public final class AnswerQuota {
     private final ReplicaState state;
     private final int scale;
 
-    /** Bytes that count against each asker. */
+    /** The bytes charged to each requester. */
     private final TreeMap<Integer, Drawn> drawn = new TreeMap<>();
 
     private record Drawn(long bytes, long tick) {}

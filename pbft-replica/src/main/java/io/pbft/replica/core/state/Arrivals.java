@@ -3,18 +3,18 @@ package io.pbft.replica.core.state;
 import io.pbft.protocol.Quorum;
 
 /**
- * Who has come since this replica started. The processes of a cluster do not start at the same moment, and do not all pass from
- * one era to the next at the same moment: a primary can lead nobody before it is there itself, and a quorum with it.
+ * Tracks which peers have arrived since this replica started. Replicas neither start nor change eras simultaneously,
+ * and a primary cannot lead until both it and a quorum have arrived.
  *
- * <p>One has come when its connection opens. Where an era follows another, connections are open from before; there it has come
- * when it says something in this era. NOT thread-safe.
+ * <p>In the first era, a peer arrives when its connection opens. In later eras the connections are already open, so a
+ * peer arrives with its first message of the new era. Not thread-safe.
  */
 public final class Arrivals {
     private final boolean[] awaited;
     private final long[] cameTick;
     private final Quorum quorum;
 
-    /** When a quorum was there; 0: from the start. */
+    /** When a quorum had arrived, or 0 if it was present from the start. */
     private long quorumTick;
 
     Arrivals(int end, Quorum quorum) {
@@ -23,7 +23,7 @@ public final class Arrivals {
         this.quorum = quorum;
     }
 
-    /** {@code replica} was not there when this one started. */
+    /** Records that {@code replica} was absent when this replica started. */
     public void awaits(int replica) {
         awaited[replica] = true;
     }
@@ -40,12 +40,15 @@ public final class Arrivals {
         }
     }
 
-    /** Whether {@code primary} is not there yet, or has no quorum to lead. */
+    /** Returns whether {@code primary} or a quorum has yet to arrive. */
     public boolean areAwaited(int primary) {
         return awaited[primary] || lacksQuorum();
     }
 
-    /** From when on {@code primary} could lead; 0: from the start. Coming again changes nothing. */
+    /**
+     * Returns the first tick at which {@code primary} could lead, or 0 if it always could. Reconnecting does not change
+     * it.
+     */
     public long sinceTick(int primary) {
         return Math.max(cameTick[primary], quorumTick);
     }

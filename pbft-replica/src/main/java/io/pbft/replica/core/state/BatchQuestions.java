@@ -12,8 +12,8 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 
 /**
- * Whom to ask for batches that are missing: f + 1 of the replicas that say that they hold one, so that a correct one is
- * among them. Each round begins with another replica. NOT thread-safe.
+ * Builds one round of requests for missing batches. Each batch is requested from up to f + 1 replicas that claim to
+ * have it, so that at least one of them is correct. Each round starts with a different replica. Not thread-safe.
  */
 public final class BatchQuestions {
     private final ReplicaState state;
@@ -25,7 +25,7 @@ public final class BatchQuestions {
         this.round = round;
     }
 
-    /** {@code holders} does not name this replica. */
+    /** Adds a missing batch. {@code holders} must not contain this replica. */
     public void ask(Digest digest, List<Integer> holders) {
         for (int i = 0; i < Math.min(state.quorum.weak(), holders.size()); i++) {
             int holder = holders.get((i + round) % holders.size());
@@ -34,8 +34,8 @@ public final class BatchQuestions {
     }
 
     /**
-     * Sends one question to each replica, for at most {@code batchesMax} batches: those from {@code first} on, counted in a
-     * circle. Returns what was asked for.
+     * Sends each chosen replica one request for at most {@code batchesMax} batches, starting at index {@code first} and
+     * wrapping around. Returns the requested digests.
      */
     public Set<Digest> send(int batchesMax, long first, Effects out) {
         Set<Digest> asked = new TreeSet<>();

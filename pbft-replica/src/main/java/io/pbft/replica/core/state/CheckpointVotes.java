@@ -14,25 +14,29 @@ import java.util.function.LongPredicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * CHECKPOINTs above the last stable one: the first of each sender for a sequence number, and of each sender only those
- * with the highest sequence numbers, so that nobody fills the memory. Those at multiples of K and those at other
- * numbers ({@link DivergenceRecovery}) do not push each other out: every replica has vouched for the former, and may have
- * missed all of the latter. NOT thread-safe.
+ * Stores the CHECKPOINTs above the last stable checkpoint. It keeps a sender's first vote for each sequence number, and
+ * only that sender's highest sequence numbers, so that no sender can exhaust memory. Regular checkpoints and extra
+ * checkpoints ({@link DivergenceRecovery}) have separate limits, because every replica signs the regular ones but may
+ * have missed all extra ones. Not thread-safe.
  */
 public final class CheckpointVotes {
-    /** Checkpoints of one sender that are kept, at multiples of K and at other numbers. */
+    /** The maximum number of votes per sender, applied separately to regular and extra checkpoints. */
     public static final int PER_SENDER_MAX = 8;
 
     private final LongPredicate isUsual;
 
     private final TreeMap<Integer, TreeMap<Long, Signed<Checkpoint>>> bySender = new TreeMap<>();
 
-    /** @param isUsual whether there is a checkpoint after a number in any case */
+    /**
+     * Creates an empty table.
+     *
+     * @param isUsual tests whether a sequence number has a regular checkpoint
+     */
     public CheckpointVotes(LongPredicate isUsual) {
         this.isUsual = isUsual;
     }
 
-    /** The earlier vote that {@code vote} contradicts, or null. */
+    /** Adds a vote. Returns the sender's earlier vote if the two conflict, and otherwise null. */
     public @Nullable Signed<Checkpoint> add(Signed<Checkpoint> vote) {
         Checkpoint checkpoint = vote.statement();
         TreeMap<Long, Signed<Checkpoint>> votes =
@@ -54,12 +58,15 @@ public final class CheckpointVotes {
         return isUsual.test(seq);
     }
 
-    /** A certificate for {@code seq} once {@code quorum} senders agree on a state there, or null. */
+    /** Returns a certificate for {@code seq} if {@code quorum} senders agree, and otherwise null. */
     public @Nullable CheckpointCertificate certificate(long seq, int quorum) {
         return vouchedFor(seq, quorum, -1).stream().findFirst().orElse(null);
     }
 
-    /** One for each thing that {@code votesMin} senders vouch for at {@code seq}; two quorums never disagree, fewer may. */
+    /**
+     * Returns one certificate for each group of at least {@code votesMin} matching votes at {@code seq}. There can be
+     * several only if {@code votesMin} is less than a quorum.
+     */
     private List<CheckpointCertificate> vouchedFor(long seq, int votesMin, int except) {
         List<CheckpointCertificate> found = new ArrayList<>();
         for (List<Signed<Checkpoint>> equal : groups(seq, except)) {
@@ -71,7 +78,7 @@ public final class CheckpointVotes {
         return found;
     }
 
-    /** Who says the same at {@code seq}. */
+    /** Groups the matching votes at {@code seq}, omitting the vote of replica {@code except}. */
     private List<List<Signed<Checkpoint>>> groups(long seq, int except) {
         List<List<Signed<Checkpoint>>> groups = new ArrayList<>();
         for (TreeMap<Long, Signed<Checkpoint>> votes : bySender.values()) {
@@ -83,7 +90,7 @@ public final class CheckpointVotes {
         return groups;
     }
 
-    /** Those who say the same as {@code checkpoint}; an empty group where nobody did before. */
+    /** Returns the group that matches {@code checkpoint}, adding an empty group if there is none. */
     private static List<Signed<Checkpoint>> group(List<List<Signed<Checkpoint>>> groups, Checkpoint checkpoint) {
         for (List<Signed<Checkpoint>> group : groups) {
             if (group.get(0).statement().agrees(checkpoint)) {
@@ -95,10 +102,13 @@ public final class CheckpointVotes {
         return begun;
     }
 
-    /** Who vouched for which state at a number. */
+    /** The signers of each state at a sequence number. */
     public record Split(long seq, Map<Digest, List<Integer>> states) {}
 
-    /** The highest number up to {@code end} at which a quorum has vouched, if it was not for one state; or null. */
+    /**
+     * Finds the highest sequence number up to {@code end} that a quorum has signed. Returns its votes if no single
+     * state has a quorum, and otherwise null.
+     */
     public @Nullable Split split(int quorum, long end) {
         TreeMap<Long, TreeMap<Digest, List<Integer>>> bySeq = new TreeMap<>(Comparator.reverseOrder());
         bySender.forEach((sender, votes) -> votes.headMap(end, true)
@@ -117,9 +127,9 @@ public final class CheckpointVotes {
     }
 
     /**
-     * The highest checkpoint above {@code above} and up to {@code end} that f + 1 others vouch for, and so a correct one. It
-     * proves nothing to anybody else, and must not be kept or shown as a certificate. Null where there is none, or where two
-     * states have so many at one number.
+     * Returns the highest checkpoint in ({@code above}, {@code end}] that f + 1 peers, and thus a correct one, have
+     * signed. Returns null if there is none, or if two states have f + 1 votes at that sequence number. The result does
+     * not prove stability and must not be stored or sent as a certificate.
      */
     public @Nullable CheckpointCertificate unproven(int self, int weak, long above, long end) {
         TreeSet<Long> numbers = new TreeSet<>(Comparator.reverseOrder());
@@ -135,7 +145,7 @@ public final class CheckpointVotes {
         return null;
     }
 
-    /** Whether another than {@code self} has vouched at a number above {@code above} and up to {@code end}. */
+    /** Returns whether a replica other than {@code self} has signed a checkpoint in ({@code above}, {@code end}]. */
     public boolean othersVouched(int self, long above, long end) {
         for (Map.Entry<Integer, TreeMap<Long, Signed<Checkpoint>>> sender : bySender.entrySet()) {
             Long next = sender.getValue().higherKey(above);
@@ -151,7 +161,7 @@ public final class CheckpointVotes {
         return votes == null ? null : votes.get(seq);
     }
 
-    /** All votes of {@code sender} that are kept. */
+    /** Returns all stored votes of {@code sender}. */
     public List<Signed<Checkpoint>> of(int sender) {
         TreeMap<Long, Signed<Checkpoint>> votes = bySender.get(sender);
         return votes == null ? List.of() : List.copyOf(votes.values());

@@ -9,50 +9,53 @@ import java.util.List;
 import java.util.TreeSet;
 
 /**
- * What time it is, where clocks may be wrong. Replicas tell each other in STATUS what their clocks say. Of a quorum of
- * clocks the f lowest and the f highest are left out. The rest is {@link #range}: it lies between clocks of correct
- * replicas, whatever f others claim. NOT thread-safe.
+ * Estimates the current time although some clocks may be faulty. Replicas report their clocks in STATUS messages. Once
+ * a quorum of clocks is known, the f lowest and f highest are discarded. The remaining {@link #range} lies between the
+ * clocks of correct replicas, regardless of what f Byzantine replicas report. Not thread-safe.
  *
- * <p>The agreed time never goes back. Where it is ahead of all clocks, since those were ahead and have been set right, it stands
- * still until they have caught up, and operations go on at that time.
+ * <p>The agreed time never decreases. If the clocks ran ahead and were then corrected, the agreed time stays constant
+ * until they catch up, and operations continue to execute with that time.
  */
 public final class Clocks {
     /**
-     * Marks a clock in the field {@code awaited} of a STATUS, of a replica that awaits nothing. Version 1 takes it for a
-     * checkpoint out of reach, and orders nothing for it.
+     * Marks the {@code awaited} field of a STATUS as a clock reading. Version 1 treats such a value as an unreachable
+     * checkpoint and orders no null requests for it.
      */
     private static final long CLOCK_MARK = 1L << 62;
 
-    /** Readings of each clock that are kept: the middle one counts, since a message may be late. */
+    /** The number of readings kept per clock. The median is used, because a message may be delayed. */
     private static final int READINGS_MAX = 5;
 
     private final ReplicaState state;
 
-    /** How far each replica's clock was ahead of this one's, in milliseconds, when it told of it: the last readings. */
+    /** The latest readings of how far each replica's clock was ahead of the local clock, in milliseconds. */
     private final List<List<Long>> aheadMillis = new ArrayList<>();
 
-    /** Intervals of STATUS for which it counts what a replica said to await, where it says what its clock says meanwhile. */
+    /**
+     * The number of status intervals for which a replica's awaited checkpoint stays valid while it reports its clock
+     * instead.
+     */
     private static final int AWAITED_INTERVALS = 3;
 
     private final int intervalTicks;
 
-    /** What each replica said last to await, and when. */
+    /** The checkpoint that each replica last reported as awaited, and when. */
     private final long[] awaited;
 
     private final long[] awaitedTick;
 
-    /** Whose clocks are known to be wrong. */
+    /** The replicas whose clocks are known to be incorrect. */
     private final TreeSet<Integer> wrong = new TreeSet<>();
 
-    /** From where to where right clocks may be, relative to this replica's. */
+    /** The range of plausible clock values, relative to the local clock. */
     private record Range(boolean known, long lowMillis, long highMillis) {
-        /** The nearest to {@code millis} in it. */
+        /** Clamps {@code millis} to this range. */
         long nearest(long millis) {
             return Math.max(lowMillis, Math.min(highMillis, millis));
         }
     }
 
-    /** While fewer than a quorum are known, one's own clock is all there is. */
+    /** The range to use until a quorum of clocks is known. It contains only the local clock. */
     private static final Range OWN_ALONE = new Range(false, 0, 0);
 
     public Clocks(ReplicaState state) {
@@ -66,15 +69,20 @@ public final class Clocks {
     }
 
     /**
-     * What a STATUS of this replica says in its last field, where {@code number} is what it awaits. The two take turns: without a
-     * quorum of clocks a replica whose own is wrong refuses all proposals, and what is awaited may need its vote.
+     * Returns the {@code awaited} field for this replica's next STATUS. If it is waiting for checkpoint {@code number},
+     * the field alternates between that number and the clock. Clock readings must keep flowing, because a replica with
+     * a faulty clock rejects all proposals until it knows a quorum of clocks, and the awaited checkpoint may need its
+     * vote.
      */
     public long toSay(long number) {
         boolean clocksTurn = (state.tick + state.self) / intervalTicks % 2 == 0;
         return state.wallMillis > 0 && (number == 0 || clocksTurn) ? CLOCK_MARK | state.wallMillis : number;
     }
 
-    /** The checkpoint that a replica awaits, by the last field of its STATUS; takes note of its clock. */
+    /**
+     * Decodes the {@code awaited} field of a peer's STATUS. Records any clock reading and returns the checkpoint that
+     * the peer is waiting for.
+     */
     public long awaited(int replica, long said, Effects out) {
         if ((said & CLOCK_MARK) == 0) {
             awaited[replica] = said;
@@ -123,14 +131,15 @@ public final class Clocks {
         return new Range(true, known[faulty], known[count - 1 - faulty]);
     }
 
-    /** The time to propose: one's own, or the nearest to it in the range of the others' clocks. */
+    /** Returns the timestamp to propose, which is the local time clamped to the plausible range. */
     public long proposalMillis() {
         return Math.max(1, state.wallMillis + range().nearest(0));
     }
 
     /**
-     * Whether this replica vouches for a time that the primary proposes: it may be ahead of right clocks by the skew that the
-     * operator allows, unless the agreed time stands still all the same; nor may it hold the agreed time back by more.
+     * Returns whether a proposed timestamp is acceptable. It may be ahead of the plausible clocks by at most the
+     * configured skew, unless it does not advance the agreed time. It must also not leave the agreed time behind them
+     * by more than the skew.
      */
     public boolean vouchFor(long timeMillis) {
         if (state.wallMillis == 0) {
@@ -144,7 +153,7 @@ public final class Clocks {
         return (timeMillis <= highest || standsStill) && Math.max(timeMillis, state.agreedTimeMillis) >= lowest;
     }
 
-    /** Whose clocks are wrong, and by how much; nobody's while too few are known to tell. */
+    /** Returns the incorrect clocks with their offsets, or an empty list until a quorum of clocks is known. */
     public List<Concern> concerns() {
         List<Concern> concerns = new ArrayList<>();
         Range range = range();

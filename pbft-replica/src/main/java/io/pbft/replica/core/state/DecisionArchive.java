@@ -13,12 +13,12 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What was executed: all above the stable checkpoint, for the next view, and some below it, for replicas that are a little
- * behind. Decisions are kept as they are encoded: hardly any is ever asked for, and all come and go at the rate at which
- * operations do, which is what a {@link ByteQueue} is for. NOT thread-safe.
+ * Stores executed decisions. It retains all decisions above the stable checkpoint for the next view change, and some
+ * below it for slightly lagging replicas. Decisions are rarely read and turn over at the rate of operations, so they
+ * are stored in encoded form in a {@link ByteQueue}. Not thread-safe.
  */
 public final class DecisionArchive {
-    /** What it may hold up to the stable checkpoint. */
+    /** The size limit for decisions at or below the stable checkpoint. */
     static final long BYTES_MAX = 16L << 20;
 
     private record Entry(Digest batch, long from, int bytes) {}
@@ -26,7 +26,7 @@ public final class DecisionArchive {
     private final TreeMap<Long, Entry> entries = new TreeMap<>();
     private final ByteQueue encodings = new ByteQueue();
 
-    /** Takes one for a number that it has none for. Mostly they come in order, but not where a state from elsewhere was ahead. */
+    /** Adds the decision for a new sequence number. Decisions arrive in order, except around a state transfer. */
     void add(Decision decision) {
         long from = encodings.end();
         Codec.encode(decision, encodings::add);
@@ -35,7 +35,10 @@ public final class DecisionArchive {
                 entries.putIfAbsent(decision.certificate().seq(), entry) == null, "a number is decided once");
     }
 
-    /** Lets those up to {@code floor} go, and the oldest while those up to {@code stable} have more than {@link #BYTES_MAX}. */
+    /**
+     * Drops the decisions up to {@code floor}, and then the oldest ones until those up to {@code stable} fit into
+     * {@link #BYTES_MAX}.
+     */
     public void dropUpTo(long floor, long stable) {
         long bytes = 0;
         for (Entry entry : entries.headMap(stable, true).values()) {
@@ -66,7 +69,7 @@ public final class DecisionArchive {
         return null;
     }
 
-    /** Takes away the digests of the batches that it has. */
+    /** Removes the digests of all archived batches from {@code digests}. */
     void forgetHeld(Set<Digest> digests) {
         entries.values().forEach(entry -> digests.remove(entry.batch()));
     }

@@ -10,29 +10,30 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The way out where more than f replicas have another state than the others: they ran another version of the
- * application, or a disk and a program failed together. Then no quorum vouches for one state, no checkpoint becomes
- * stable, and the window fills up. docs/explanation/differences.md has the argument. NOT thread-safe.
+ * Recovers from a divergence in which more than f replicas have a different state than the rest, for example because
+ * they ran a different version of the application. No state then has a quorum, so no checkpoint becomes stable and the
+ * window fills up. See {@code docs/explanation/differences.md} for the correctness argument. Not thread-safe.
  *
  * <pre>
- *   h                                  h + L - K       h + L
- *   |--- K --- K --- K: vouched for, ----|--------------|
- *   |    each for two states             |  nobody has vouched for these: a null request at one asks for a checkpoint
- *   there ^ a replica that started again since goes back to here, and executes all of it anew
+ * h                               h + L - K                      h + L
+ * |------- K ------- K ------- K -----|----------------------------|
+ * |  regular checkpoints, each signed |  not signed yet: a null request here
+ * |  with conflicting states          |  triggers an extra checkpoint
+ * ^ a restarted replica rolls back to here and re-executes the log
  * </pre>
  *
- * <p>No replica vouches for two states at one number, so they agree again at a new one.
+ * <p>A replica never signs two states for one sequence number, so the replicas can agree again only at a new one.
  */
 public final class DivergenceRecovery {
-    /** Status intervals without execution after which something is done about it. */
+    /** The number of status intervals without execution after which recovery starts. */
     static final int PATIENCE_INTERVALS = 3;
 
     private final ReplicaState state;
     private final CheckpointVotes votes;
 
     /**
-     * Whether the state was made, at least in part, by an earlier process, or by others and is not certified: perhaps
-     * by another version of the application.
+     * Whether part of the state was produced by an earlier process or copied without a certificate. Such a state may
+     * come from a different version of the application.
      */
     private boolean mayGoBack;
 
@@ -45,31 +46,43 @@ public final class DivergenceRecovery {
         this.votes = votes;
     }
 
-    /** Up to where a primary proposes: the last checkpoint interval of the window stays free. */
+    /**
+     * Returns the last sequence number for ordinary proposals. The last checkpoint interval of the window stays free.
+     */
     public static long usualEnd(ReplicaState state) {
         return usualEnd(state, state.stable.seq());
     }
 
-    /** The same for one whose window begins at {@code stable}. In front of a border a whole interval stays free as well. */
+    /**
+     * Returns that limit for a window that starts at {@code stable}. A full interval also stays free before an era
+     * boundary.
+     */
     public static long usualEnd(ReplicaState state, long stable) {
         return Math.min(stable + state.parameters.window(), state.border()) - state.parameters.checkpointInterval();
     }
 
     /**
-     * Whether {@code stable} is so near to the border that nothing but null requests lies between. They change no
-     * state: whoever has the one that was proven at {@code stable} has the right one at the border. Nobody may vouch
-     * twice there, and there is no number behind it to agree at, so all have to be of one mind before.
+     * Returns whether only null requests lie between {@code stable} and the era boundary. Null requests do not change
+     * the application state, so a replica that has the certified state at {@code stable} also has the correct state at
+     * the boundary. The replicas must agree before the boundary, because none may sign it twice and no later sequence
+     * number is available.
      */
     public static boolean leadsToBorder(ReplicaState state, long stable) {
         return state.isEnding() && stable >= state.border() - state.parameters.checkpointInterval();
     }
 
-    /** Whether there may be a checkpoint at {@code seq}: at each multiple of K, and behind the usual end of the window. */
+    /**
+     * Returns whether {@code seq} can have a checkpoint, either a regular one or an extra one in the last interval of
+     * the window.
+     */
     public static boolean mayHaveCheckpoint(ReplicaState state, long seq) {
         return state.config.isCheckpoint(seq) || seq > usualEnd(state);
     }
 
-    /** Whether {@code batch} asks for a checkpoint: one behind the usual end of the window is there for nothing else. */
+    /**
+     * Returns whether {@code batch} triggers an extra checkpoint, as every null request in the last interval of the
+     * window does.
+     */
     public static boolean isTry(ReplicaState state, long seq, Batch batch) {
         return seq > usualEnd(state) && batch.requests().isEmpty();
     }
@@ -80,18 +93,20 @@ public final class DivergenceRecovery {
         return usual <= usualEnd(state) ? usual : next;
     }
 
-    /** The state was made by an earlier process or by others, and there is a stable checkpoint to go back to. */
+    /**
+     * Records that this process did not produce the current state, and that it can roll back to a stable checkpoint.
+     */
     public void begunByAnother() {
         mayGoBack = true;
     }
 
     /**
-     * After each status interval.
+     * Runs after each status interval.
      *
-     * @param idle whether nothing was executed in it
-     * @param owesWord whether the others do not know which state this replica has: then it needs a number to tell them. One
-     *     that has told them needs none, however long the split lasts, so that the free numbers are there once all agree
-     * @return whether to go back to the last stable checkpoint now
+     * @param idle whether nothing was executed in the interval
+     * @param owesWord whether the peers lack a CHECKPOINT for this replica's current state. Only then does it request a
+     *     new checkpoint, so that a long divergence does not use up the free sequence numbers
+     * @return whether to roll back to the last stable checkpoint now
      */
     public boolean goesBack(boolean idle, boolean owesWord, Effects out) {
         CheckpointVotes.@Nullable Split split = votes.split(state.quorum.quorum(), state.lastExecuted);
@@ -129,7 +144,7 @@ public final class DivergenceRecovery {
                 .collect(Collectors.joining("; "));
     }
 
-    /** The checkpoint at which this replica wants to find out whether all agree again; 0: none. */
+    /** Returns the checkpoint at which this replica wants to test whether the states agree again, or 0 for none. */
     public long awaited() {
         return awaited > state.lastExecuted ? awaited : 0;
     }

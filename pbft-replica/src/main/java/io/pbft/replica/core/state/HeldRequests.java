@@ -13,20 +13,21 @@ import java.util.Optional;
 import java.util.TreeMap;
 
 /**
- * Requests that clients have {@link Spread}, until they are proposed. No timer knows of them: their clients may not have told the
- * primary. They have the room that the {@link RequestQueue} leaves; where it is short, the client that has most gives way.
- * Whatever is forgotten here, the primary sends. NOT thread-safe.
+ * Stores the requests that clients broadcast with {@link Spread} until they are proposed. They start no timer, because
+ * the client may not have sent them to the primary. They use the capacity that the {@link RequestQueue} leaves free,
+ * and the client with the most bytes is evicted first. Eviction is harmless, because the primary sends any request that
+ * a backup lacks. Not thread-safe.
  */
 public final class HeldRequests {
-    /** Four for each session that a client has by default. */
+    /** The limit per client, which allows four requests for each of its sessions with the default parameters. */
     public static final int CLIENT_REQUESTS_MAX = 64;
 
-    /** What a request counts as at least: that bounds their number. */
+    /** The minimum charge per request, which bounds the total number of requests. */
     static final int BYTES_MIN = 16 << 10;
 
     private record Kept(Verified<?> spread, Request request, long bytes, long tick) {}
 
-    /** What one client has here, the oldest first. */
+    /** The stored requests of one client, oldest first. */
     private static final class Share {
         final List<Kept> kept = new ArrayList<>();
         long bytes;
@@ -41,12 +42,12 @@ public final class HeldRequests {
         this.state = state;
     }
 
-    /** Returns whether it is held from now on, and was not before. */
+    /** Stores a request. Returns false if it is already stored or does not fit. */
     public boolean add(Verified<?> spread) {
         Request request = spread.message(Spread.class).request().statement();
         long size = Math.max(BYTES_MIN, Codec.size(spread.message(Spread.class).request()));
         Share share = byClient.getOrDefault(request.client(), new Share());
-        // They came after their proposals, or were executed by a decision.
+        // Drop settled requests, which arrived after their proposals or were executed through catch-up.
         List.copyOf(share.kept).stream()
                 .filter(kept -> state.clients.settled(kept.request()))
                 .forEach(this::remove);
@@ -65,7 +66,10 @@ public final class HeldRequests {
         return true;
     }
 
-    /** Forgets the newest of those who have most, as long as that is more than {@code own}. */
+    /**
+     * Evicts the newest requests of the largest clients until {@code size} more bytes fit. Only clients with more than
+     * {@code own} bytes are considered.
+     */
     private boolean makeRoom(long size, long own) {
         while (state.queue.bytes() + bytes + size > RequestQueue.BYTES_MAX) {
             Share most = null;
@@ -86,7 +90,7 @@ public final class HeldRequests {
         return Optional.ofNullable(byDigest.get(digest)).map(Kept::request);
     }
 
-    /** The message that it came in; it is not held any more. */
+    /** Removes a request and returns the message in which it arrived. */
     public Optional<Verified<?>> take(Digest digest) {
         Kept kept = byDigest.get(digest);
         if (kept == null) {
@@ -96,7 +100,7 @@ public final class HeldRequests {
         return Optional.of(kept.spread());
     }
 
-    /** The log has them now. */
+    /** Removes the requests of {@code batch}, which the log now contains. */
     public void proposed(Batch batch) {
         if (!byDigest.isEmpty()) {
             batch.requests().forEach(request -> take(request.statement().digest()));

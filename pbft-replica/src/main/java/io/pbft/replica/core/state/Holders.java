@@ -12,8 +12,9 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 
 /**
- * Which requests each backup has said that it holds: the last {@link #REMEMBERED_MAX}. Its word may come before the request. One
- * that lies gets less than it needs, and nobody else does. NOT thread-safe.
+ * Tracks the last {@link #REMEMBERED_MAX} requests that each backup reported having. A report may arrive before the
+ * request itself. A false report harms only its sender, which then receives an outline that it cannot complete. Not
+ * thread-safe.
  */
 public final class Holders {
     public static final int REMEMBERED_MAX = 1_024;
@@ -35,7 +36,7 @@ public final class Holders {
         }
     }
 
-    /** Its connection has closed: it may come back without its memory. */
+    /** Discards the reports of a disconnected backup, because it may have restarted and lost the requests. */
     public void forget(int backup) {
         byBackup.remove(backup);
     }
@@ -45,7 +46,7 @@ public final class Holders {
         return said != null && said.all.contains(request);
     }
 
-    /** For each backup that holds requests of {@code batch}, their digests. */
+    /** Returns, for each backup, the digests of the requests in {@code batch} that it already has. */
     public Map<Integer, Set<Digest>> of(Batch batch) {
         Map<Integer, Set<Digest>> held = new TreeMap<>();
         for (int backup : byBackup.keySet()) {

@@ -6,12 +6,12 @@ import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.client.Request;
 
 /**
- * How many bytes of operations the log above the stable checkpoint holds. NOT thread-safe.
+ * Tracks the size of the batches in the log above the stable checkpoint. Not thread-safe.
  *
- * <p>The window bounds the log in sequence numbers, and a batch may be large. A primary whose log holds
- * {@link Limits#LOG_BYTES_MAX} proposes null requests up to the next checkpoint, which lets go of it all: to move
- * checkpoints to other numbers would need an agreement of its own. A backup accepts twice as much, because a checkpoint
- * may become stable here a little later than at the primary. Only a lying primary sends more, and that is not accepted.
+ * <p>The window limits only the number of batches, and a batch can be large. Once the primary's log reaches {@link
+ * Limits#LOG_BYTES_MAX}, it proposes null requests up to the next checkpoint, which frees the log. Taking the
+ * checkpoint early instead would require a separate agreement. A backup accepts twice the limit, because a checkpoint
+ * may become stable there slightly later than on the primary. Only a Byzantine primary exceeds that.
  */
 public final class LogSize {
     /** Estimated bytes of a request besides its operations: digest, signature and objects. */
@@ -20,12 +20,12 @@ public final class LogSize {
     private long bytes;
 
     /**
-     * What views before this one, or the life before, left and is not known to be gone. It counts against no backup's
-     * primary: its numbers are proposed anew, and then it goes.
+     * An upper bound on the bytes left over from earlier views or from before a restart. They do not count against the
+     * current primary, and are released when their sequence numbers are proposed again.
      */
     private long inherited;
 
-    /** What a batch takes in the log, about; 0 for the null request. */
+    /** Estimates the size of a batch in the log. The null request has size 0. */
     public static long bytes(Batch batch) {
         long bytes = 0;
         for (Signed<Request> request : batch.requests()) {
@@ -47,22 +47,30 @@ public final class LogSize {
         inherited = bytes;
     }
 
-    /** The journal has been read: what it holds had its room when it was accepted. */
+    /**
+     * Marks the batches recovered from the journal as inherited. They were within the limit when they were accepted.
+     */
     public void recovered() {
         inherited = bytes;
     }
 
-    /** Whether the primary, with {@code onTheWay} bytes proposed that are not here yet, lets a checkpoint come first. */
+    /**
+     * Returns whether the primary must wait for a checkpoint, counting {@code onTheWay} proposed bytes not yet in the
+     * log.
+     */
     public boolean isFull(long onTheWay) {
         return bytes + onTheWay >= Limits.LOG_BYTES_MAX;
     }
 
-    /** Whether a primary, whose log need not be quite like this one, may find its own full. */
+    /** Returns whether the primary's log may be full. Its size can differ from that of the local log. */
     public boolean fillsUp() {
         return 2 * bytes >= Limits.LOG_BYTES_MAX;
     }
 
-    /** Whether a backup may accept {@code batch}. A null request always has room: it is what makes some. */
+    /**
+     * Returns whether a backup may accept {@code batch}. A null request always fits, because it is needed to free the
+     * log.
+     */
     public boolean hasRoom(Batch batch) {
         long more = bytes(batch);
         return more == 0 || bytes - inherited + more <= 2 * Limits.LOG_BYTES_MAX;

@@ -5,19 +5,19 @@ import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What the other replicas say about their progress. Each may lie, but of f + 1 one is correct: {@link #executed} is
- * what at least one correct replica has executed. NOT thread-safe.
+ * Tracks the progress that peers report in their STATUS messages. Any single report may be false, but f + 1 reports
+ * include a correct one, so at least one correct replica has reached {@link #executed}. Not thread-safe.
  */
 public final class Peers {
     private final ReplicaState state;
     private final @Nullable Status[] said;
 
-    /** The highest number that f + 1 others say to have executed. */
+    /** The highest sequence number that f + 1 peers report having executed. */
     private long executed;
 
     private long executedMax;
 
-    /** When {@link #executedMax} rose last: the others go on. */
+    /** When {@link #executedMax} last increased. */
     private long progressTick;
 
     public Peers(ReplicaState state) {
@@ -44,17 +44,17 @@ public final class Peers {
         return claims[claims.length - Math.min(state.quorum.weak(), claims.length)];
     }
 
-    /** What {@code replica} said last, or null. */
+    /** Returns the last STATUS of {@code replica}, or null. */
     public @Nullable Status said(int replica) {
         return said[replica];
     }
 
-    /** Whether a correct replica has executed more than this one. */
+    /** Returns whether a correct peer has executed further than this replica. */
     public boolean areAhead() {
         return executed > state.lastExecuted;
     }
 
-    /** Whether f + 1 others, and so a correct one, are in a view below {@code view}, and not leaving it. */
+    /** Returns whether f + 1 peers, and thus a correct one, are in a view below {@code view} and are not leaving it. */
     public boolean stayBelow(long view) {
         int count = 0;
         for (int replica = 0; replica < said.length; replica++) {
@@ -66,7 +66,7 @@ public final class Peers {
         return count >= state.quorum.weak();
     }
 
-    /** When a correct replica was last seen to have executed something new. */
+    /** Returns the tick at which a correct peer was last seen to make progress. */
     public long progressTick() {
         return progressTick;
     }

@@ -34,15 +34,15 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What the parts of the core share: where the replica stands, and its log.
+ * The state that the components of the core share: the replica's view, progress and log.
  *
  * <pre>
- *   stable.seq (h)      lastExecuted           h + L
- *       |--- executed ---|--- ordered, open ---|
- *       ^ slots begin above h                  ^ nothing is accepted beyond
+ * stable.seq (h)   lastExecuted           h + L
+ * |--- executed ---|--- being ordered ----|
+ * ^ slots start above h                   ^ nothing is accepted above this
  * </pre>
  *
- * NOT thread-safe.
+ * <p>Not thread-safe.
  */
 public final class ReplicaState {
     public final Config config;
@@ -65,63 +65,62 @@ public final class ReplicaState {
     private ReplicaReport.Status status;
     private long view;
 
-    /** Whether it began without all that it had promised. */
+    /** Whether the replica started without a complete record of its promises. */
     public final boolean lostDisk;
 
-    /** The NEW-VIEW that this view began with; none in the first one of an era. */
+    /** The NEW-VIEW of the last view that the replica entered, or null in the first view of an era. */
     public @Nullable Signed<NewView> newView;
 
-    /** Ticks since the start: the only clock that timers know. */
+    /** The ticks since startup. All timers use this clock. */
     public long tick;
 
-    /** The wall clock at the last tick; 0 before the first. */
+    /** The wall clock at the last tick, or 0 before the first tick. */
     public long wallMillis;
 
-    /** Where an earlier process may have sent votes that this one does not know. */
+    /** The range in which an earlier process may have sent votes that are not in the journal. */
     private final Reservation reserved;
 
     public CheckpointCertificate stable;
 
-    /** The highest checkpoint known to be stable, whether or not its state is here. */
+    /** The highest checkpoint known to be stable, whether or not its state is available locally. */
     public long provenSeq;
 
     public long lastExecuted;
     public long agreedTimeMillis;
 
-    /** Whether no checkpoint becomes stable since replicas have different states: see {@link DivergenceRecovery}. */
+    /** Whether diverged states are preventing checkpoints from becoming stable. See {@link DivergenceRecovery}. */
     public boolean statesDiffer;
 
-    /** The checkpoint whose state is being fetched, or null: nothing is executed meanwhile. */
+    /** The target of the running state transfer, or null. Execution is paused during a transfer. */
     public @Nullable CheckpointCertificate installing;
 
-    /** The highest sequence number for which a COMMIT was ever promised. */
+    /** The highest sequence number for which this replica has ever promised a COMMIT. */
     public long commitPromised;
 
-    /** The tick of the last execution, or of the last view change: the request timer counts from it. */
+    /** The tick of the last progress in execution or the last view change. The request timer starts there. */
     public long progressTick;
 
-    /** Whether something was executed in this view: a view that ends without has failed. */
+    /** Whether execution made progress in this view. A view that ends without progress has failed. */
     public boolean progressed = true;
 
-    /** Views that failed in a row: each doubles the timeouts. */
+    /** The number of consecutive failed views. Each one doubles the timeouts. */
     public int failedViews;
 
     public long viewChanges;
 
-    /** How far a stable checkpoint must lie for this replica to vote again after it lost its disk; -1 while unknown. */
+    /** The stable checkpoint that a rejoining replica must reach before it votes again, or -1 while it is unknown. */
     public long rejoinBound = -1;
 
-    /** Whose connection has not been open yet since this replica started. */
+    /** For each peer, whether its connection has never opened since this replica started. */
     public final boolean[] absent;
 
-    /** Who has not come yet since this replica started, and when a quorum had, and each: see {@link Arrivals}. */
     public final Arrivals arrivals;
 
     public final boolean[] disconnected;
     public final long[] disconnectedTick;
     private final TreeMap<String, Long> ignored = new TreeMap<>();
 
-    /** For each replica and type of statement, the view in which it was accused last. */
+    /** The view in which evidence was last recorded, for each replica and type of statement. */
     private final TreeMap<NodeId, EnumMap<MessageType, Long>> accused = new TreeMap<>();
 
     public ReplicaState(Config config, Recovered recovered) {
@@ -138,7 +137,7 @@ public final class ReplicaState {
         this.status =
                 lostDisk || lacksBase(config, recovered) ? ReplicaReport.Status.REJOINING : ReplicaReport.Status.NORMAL;
         if (!lostDisk && status == ReplicaReport.Status.REJOINING) {
-            // It has promised nothing that it does not know, and votes as soon as it has the state.
+            // The journal is complete, so the replica can vote as soon as it has the state.
             this.rejoinBound = config.era().base().seq();
         }
         this.view = config.era().firstView();
@@ -153,8 +152,8 @@ public final class ReplicaState {
     }
 
     /**
-     * Whether the state is not that with which the era begins, nor a later one. Then it gives no vote: whoever decides
-     * something in an era shall have all that the one before decided.
+     * Returns whether the replica lacks the era's initial state and any later state. It must not vote in that case,
+     * because every voter in an era must have all decisions of the previous era.
      */
     private static boolean lacksBase(Config config, Recovered recovered) {
         CheckpointCertificate base = config.era().base();
@@ -185,9 +184,8 @@ public final class ReplicaState {
     }
 
     /**
-     * What the NEW-VIEW of this view proposes for {@code seq}, or null where it says nothing. It binds the view's
-     * primary, also towards a replica that entered the view, died before it had voted, and knows O from its journal
-     * alone.
+     * Returns the PRE-PREPARE for {@code seq} in the current view's NEW-VIEW, or null. It binds the primary even if
+     * this replica entered the view, crashed before voting, and knows the set O only from its journal.
      */
     public @Nullable Signed<PrePrepare> carriedOver(long seq) {
         Signed<NewView> begun = newView;
@@ -202,7 +200,7 @@ public final class ReplicaState {
         return null;
     }
 
-    /** The one place where view and status change: {@link ReplicaReport.Status} has the transitions. */
+    /** Changes the view and status. All transitions go through this method; {@link ReplicaReport.Status} lists them. */
     public void enter(ReplicaReport.Status next, long nextView, String reason, Effects out) {
         InvariantViolation.check(nextView >= view, "views only grow");
         InvariantViolation.check(
@@ -223,33 +221,34 @@ public final class ReplicaState {
     }
 
     /**
-     * The last number of this era; {@link Long#MAX_VALUE} while nothing is to follow. A stable checkpoint names it
-     * where the state is not here yet: see {@link io.pbft.replica.core.replicated.ReconfigurationState}.
+     * Returns the last sequence number of this era, or {@link Long#MAX_VALUE} if no reconfiguration is adopted. A
+     * stable checkpoint supplies the boundary even before its state is installed. See {@link
+     * io.pbft.replica.core.replicated.ReconfigurationState}.
      */
     public long border() {
         Optional<Border> named = stable.border();
         return named.isPresent() ? named.get().seq() : registry.plans().border();
     }
 
-    /** Whether this era is to end. */
+    /** Returns whether the era boundary is fixed. */
     boolean isEnding() {
         return border() != Long.MAX_VALUE;
     }
 
     /**
-     * Whether all wait for a number that null requests may lead to: where this era ends, or where administrators begin, who are
-     * not heard before it.
+     * Returns whether all replicas are waiting for a sequence number that null requests can reach. This is either the
+     * era boundary or the activation of the registry, before which administrators' requests are ignored.
      */
     public boolean awaitsNumber() {
         return isEnding() || registry.awaited(lastExecuted) > 0;
     }
 
-    /** Whether all of this era is executed: what is left is to go on to the next. */
+    /** Returns whether every sequence number of this era is executed. */
     public boolean isAtBorder() {
         return lastExecuted >= border();
     }
 
-    /** The slot of a sequence number in the window. */
+    /** Returns the slot for a sequence number in the window, creating it if necessary. */
     public Slot slot(long seq) {
         InvariantViolation.check(inWindow(seq), "a slot lies in the window");
         return slots.computeIfAbsent(seq, number -> {
@@ -261,17 +260,23 @@ public final class ReplicaState {
         });
     }
 
-    /** Up to which number this replica has no vote in this view, as far as that lies ahead; 0: it has one. */
+    /**
+     * Returns the end of the reserved range in which this replica cannot vote in this view, or 0 if it is past that
+     * range.
+     */
     public long abstainsUpTo() {
         return reserved.covers(view, lastExecuted + 1) ? reserved.upTo() : 0;
     }
 
-    /** Whether it may have proposed batches in this view that it does not know of, beyond {@code last}. */
+    /** Returns whether this primary may have proposed batches above {@code last} in this view that a crash erased. */
     public boolean mayHaveProposedBeyond(long last) {
         return isPrimary() && reserved.covers(view, last + 1);
     }
 
-    /** A batch by its digest, wherever it lies: a faulty primary may have proposed the same at several numbers. */
+    /**
+     * Finds a batch by its digest in any slot or in the archive. A Byzantine primary may propose one batch at several
+     * sequence numbers.
+     */
     public @Nullable Batch batch(Digest digest) {
         for (Slot slot : slots.values()) {
             if (slot.has(digest)) {
@@ -281,7 +286,7 @@ public final class ReplicaState {
         return archive.batch(digest);
     }
 
-    /** Takes away the digests of batches that lie somewhere in the log; goes through it once. */
+    /** Removes the digests of all locally available batches from {@code digests}, in one pass over the log. */
     public void forgetHeld(Set<Digest> digests) {
         slots.values().forEach(slot -> slot.forgetHeld(digests));
         archive.forgetHeld(digests);
@@ -300,8 +305,8 @@ public final class ReplicaState {
     }
 
     /**
-     * Keeps the proof that a replica signed two statements that no correct one signs both: one proof for each type of
-     * statement in a view, so that a replica that lies without end keeps nobody busy.
+     * Records evidence that a replica signed two conflicting statements. At most one proof is recorded per replica,
+     * statement type and view, so that continuous equivocation cannot overload this replica.
      */
     public void accuse(Signed<? extends Statement> first, Signed<? extends Statement> second, Effects out) {
         ignore("contradicts an earlier statement of its sender");
@@ -315,20 +320,21 @@ public final class ReplicaState {
     }
 
     /**
-     * The client of {@code request} signed another one for the same number, which no correct client does. Both were verified with
-     * its key, so neither a replica nor another client can bring this about (rule: one request for a number).
+     * Reports that the client of {@code request} signed a different request with the same number, which a correct
+     * client never does. Both requests were verified with the client's key, so no replica or other client can frame it
+     * (rule: one request for a number).
      */
     public void contradicts(Request request, Effects out) {
         ignore("REQUEST that contradicts another one of its client");
         out.add(new Effect.Contradicts(request.client()));
     }
 
-    /** Whether so many bytes take long enough on their way to be sent again only where that is known to be needed. */
+    /** Returns whether a message of this size is so slow to transmit that it should be resent only on demand. */
     public boolean isLarge(long bytes) {
         return bytes > parameters.batchBytesMax() / 16;
     }
 
-    /** Whether all correct replicas know the messages that version 1 has not. */
+    /** Returns whether all correct replicas understand the messages that were added after version 1. */
     public boolean isPastVersion1() {
         return registry.isInForce(lastExecuted + 1);
     }
@@ -337,19 +343,19 @@ public final class ReplicaState {
         return Math.max(1, (millis + parameters.tickMillis() - 1) / parameters.tickMillis());
     }
 
-    /** {@code millis} in ticks, doubled for each view that failed in a row, up to the configured end of doubling. */
+    /** Converts {@code millis} to ticks and doubles it for each consecutive failed view, up to the configured limit. */
     public long patienceTicks(int millis) {
         long doubled = (long) ticks(millis) << Math.min(failedViews, 20);
         return Math.min(doubled, Math.max(ticks(millis), ticks(parameters.viewChangeTimeoutMaxMillis())));
     }
 
-    /** Whether the connection to {@code replica} has been down for as long as it takes to start a timer early. */
+    /** Returns whether the connection to {@code replica} has been down long enough to shorten a timeout. */
     public boolean longDisconnected(int replica) {
         return disconnected[replica]
                 && tick - disconnectedTick[replica] >= ticks(parameters.disconnectedTimeoutMillis());
     }
 
-    /** Whether what is sent to {@code replica} now has a connection to go by. */
+    /** Returns whether the connection to {@code replica} is open. */
     public boolean isConnected(int replica) {
         return !absent[replica] && !disconnected[replica];
     }

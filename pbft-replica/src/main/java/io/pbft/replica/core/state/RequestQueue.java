@@ -16,46 +16,52 @@ import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Requests that this replica knows of and that have not been executed. A client's requests wait in the order in which they
- * arrived, and clients take turns, so that a greedy one delays the others by no more than one request of its own a turn. While
- * there are others, a client has {@link #UNDER_WAY_MAX} requests under way at most (rule: equal turns): what it has beyond them
- * waits, and neither fills a batch nor brings one about.
- * Each client has a quota: what lies beyond is refused. Where many fill theirs at the same time, whoever has most waiting gives
- * way to those who have less: its newest request is forgotten, and told again by a client that still waits for it.
- * NOT thread-safe.
+ * Queues the requests that this replica has received but not executed. Not thread-safe.
+ *
+ * <p>Each client's requests are kept in arrival order, and clients are served round-robin, so a greedy client delays
+ * the rest by at most one request per round. While other clients are active, a client has at most {@link
+ * #UNDER_WAY_MAX} requests in flight (rule: equal turns). Its remaining requests wait, and neither fill nor trigger a
+ * batch.
+ *
+ * <p>Each client has a quota, and requests beyond it are rejected. If the queue as a whole is full, the newest request
+ * of the client with the most bytes is evicted in favor of smaller clients. A client resends an evicted request if it
+ * still needs it.
  */
 public final class RequestQueue {
     /**
-     * Requests of one client that are proposed and not executed, while others want to be served. Each costs the same signatures
-     * whatever is in it, so a correct client has half as many, and gathers its operations meanwhile.
+     * The maximum number of proposed but unexecuted requests per client while other clients are active. Every request
+     * costs the same signatures regardless of its size, so a correct client keeps half as many in flight and batches
+     * its operations.
      */
     static final int UNDER_WAY_MAX = 8;
 
-    /** One that asked for something so long ago asks again soon: until then it is one of the others still. */
+    /**
+     * A client counts as active for this many ticks after its last request, because it is likely to send another soon.
+     */
     static final int ACTIVE_TICKS = 10;
 
-    /** Requests of one client that wait here; their bytes. */
+    /** The quota per client, in requests and in bytes. */
     public static final int CLIENT_REQUESTS_MAX = 4_096;
 
     static final long CLIENT_BYTES_MAX = 16L << 20;
 
-    /** All that waits here, in bytes. */
+    /** The size limit of the whole queue. */
     static final long BYTES_MAX = 96L << 20;
 
-    /** What became of a request that was offered. */
+    /** The result of offering a request. */
     public enum Offer {
         TAKEN,
         KNOWN,
-        /** Its client signed another one for the same number, which waits here. */
+        /** A different request from the same client with the same number is already queued. */
         CONTRADICTS,
         REFUSED
     }
 
-    /** How far a request that was taken has come. */
+    /** The progress of a queued request. */
     public enum Stage {
         UNPROPOSED,
         PROPOSED,
-        /** It was executed, or is forgotten. */
+        /** The request was executed or evicted. */
         GONE
     }
 
@@ -76,13 +82,16 @@ public final class RequestQueue {
 
     private static final class Pending {
         final Signed<Request> request;
-        /** Who brought it: a replica's number, or {@link #CLIENT}. */
+        /** The ID of the replica that forwarded the request, or {@link #CLIENT}. */
         final int source;
 
         final long arrival;
         final long bytes;
         long sinceTick;
-        /** What {@link io.pbft.replica.core.monitor.PrimaryPace}'s clock said when this replica told the primary first; -1 before. */
+        /**
+         * When the request was first forwarded to the primary, on the clock of {@link
+         * io.pbft.replica.core.monitor.PrimaryPace}, or -1 if it was not.
+         */
         long toldAt = NEVER_TOLD;
 
         boolean proposed;
@@ -95,7 +104,7 @@ public final class RequestQueue {
             this.sinceTick = tick;
         }
 
-        /** Another request with the same number is not the one that waits. */
+        /** Compares digests, because a different request may have the same number. */
         boolean isFor(Request other) {
             return request.statement().digest().equals(other.digest());
         }
@@ -107,28 +116,28 @@ public final class RequestQueue {
 
     private static final class ClientQueue {
         final TreeMap<Long, Pending> byArrival = new TreeMap<>();
-        /** Requests by who brought them. */
+        /** The number of queued requests from each source. */
         final TreeMap<Integer, Integer> bySource = new TreeMap<>();
 
         long bytes;
-        /** When something of this client was last executed: a client that is served is not left out. */
+        /** When an operation of this client was last executed. A client that is being served is not starved. */
         long servedTick;
 
-        /** Requests that are proposed, and operations and bytes of those that are not. */
+        /** The number of proposed requests, followed by the operations and bytes of the unproposed ones. */
         int underWay;
 
         long unproposedOperations;
         long unproposedBytes;
     }
 
-    /** What may go into the next batch, besides what its bounds allow. */
+    /** The work that is eligible for the next batch, before the batch limits are applied. */
     public record Ready(long operations, long bytes) {}
 
     static final long NEVER_TOLD = -1;
 
     private static final int NOBODY = -1;
 
-    /** The source of what a client brought itself. */
+    /** The source of a request that came directly from its client. */
     public static final int CLIENT = -1;
 
     private final TreeMap<Key, Pending> byKey = new TreeMap<>();
@@ -136,26 +145,26 @@ public final class RequestQueue {
     private long arrivals;
     private long bytes;
 
-    // What is not proposed yet: requests, operations in them, bytes.
+    // The number of unproposed requests, and their operations and bytes.
     private int unproposed;
     private long unproposedOperations;
     private long unproposedBytes;
 
-    /** The client whose turn it is. */
+    /** The client ID at which the next round-robin scan starts. */
     private int turn;
 
-    /** Clients with more requests here than they may have under way. */
+    /** The clients with more than {@link #UNDER_WAY_MAX} queued requests. */
     private final TreeSet<Integer> greedy = new TreeSet<>();
 
-    /** Whom something came from last, and when; and when something came from anybody else. */
+    /** The client of the latest request, its arrival tick, and the latest arrival tick of any other client. */
     private int lastClient = NOBODY;
 
     private long lastTick = Long.MIN_VALUE / 2;
     private long otherTick = Long.MIN_VALUE / 2;
 
     /**
-     * The highest arrival number of what has been executed since the last view began. What was executed without ever having
-     * arrived here counts as later than everything that waits.
+     * The highest arrival number executed in this view. A request that was executed without being queued here counts as
+     * later than all queued requests.
      */
     private long executedArrival = -1;
 
@@ -163,7 +172,11 @@ public final class RequestQueue {
         return offer(request, CLIENT, tick);
     }
 
-    /** @param source the replica that passed it on, or {@link #CLIENT} */
+    /**
+     * Offers a request to the queue.
+     *
+     * @param source the replica that forwarded the request, or {@link #CLIENT}
+     */
     public Offer offer(Signed<Request> request, int source, long tick) {
         Key key = Key.of(request.statement());
         Pending known = byKey.get(key);
@@ -176,7 +189,7 @@ public final class RequestQueue {
                 return Offer.REFUSED;
             }
         }
-        // Not before it is sure that something waits there: no queue is ever empty.
+        // Create the client's queue only once the request is accepted, so that no client queue is ever empty.
         ClientQueue queue = clients.computeIfAbsent(key.client(), client -> new ClientQueue());
         Pending pending = new Pending(request, source, arrivals++, size, tick);
         byKey.put(key, pending);
@@ -200,13 +213,13 @@ public final class RequestQueue {
         lastTick = tick;
     }
 
-    /** Whether somebody else wants to be served: something of another client is here, or came a moment ago. */
+    /** Returns whether a different client has queued requests or was recently active. */
     private boolean hasOthers(int client) {
         long tick = client == lastClient ? otherTick : lastTick;
         return clients.size() > 1 || lastTick - tick < ACTIVE_TICKS;
     }
 
-    /** How many more requests of {@code client} may be under way. */
+    /** Returns how many more requests of {@code client} may be proposed now. */
     private int room(int client, ClientQueue queue) {
         return hasOthers(client) ? Math.max(0, UNDER_WAY_MAX - queue.underWay) : Integer.MAX_VALUE;
     }
@@ -220,9 +233,9 @@ public final class RequestQueue {
     }
 
     /**
-     * Where a client has its quota, and a replica passes on what it waits for, that replica would accuse a primary that refused:
-     * so whoever brought most of the client's requests gives way to those who brought less. A client that fills the quota by
-     * itself, with requests that come to nothing even, so has nobody accused.
+     * Makes room within a client's full quota by evicting a request from the source that supplied the most. A backup
+     * that forwards a request would suspect a primary that rejects it. Without this rule, a client could fill its own
+     * quota on the primary, even with useless requests, and get a correct primary replaced.
      */
     private boolean giveWay(int client, int source) {
         ClientQueue queue = clients.get(client);
@@ -230,7 +243,7 @@ public final class RequestQueue {
             return false;
         }
         int most = queue.bySource.getOrDefault(source, 0) + 1;
-        // A flood is refused after a look at the counts, since this is the core's thread.
+        // Reject a flood without scanning the queue, because this runs on the core thread.
         if (Collections.max(queue.bySource.values()) <= most) {
             return false;
         }
@@ -255,7 +268,10 @@ public final class RequestQueue {
         return true;
     }
 
-    /** Forgets the newest of what waits unproposed of those who have most, as long as that is more than {@code own}. */
+    /**
+     * Evicts the newest unproposed requests of the largest clients until {@code size} more bytes fit. Only clients with
+     * more than {@code own} bytes are considered.
+     */
     private boolean makeRoom(long size, long own) {
         while (bytes + size > BYTES_MAX) {
             Pending victim = null;
@@ -279,7 +295,7 @@ public final class RequestQueue {
         return 64L + io.pbft.crypto.Signature.SIZE + 4L * request.operations().size() + request.operationBytes();
     }
 
-    /** All that waits, a client's in the order in which it came. */
+    /** Returns all queued requests, each client's in arrival order. */
     public List<Signed<Request>> all() {
         return clients.values().stream()
                 .flatMap(queue -> queue.byArrival.values().stream())
@@ -287,7 +303,7 @@ public final class RequestQueue {
                 .toList();
     }
 
-    /** How many requests {@code client} brought itself that wait here. */
+    /** Returns the number of queued requests that came directly from {@code client}. */
     public int broughtBy(int client) {
         ClientQueue queue = clients.get(client);
         return queue == null ? 0 : queue.bySource.getOrDefault(CLIENT, 0);
@@ -309,7 +325,10 @@ public final class RequestQueue {
         return unproposed > 0;
     }
 
-    /** Of the requests that no proposal of the view carries, those that may go now; also some that turn out to be settled. */
+    /**
+     * Returns the size of the unproposed requests that may be proposed now. It can include requests that are already
+     * settled.
+     */
     public Ready ready() {
         long operations = unproposedOperations;
         long size = unproposedBytes;
@@ -339,8 +358,8 @@ public final class RequestQueue {
     }
 
     /**
-     * Takes what goes into the next batch, clients in turn; never nothing while something is unproposed and unsettled, and
-     * nothing under way.
+     * Selects the requests for the next batch round-robin and marks them as proposed. The result is never empty if an
+     * unsettled, unproposed request exists and nothing is in flight.
      */
     public List<Signed<Request>> take(int operationsMax, int bytesMax, ClientTable table) {
         List<Signed<Request>> taken = new ArrayList<>();
@@ -402,8 +421,8 @@ public final class RequestQueue {
     }
 
     /**
-     * A proposal of the current view carries {@code request}: when the primary was told of it, or {@link #NEVER_TOLD} where it
-     * is unknown here or was proposed before.
+     * Marks {@code request} as proposed in the current view. Returns when it was forwarded to the primary, or {@link
+     * #NEVER_TOLD} if it was not forwarded, is not queued or was already proposed.
      */
     public long proposed(Request request) {
         Pending pending = byKey.get(Key.of(request));
@@ -414,7 +433,7 @@ public final class RequestQueue {
         return pending.toldAt;
     }
 
-    /** What waits under the number that {@code notice} names. */
+    /** Returns the queued request with the number that {@code notice} names, or null. */
     public @Nullable Signed<Request> at(Notice notice) {
         Pending pending = byKey.get(new Key(notice.client(), notice.epoch(), notice.first()));
         return pending == null ? null : pending.request;
@@ -428,7 +447,7 @@ public final class RequestQueue {
         return pending.proposed ? Stage.PROPOSED : Stage.UNPROPOSED;
     }
 
-    /** This replica tells the primary of {@code request}; the first time counts. */
+    /** Records that {@code request} was forwarded to the primary. Only the first time is kept. */
     public void told(Request request, long now) {
         Pending pending = byKey.get(Key.of(request));
         if (pending != null && pending.toldAt == NEVER_TOLD) {
@@ -453,13 +472,13 @@ public final class RequestQueue {
         queue.unproposedBytes += size;
     }
 
-    /** Whether another request waits here under the number of {@code request}. */
+    /** Returns whether a different request with the same number is queued. */
     public boolean contradicts(Request request) {
         Pending pending = byKey.get(Key.of(request));
         return pending != null && !pending.isFor(request);
     }
 
-    /** An operation of {@code client} has been executed, whether or not its request waited here. */
+    /** Records that an operation of {@code client} was executed, whether or not its request was queued here. */
     public void served(int client, long tick) {
         ClientQueue queue = clients.get(client);
         if (queue != null) {
@@ -468,8 +487,8 @@ public final class RequestQueue {
     }
 
     /**
-     * {@code request} has been executed, though perhaps nothing of it was left to be done. Whether it waited here: then its
-     * client is served, be it by a refusal.
+     * Removes an executed request, even if it was already settled, and returns whether it was queued. If it was, its
+     * client counts as served, even if the outcome was a rejection.
      */
     public boolean executed(Request request, long tick) {
         Pending pending = byKey.get(Key.of(request));
@@ -505,7 +524,7 @@ public final class RequestQueue {
         }
     }
 
-    /** What a client that has another key now, or none, had asked for under the one before. */
+    /** Drops the requests of a client whose key was changed or revoked. */
     public void forget(int client) {
         ClientQueue queue = clients.get(client);
         if (queue != null) {
@@ -513,7 +532,7 @@ public final class RequestQueue {
         }
     }
 
-    /** A new view begins: nothing is proposed in it yet, and nobody's patience has been tried. */
+    /** Marks all requests as unproposed and restarts their waiting times for a new view. */
     public void viewBegins(long tick) {
         executedArrival = -1;
         for (Pending pending : byKey.values()) {
@@ -528,7 +547,7 @@ public final class RequestQueue {
         }
     }
 
-    /** Of each client, forgets what has nothing left to be done, up to the first request that has. */
+    /** Drops the settled requests at the head of each client's queue. */
     public void dropSettledFirsts(ClientTable table) {
         for (ClientQueue queue : List.copyOf(clients.values())) {
             while (!queue.byArrival.isEmpty()) {
@@ -541,7 +560,7 @@ public final class RequestQueue {
         }
     }
 
-    /** Forgets what has nothing left to be done: after a state transfer, say. */
+    /** Drops all settled requests, for example after a state transfer. */
     public void dropSettled(ClientTable table) {
         List<Request> settled = new ArrayList<>();
         for (Pending pending : byKey.values()) {
@@ -553,8 +572,9 @@ public final class RequestQueue {
     }
 
     /**
-     * Whether some client has not been served for {@code ticksMax} although it waits, while a request that came later than its
-     * first was executed: then the primary leaves it out (Aardvark, NSDI'09, section 4.3, on fairness).
+     * Returns whether the primary is starving a client (Aardvark, NSDI'09, section 4.3, on fairness). A client is
+     * starved if it has waited {@code ticksMax} without being served, although a request that arrived after its oldest
+     * one was executed.
      */
     public boolean passedOver(long tick, long ticksMax, ClientTable table) {
         List<Request> settled = new ArrayList<>();
@@ -575,7 +595,10 @@ public final class RequestQueue {
         return passedOver;
     }
 
-    /** The first request of each client that has waited for {@code ticks} without being proposed: at most {@code max}. */
+    /**
+     * Returns each client's oldest request if it is still unproposed after {@code ticks}, up to {@code max} requests in
+     * total.
+     */
     public List<Signed<Request>> overdue(long tick, long ticks, int max) {
         List<Signed<Request>> overdue = new ArrayList<>();
         for (ClientQueue queue : clients.values()) {
@@ -587,7 +610,7 @@ public final class RequestQueue {
         return overdue;
     }
 
-    /** What waits, in the order of its clients: to be handed to a new primary. */
+    /** Returns the unproposed requests ordered by client, for forwarding to a new primary. */
     public List<Signed<Request>> unproposed() {
         List<Signed<Request>> waiting = new ArrayList<>(unproposed);
         for (Pending pending : byKey.values()) {

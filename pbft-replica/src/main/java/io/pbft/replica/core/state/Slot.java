@@ -18,9 +18,9 @@ import java.util.Set;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
-/** What a replica knows of one sequence number of its window. NOT thread-safe. */
+/** The log entry for one sequence number in the window. Not thread-safe. */
 public final class Slot {
-    /** The view of a promise that was never made. */
+    /** The view value for a promise that was never made. */
     public static final long NEVER = -1;
 
     private static final long NOT_ARCHIVED = -1;
@@ -29,36 +29,41 @@ public final class Slot {
     public final VoteTable<Prepare> prepares = new VoteTable<>();
     public final VoteTable<Commit> commits = new VoteTable<>();
 
-    /** The PRE-PREPARE accepted last; it counts only in its own view. */
+    /** The most recently accepted PRE-PREPARE. It is valid only in its own view. */
     private @Nullable Signed<PrePrepare> accepted;
 
-    /** The digest of a batch that was proposed but not accepted; one commit certificate makes it good. */
+    /**
+     * The digest of a batch that was proposed but not accepted. It can still be executed if a commit certificate
+     * arrives.
+     */
     private @Nullable Digest spare;
 
     private @Nullable PreparedCertificate prepared;
     private @Nullable CommitCertificate committed;
 
     /**
-     * Batches by digest: of the accepted proposal, the prepared certificate and the commit certificate, no others. Without that
-     * of the commit certificate once the archive has it.
+     * The batches of the accepted proposal, the spare proposal and the two certificates, by digest. The committed batch
+     * is removed when it is archived.
      */
     private final TreeMap<Digest, Batch> batches = new TreeMap<>();
 
-    /** What the committed batch counts in the log's size, once it is in the archive; before that {@link #NOT_ARCHIVED}. */
+    /**
+     * The bytes that the committed batch still counts in the log size after it is archived, or {@link #NOT_ARCHIVED}.
+     */
     private long archivedBytes = NOT_ARCHIVED;
 
-    /** To whom the PRE-PREPARE accepted here was shown, and in which view last. */
+    /** The last view in which each peer was sent the accepted PRE-PREPARE as possible evidence. */
     private final TreeMap<Integer, Long> shown = new TreeMap<>();
 
-    /** The highest view in which this replica promised a PREPARE (or, as primary, a PRE-PREPARE), and a COMMIT. */
+    /** The highest views in which this replica promised a PREPARE (or a PRE-PREPARE, as the primary) and a COMMIT. */
     public long agreedView = NEVER;
 
     public long commitView = NEVER;
 
-    /** Whether the batch accepted here is not in the journal, since this replica gave no vote for it. */
+    /** Whether the accepted batch is missing from the journal, because this replica did not vote for it. */
     public boolean acceptedOnly;
 
-    /** Requests of the accepted batch, from its first on, that were found to be settled. */
+    /** The number of leading requests in the accepted batch that are known to need no execution. */
     public int settledRequests;
 
     private final LogSize logSize;
@@ -74,18 +79,18 @@ public final class Slot {
         return accepted;
     }
 
-    /** The PRE-PREPARE accepted in {@code view}, or null. */
+    /** Returns the PRE-PREPARE that was accepted in {@code view}, or null. */
     public @Nullable Signed<PrePrepare> acceptedIn(long view) {
         return accepted != null && accepted.statement().view() == view ? accepted : null;
     }
 
-    /** An accepted PRE-PREPARE with its batch. */
+    /** Combines an accepted PRE-PREPARE with its batch. */
     public Proposal proposal(Signed<PrePrepare> prePrepare) {
         Batch batch = batch(prePrepare.statement().digest());
         return new Proposal(prePrepare, InvariantViolation.present(batch, "what was accepted is here"));
     }
 
-    /** The PRE-PREPARE of {@code view} that this replica accepted or knows to be prepared, or null. */
+    /** Returns the PRE-PREPARE of {@code view} that was accepted or is in the prepared certificate, or null. */
     public @Nullable Signed<PrePrepare> prePrepareIn(long view) {
         Signed<PrePrepare> here = acceptedIn(view);
         if (here != null) {
@@ -94,7 +99,7 @@ public final class Slot {
         return prepared != null && prepared.view() == view ? prepared.prePrepare() : null;
     }
 
-    /** All votes of {@code view}, PREPAREs first, each in ascending order of their sender. */
+    /** Returns the PREPAREs and then the COMMITs of {@code view}, each in ascending order of sender. */
     public List<Vote> votesIn(long view) {
         List<Vote> votes = new ArrayList<>();
         prepares.in(view).forEach(vote -> votes.add(vote.statement()));
@@ -102,7 +107,9 @@ public final class Slot {
         return votes;
     }
 
-    /** Whether {@code replica} was not shown this slot's PRE-PREPARE of {@code view} yet; from now on it was. */
+    /**
+     * Records that {@code replica} is sent the PRE-PREPARE of {@code view}, and returns whether this is the first time.
+     */
     public boolean showsFirst(int replica, long view) {
         long last = shown.getOrDefault(replica, NEVER);
         shown.put(replica, Math.max(last, view));
@@ -116,7 +123,7 @@ public final class Slot {
         dropOtherBatches();
     }
 
-    /** Keeps the content of a proposal that is not vouched for here, lest it must be fetched when the others commit it. */
+    /** Stores the batch of a proposal that this replica did not accept, to avoid fetching it if the peers commit it. */
     public void keepSpare(Digest digest, Batch batch) {
         spare = digest;
         put(digest, batch);
@@ -127,7 +134,7 @@ public final class Slot {
         return prepared;
     }
 
-    /** Keeps the certificate of the highest view (OSDI'99, section 4.4: what VIEW-CHANGE shows). */
+    /** Keeps the certificate with the highest view, which a VIEW-CHANGE must report (OSDI'99, section 4.4). */
     public void prepared(PreparedCertificate certificate) {
         if (prepared == null || prepared.view() < certificate.view()) {
             prepared = certificate;
@@ -145,7 +152,7 @@ public final class Slot {
         dropOtherBatches();
     }
 
-    /** What is in the archive costs its decoding: {@link #has} does not. */
+    /** Returns a batch, or null. An archived batch must be decoded, so prefer {@link #has} to test for presence. */
     public @Nullable Batch batch(Digest digest) {
         if (isArchived(digest)) {
             return InvariantViolation.present(
@@ -159,12 +166,12 @@ public final class Slot {
         return isArchived(digest) || batches.containsKey(digest);
     }
 
-    /** Takes away the digests of the batches that are here. */
+    /** Removes the digests of this slot's batches from {@code digests}. */
     void forgetHeld(Set<Digest> digests) {
         digests.removeIf(this::has);
     }
 
-    /** Takes a batch that something here waits for. */
+    /** Stores a batch if a proposal or certificate in this slot refers to it, and returns whether one does. */
     public boolean offer(Digest digest, Batch batch) {
         if (!wanted(digest)) {
             return false;
@@ -173,19 +180,19 @@ public final class Slot {
         return true;
     }
 
-    /** The committed batch once both its proof and its content are here. */
+    /** Returns the committed batch if both its certificate and its contents are available, and otherwise null. */
     public @Nullable Batch executable() {
         return committed == null ? null : batch(committed.digest());
     }
 
-    /** Whether {@link #executable} has one. */
+    /** Returns whether {@link #executable} would return a batch. */
     public boolean isExecutable() {
         return committed != null && has(committed.digest());
     }
 
     /**
-     * The committed batch goes into the archive, unless it is not here, or there already. From now on it is rarely read, and as
-     * an object it would only be in the collector's way.
+     * Moves the committed batch to the archive, unless it is missing or already archived. It is rarely read afterwards,
+     * and its objects would only burden the garbage collector.
      */
     public void archive() {
         Batch batch = committed == null ? null : batches.remove(committed.digest());
@@ -226,8 +233,8 @@ public final class Slot {
     }
 
     /**
-     * {@code view} has begun. What an earlier one proposed here and this one does not is forgotten: where it prepared, or
-     * committed, it is kept for that.
+     * Discards the proposals of earlier views when {@code view} starts. A batch that prepared or committed is retained
+     * for its certificate.
      */
     public void viewBegan(long view) {
         if (accepted != null && accepted.statement().view() < view) {
@@ -238,7 +245,7 @@ public final class Slot {
         dropOtherBatches();
     }
 
-    /** The window moves past this slot. */
+    /** Releases this slot's bytes from the log size when the window moves past it. */
     public void leavesLog() {
         batches.values().forEach(batch -> logSize.remove(LogSize.bytes(batch)));
         logSize.remove(Math.max(0, archivedBytes));

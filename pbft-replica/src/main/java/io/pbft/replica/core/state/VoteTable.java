@@ -9,16 +9,19 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The votes of one type for one sequence number: at most one for each sender and view, the first. Of each sender only
- * the votes of its highest views are kept, so that a faulty one pushes out only its own votes.
+ * Stores the votes of one type for one sequence number. It keeps each sender's first vote per view, and only for that
+ * sender's highest views, so a Byzantine sender can evict only its own votes.
  */
 public final class VoteTable<V extends Vote> {
-    /** Votes of one sender that are kept, of different views. */
+    /** The maximum number of views for which one sender's votes are kept. */
     public static final int VIEWS_PER_SENDER_MAX = 3;
 
     private final TreeMap<Integer, TreeMap<Long, Signed<V>>> bySender = new TreeMap<>();
 
-    /** The earlier vote that {@code vote} contradicts, or null. Takes the vote when it is the sender's first for its view. */
+    /**
+     * Adds a vote if it is the sender's first in its view. Returns the earlier vote if the two conflict, and otherwise
+     * null.
+     */
     public @Nullable Signed<V> add(Signed<V> vote) {
         V statement = vote.statement();
         TreeMap<Long, Signed<V>> votes = bySender.computeIfAbsent(statement.replica(), sender -> new TreeMap<>());
@@ -43,7 +46,7 @@ public final class VoteTable<V extends Vote> {
         return count;
     }
 
-    /** Matching votes in ascending order of their sender, at most {@code max}. */
+    /** Returns at most {@code max} matching votes, in ascending order of sender. */
     public List<Signed<V>> matching(long view, Digest digest, int max) {
         List<Signed<V>> matching = new ArrayList<>(max);
         for (TreeMap<Long, Signed<V>> votes : bySender.values()) {
@@ -55,7 +58,7 @@ public final class VoteTable<V extends Vote> {
         return matching;
     }
 
-    /** The votes of one view, in ascending order of their sender. */
+    /** Returns the votes of one view, in ascending order of sender. */
     List<Signed<V>> in(long view) {
         List<Signed<V>> votes = new ArrayList<>();
         for (TreeMap<Long, Signed<V>> ofSender : bySender.values()) {

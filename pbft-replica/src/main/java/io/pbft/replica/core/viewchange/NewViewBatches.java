@@ -21,17 +21,17 @@ import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The batches that a view proposes again. Certificates carry digests. A view is entered only with every such batch at hand, so
- * that what a replica prepares it can show and execute; missing ones are fetched from replicas whose VIEW-CHANGE says they had
- * prepared. NOT thread-safe.
+ * Collects the batches that a new view re-proposes, because certificates carry only digests. A replica enters a view
+ * only when it has all of these batches, so that it can serve and execute every batch that it prepares. It fetches
+ * missing batches from the replicas whose VIEW-CHANGEs report them as prepared. Not thread-safe.
  */
 final class NewViewBatches {
     private final ReplicaState state;
 
-    /** Batches that came for a view that is not entered yet. */
+    /** The batches fetched for a view that this replica has not entered yet. */
     private final TreeMap<Digest, Batch> fetched = new TreeMap<>();
 
-    /** Batches that were asked for and have not come; bytes that have come since they were asked for. */
+    /** The batches that were requested but have not arrived, and the bytes received since that request. */
     private final TreeSet<Digest> asked = new TreeSet<>();
 
     private long bytesSinceAsked;
@@ -41,13 +41,13 @@ final class NewViewBatches {
         this.state = state;
     }
 
-    /** One that came for a view that is not entered yet, or null. */
+    /** Returns a batch that was fetched for a pending view, or null. */
     @Nullable
     Batch fetched(Digest digest) {
         return fetched.get(digest);
     }
 
-    /** The batch, where it was fetched, or is known for this number. */
+    /** Returns the batch if it was fetched or is in the slot for {@code seq}, without searching the rest of the log. */
     private @Nullable Batch near(long seq, Digest digest) {
         if (digest.equals(NewViewPlan.NULL_DIGEST)) {
             return Batch.NULL;
@@ -63,7 +63,7 @@ final class NewViewBatches {
                 || fetched.containsKey(digest);
     }
 
-    /** A batch that is not {@link #missing}. */
+    /** Returns a batch that must not be {@link #missing}. */
     Batch held(long seq, Digest digest) {
         Batch near = near(seq, digest);
         Batch batch = near != null ? near : state.batch(digest);
@@ -71,8 +71,8 @@ final class NewViewBatches {
     }
 
     /**
-     * The digests of batches that {@code plan} proposes again above {@code floor} and that are not here. A backup needs none
-     * behind its own stable checkpoint; a new primary proposes everything itself, with its batch.
+     * Returns the digests of the missing batches that {@code plan} re-proposes above {@code floor}. A backup needs no
+     * batch below its own stable checkpoint. The new primary needs all of them, because it proposes them itself.
      */
     Map<Digest, Long> missing(NewViewPlan plan, long floor) {
         TreeMap<Digest, Long> missing = new TreeMap<>();
@@ -82,13 +82,13 @@ final class NewViewBatches {
             }
         }
         if (!missing.isEmpty()) {
-            // Once for all of them: a window of batches that are missing is looked at anew with each that comes.
+            // Search the log once for all digests, because this method runs again for every batch that arrives.
             state.forgetHeld(missing.keySet());
         }
         return missing;
     }
 
-    /** Asks for each missing batch those that have prepared it; from the second round on, everybody. */
+    /** Requests each missing batch from the replicas that prepared it. Later rounds choose among all peers. */
     void fetch(Map<Digest, Long> missing, List<Signed<ViewChange>> viewChanges, Effects out) {
         BatchQuestions questions = new BatchQuestions(state, rounds);
         for (Digest digest : missing.keySet()) {
@@ -97,7 +97,7 @@ final class NewViewBatches {
         }
         asked.clear();
         bytesSinceAsked = 0;
-        // Each round begins where the one before ended, so that batches that nobody sends do not block the others.
+        // Each round starts where the previous one ended, so that unavailable batches do not block the rest.
         asked.addAll(questions.send(Limits.FETCH_BATCHES_MAX, (long) rounds * Limits.FETCH_BATCHES_MAX, out));
     }
 
@@ -124,9 +124,10 @@ final class NewViewBatches {
     }
 
     /**
-     * Keeps a missing batch that came. Returns whether what was asked for last has come, or as much of it as an answer may
-     * hold: then the next question goes out at once, and a window of batches takes round trips, not status intervals. There
-     * are never more than one question to each replica under way, of {@link Limits#FETCH_BATCHES_MAX} batches at most.
+     * Stores a fetched batch. Returns true if the last request is complete or has reached the size limit of a response.
+     * The caller then sends the next request immediately, so fetching a window of batches takes round trips rather than
+     * status intervals. At most one request per peer is outstanding, for at most {@link Limits#FETCH_BATCHES_MAX}
+     * batches.
      */
     boolean keep(Digest digest, Batch batch) {
         fetched.put(digest, batch);
@@ -135,18 +136,21 @@ final class NewViewBatches {
         return asked.isEmpty() || bytesSinceAsked >= AnswerQuota.BYTES_MAX;
     }
 
-    /** What was asked for has not come for a status interval: the next questions skip those that do not answer. */
+    /**
+     * Starts a new round if requested batches are still missing after a status interval, so that different peers are
+     * tried.
+     */
     void nextRound() {
         rounds += asked.isEmpty() ? 0 : 1;
     }
 
-    /** Another view is wanted: it may lack other batches. What has come stays. */
+    /** Resets the requests for a different target view, which may need other batches. Fetched batches are retained. */
     void forgetQuestions() {
         asked.clear();
         rounds = 0;
     }
 
-    /** A view was entered. */
+    /** Discards everything once a view is entered. */
     void clear() {
         fetched.clear();
         forgetQuestions();

@@ -12,18 +12,19 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * V, the VIEW-CHANGEs with which a primary begins its view. If possible those whose batches are all here: a certificate may
- * be of a batch that one liar alone still holds, and hands to nobody (rule: withheld batches). Every quorum shows what was
- * committed, so this skips nothing that matters. Where each quorum lacks something, everything that they lack is asked for:
- * what correct replicas show can be fetched, and in the end a quorum has all its batches.
+ * Chooses V, the quorum of VIEW-CHANGEs with which a primary starts its view. It prefers a quorum whose batches are all
+ * available locally, because a certificate may refer to a batch that only a Byzantine replica has and withholds (rule:
+ * withheld batches). This is safe, because every quorum reports all committed batches. If each candidate quorum lacks a
+ * batch, all missing batches are requested. Correct replicas serve the batches that they report, so some quorum
+ * eventually becomes complete.
  *
- * @param viewChanges V, in ascending order of sender; where batches are missing, all that show what is
- * @param missing the digests of missing batches, each with a number at which it is proposed again
+ * @param viewChanges V in ascending order of sender, or all candidate VIEW-CHANGEs if batches are missing
+ * @param missing the digests of the missing batches, each with a sequence number at which it is re-proposed
  */
 record NewViewChoice(List<Signed<ViewChange>> viewChanges, Map<Digest, Long> missing) {
     /**
-     * Chooses among the VIEW-CHANGEs for a view, which are in ascending order of sender. Null while there is no quorum of
-     * them, one's own among them.
+     * Chooses among the VIEW-CHANGEs for one view, which must be in ascending order of sender. Returns null until they
+     * form a quorum that includes this replica.
      */
     static @Nullable NewViewChoice among(
             List<Signed<ViewChange>> matching, ReplicaState state, NewViewBatches batches) {
@@ -44,7 +45,10 @@ record NewViewChoice(List<Signed<ViewChange>> viewChanges, Map<Digest, Long> mis
         return missing.isEmpty() ? null : new NewViewChoice(matching, missing);
     }
 
-    /** The first of {@code matching} and one's own; nothing where they are too few, or one's own is not there. */
+    /**
+     * Returns a quorum of this replica's VIEW-CHANGE and the first other ones, or an empty list if there is no such
+     * quorum.
+     */
     private static List<Signed<ViewChange>> firstQuorum(List<Signed<ViewChange>> matching, ReplicaState state) {
         List<Signed<ViewChange>> quorum = new ArrayList<>(matching);
         int surplus = quorum.size() - state.quorum.quorum();

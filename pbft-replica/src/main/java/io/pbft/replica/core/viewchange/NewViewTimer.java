@@ -6,15 +6,15 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The wait for a NEW-VIEW (OSDI'99, section 4.5.2). It is timed from the moment at which a quorum is known to want the view,
- * and doubles with each failed view, up to the configured limit. NOT thread-safe.
+ * Times the wait for a NEW-VIEW (OSDI'99, section 4.5.2). The timer starts when a quorum is known to have requested the
+ * view. The timeout doubles with each failed view, up to the configured limit. Not thread-safe.
  */
 final class NewViewTimer {
     private static final long STOPPED = -1;
 
     private final ReplicaState state;
 
-    /** When a quorum for the wanted view was first known. */
+    /** When a quorum for the requested view was first known. */
     private long sinceTick = STOPPED;
 
     NewViewTimer(ReplicaState state) {
@@ -37,7 +37,7 @@ final class NewViewTimer {
         return state.patienceTicks(state.parameters.viewChangeTimeoutMillis());
     }
 
-    /** Why the view that is waited for is given up, or null: it is not. */
+    /** Returns the reason to abandon the requested view, or null to keep waiting. */
     @Nullable
     String expired() {
         if (!isRunning()) {
@@ -54,7 +54,7 @@ final class NewViewTimer {
         return silent ? "no NEW-VIEW" : null;
     }
 
-    /** For observers: empty while it does not run. */
+    /** Returns the timer for monitoring, or empty if it is stopped. */
     Optional<ReplicaReport.Timer> timer() {
         return isRunning()
                 ? Optional.of(new ReplicaReport.Timer(ReplicaReport.Awaited.NEW_VIEW, sinceTick, patienceTicks()))

@@ -33,11 +33,12 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Changing views (OSDI'99, section 4.4; TOCS'02, section 2.3.5): leaving one, collecting what others show, computing what the
- * next begins with, and entering it. NOT thread-safe.
+ * Implements view changes (OSDI'99, section 4.4; TOCS'02, section 2.3.5). It leaves the current view, collects the
+ * peers' VIEW-CHANGEs, computes the initial proposals of the next view and enters it. Not thread-safe.
  *
- * <p>{@link PrimaryWatch} decides when a view is left, {@link NewViewTimer} when the one that is to follow is given up.
- * During a view change no request timer runs. {@link NewViewBatches} fetches what the next view lacks.
+ * <p>{@link PrimaryWatch} decides when to leave a view, and {@link NewViewTimer} decides when to abandon a view that
+ * does not start. The request timer does not run during a view change. {@link NewViewBatches} fetches the batches that
+ * the next view needs.
  */
 public final class ViewChanger {
     private record Waiting(Signed<NewView> newView, NewViewPlan plan) {}
@@ -46,10 +47,10 @@ public final class ViewChanger {
     private final Agreement agreement;
     private final Checkpoints checkpoints;
 
-    /** The VIEW-CHANGE for the highest view of each sender, oneself included. */
+    /** The VIEW-CHANGE with the highest view from each replica, including this one. */
     private final TreeMap<Integer, Signed<ViewChange>> latest = new TreeMap<>();
 
-    /** A NEW-VIEW that waits for batches, or null. */
+    /** A NEW-VIEW whose batches are still being fetched, or null. */
     private @Nullable Waiting waiting;
 
     private final NewViewBatches newViewBatches;
@@ -101,8 +102,8 @@ public final class ViewChanger {
     }
 
     /**
-     * A primary that leaves its own view orders nothing there any more: all replicas follow it, also those that it did
-     * not tell.
+     * Follows a primary that has left its own view, since it will order nothing more there. Its VIEW-CHANGE is
+     * rebroadcast, so that replicas that did not receive it follow too.
      */
     private void followPrimary(Effects out) {
         Signed<ViewChange> vote = latest.get(state.primary());
@@ -115,7 +116,10 @@ public final class ViewChanger {
         }
     }
 
-    /** f + 1 replicas want later views: one of them is correct, so go with the smallest (OSDI'99, section 4.5.2). */
+    /**
+     * Joins the smallest later view if f + 1 peers request later views, because one of them is correct (OSDI'99,
+     * section 4.5.2).
+     */
     private void joinOthers(Effects out) {
         int count = 0;
         long smallest = Long.MAX_VALUE;
@@ -132,8 +136,8 @@ public final class ViewChanger {
     }
 
     /**
-     * A primary that started again, and may have proposed more in its view than up to {@code last}, cannot go on there: it would
-     * propose other batches for the same numbers.
+     * Leaves the view if this restarted primary may have proposed batches above {@code last} before it crashed. If it
+     * continued, it could propose different batches for the same sequence numbers.
      */
     public void resign(long last, Effects out) {
         if (state.mayHaveProposedBeyond(last)) {
@@ -141,14 +145,17 @@ public final class ViewChanger {
         }
     }
 
-    /** A primary that is about to end hands over its view: all follow it, and nobody has to find out that it is gone. */
+    /**
+     * Hands over the view before the primary shuts down. The backups follow immediately instead of waiting for a
+     * timeout.
+     */
     public void stopping(Effects out) {
         if (state.normal() && state.isPrimary()) {
             leaveView(state.view() + 1, "it is told to stop", out);
         }
     }
 
-    /** Leaves the current view for {@code target}: from here on no vote in a lower one. */
+    /** Leaves the current view for {@code target}. The replica never votes in a lower view afterwards. */
     void leaveView(long target, String reason, Effects out) {
         InvariantViolation.check(target > state.view(), "a view is left for a higher one");
         state.enter(ReplicaReport.Status.VIEW_CHANGE, target, reason, out);
@@ -173,14 +180,15 @@ public final class ViewChanger {
     }
 
     /**
-     * After a VIEW-CHANGE for {@code view}: starts the timer at a quorum, and leads the view where it is one's turn.
-     * One for a later view adds nothing to V, and must not cause the same questions for batches again.
+     * Runs after a VIEW-CHANGE for {@code view}. It starts the timer once there is a quorum, and leads the view if this
+     * replica is its primary. A VIEW-CHANGE for a later view adds nothing to V and must not trigger the same batch
+     * fetches again.
      */
     private void advance(long view, Effects out) {
         if (state.status() != ReplicaReport.Status.VIEW_CHANGE) {
             return;
         }
-        // Also while a NEW-VIEW waits for its batches: they may never come.
+        // The timer also runs while a NEW-VIEW is waiting for its batches, because they may never arrive.
         if (!newViewTimer.isRunning() && quorumLeft()) {
             newViewTimer.start();
         }
@@ -190,8 +198,9 @@ public final class ViewChanger {
     }
 
     /**
-     * Whether a quorum wants this view or a later one. A replica whose wait for this view has ended shows only its
-     * VIEW-CHANGE for the next one. If it did not count, those behind it could wait without a timer, and never follow.
+     * Returns whether a quorum has requested this view or a later one. A replica that has timed out on this view
+     * resends only its VIEW-CHANGE for the next view. If that did not count, slower replicas could wait without a timer
+     * and never follow.
      */
     private boolean quorumLeft() {
         int count = 0;
@@ -203,7 +212,7 @@ public final class ViewChanger {
         return count >= state.quorum.quorum();
     }
 
-    /** V for the view that is one's own to lead, or null where there is none yet. */
+    /** Returns V for the view that this replica is about to lead, or null if it has no such view or no quorum yet. */
     private @Nullable NewViewChoice choice() {
         if (state.status() != ReplicaReport.Status.VIEW_CHANGE || state.primary() != state.self || leading) {
             return null;
@@ -217,7 +226,7 @@ public final class ViewChanger {
         return NewViewChoice.among(matching, state, newViewBatches);
     }
 
-    /** Leads the view where it is one's turn, or asks for the batches that this needs. */
+    /** Sends the NEW-VIEW if this replica is the new primary, or fetches the batches that it needs first. */
     private void lead(Effects out) {
         NewViewChoice choice = choice();
         if (choice == null) {
@@ -277,7 +286,7 @@ public final class ViewChanger {
         enterWhenComplete(out);
     }
 
-    /** The NEW-VIEW that began {@code view} here, or will once its batches are here. */
+    /** Returns the NEW-VIEW that started {@code view} locally or will start it once its batches arrive, or null. */
     private @Nullable Signed<NewView> accepted(long view) {
         if (waiting != null && waiting.newView().statement().view() == view) {
             return waiting.newView();
@@ -286,7 +295,10 @@ public final class ViewChanger {
         return begun != null && begun.statement().view() == view ? begun : null;
     }
 
-    /** Whether O is what V demands: everyone computes it anew (OSDI'99, section 4.4). */
+    /**
+     * Returns whether the set O of a NEW-VIEW follows from its set V. Every replica recomputes it (OSDI'99, section
+     * 4.4).
+     */
     private static boolean proposes(NewView newView, NewViewPlan plan) {
         if (newView.proposals().size() != plan.digests().size()) {
             return false;
@@ -322,7 +334,7 @@ public final class ViewChanger {
         NewView newView = entered.newView().statement();
         NewViewPlan plan = entered.plan();
         TreeMap<Long, Batch> batches = new TreeMap<>();
-        // No vote is cast again behind the own stable checkpoint.
+        // The replica does not vote again at or below its own stable checkpoint.
         for (long seq = Math.max(plan.minSeq(), state.stable.seq()) + 1; seq <= plan.maxSeq(); seq++) {
             batches.put(seq, newViewBatches.held(seq, plan.digest(seq)));
         }
@@ -359,7 +371,7 @@ public final class ViewChanger {
         followPrimary(out);
     }
 
-    /** Queues again what an earlier view proposed and this one does not. */
+    /** Requeues the requests that an earlier view proposed and the new view does not. */
     private void requeueDropped(NewViewPlan plan) {
         for (Slot slot : state.slots.values()) {
             Signed<PrePrepare> accepted = slot.accepted();
@@ -373,14 +385,14 @@ public final class ViewChanger {
             for (int i = 0; i < batch.requests().size(); i++) {
                 Signed<Request> request = batch.requests().get(i);
                 if (state.registry.admits(slot.seq, batch, i) && !state.clients.settled(request.statement())) {
-                    // It may outlive the others of its batch by far.
+                    // Compact the request, because it may outlive the rest of its batch by a long time.
                     state.queue.offer(new Signed<>(request.statement().compact(), request.signature()), state.tick);
                 }
             }
         }
     }
 
-    /** What the view that is to be entered, or led, still lacks. */
+    /** Returns the batches that this replica still needs in order to enter or lead the next view. */
     private Map<Digest, Long> missing() {
         if (waiting != null) {
             return newViewBatches.missing(waiting.plan(), state.stable.seq());
@@ -389,20 +401,20 @@ public final class ViewChanger {
         return choice == null ? new TreeMap<>() : choice.missing();
     }
 
-    /** A batch came that may be one that a view waits for. */
+    /** Handles a fetched batch and returns whether the pending view needed it. */
     public boolean offer(Digest digest, Batch batch, Effects out) {
         if (!missing().containsKey(digest)) {
             return false;
         }
         state.note(out, CoreEvent.BATCH_FETCHED, state.lastExecuted, digest.toString());
         if (newViewBatches.keep(digest, batch) || missing().isEmpty()) {
-            // Goes on asking those that answer.
+            // Continue with the peers that are responding.
             goOn(out);
         }
         return true;
     }
 
-    /** Enters the view, or leads it; where batches are missing still, asks for them. */
+    /** Enters or leads the pending view, or requests the batches that are still missing. */
     private void goOn(Effects out) {
         if (waiting != null) {
             enterWhenComplete(out);
@@ -417,7 +429,7 @@ public final class ViewChanger {
             case NORMAL -> watchPrimary(out);
             case VIEW_CHANGE -> watchViewChange(out);
             case REJOINING, JOINING -> {
-                // A replica without a vote accuses nobody.
+                // A replica that cannot vote does not monitor the primary.
             }
         }
     }
@@ -432,7 +444,7 @@ public final class ViewChanger {
         }
     }
 
-    /** The timer that runs, for observers. */
+    /** Returns the running timer, for monitoring. */
     public Optional<ReplicaReport.Timer> timer() {
         return switch (state.status()) {
             case NORMAL -> watch.timer();
@@ -449,14 +461,14 @@ public final class ViewChanger {
         }
     }
 
-    /** Resends what the view change still needs: a lost VIEW-CHANGE must not stall it. */
+    /** Resends the messages that the view change still needs, so that a lost VIEW-CHANGE cannot stall it. */
     public void repeatOpen(Effects out) {
         Signed<ViewChange> own = latest.get(state.self);
         if (own != null && state.status() == ReplicaReport.Status.VIEW_CHANGE) {
             out.add(new Effect.Broadcast(own));
             Signed<ViewChange> former = latest.get(state.members.primary(state.view() - 1));
             if (former != null && !former.equals(own) && former.statement().view() == state.view()) {
-                // Whom it did not tell itself would wait for it.
+                // Relay the old primary's VIEW-CHANGE. A backup that missed it would keep waiting for that primary.
                 out.add(new Effect.Broadcast(former));
             }
         }
@@ -464,7 +476,7 @@ public final class ViewChanger {
         goOn(out);
     }
 
-    /** Batches held for a view that is not entered yet, by digest. */
+    /** Returns a batch that was fetched for a pending view, or null. */
     public @Nullable Batch fetched(Digest digest) {
         return newViewBatches.fetched(digest);
     }
@@ -478,7 +490,7 @@ public final class ViewChanger {
         Signed<ViewChange> viewChange = recovered.viewChange().orElse(null);
         if (viewChange != null && viewChange.statement().view() > state.view()) {
             latest.put(state.self, viewChange);
-            // A journal that may lack promises gives no vote, not even in a view change.
+            // If the journal may be incomplete, the replica must not vote, not even in a view change.
             if (state.status() != ReplicaReport.Status.REJOINING) {
                 state.enter(
                         ReplicaReport.Status.VIEW_CHANGE, viewChange.statement().view(), "as the journal says", out);
@@ -486,15 +498,19 @@ public final class ViewChanger {
         }
     }
 
-    /** One that lost its disk may vote again: in the view that it knows of, unless it is known to have left that one. */
+    /**
+     * Ends rejoining. The replica resumes voting in its current view, unless its journal shows that it had left that
+     * view.
+     */
     public void voteAgain(Effects out) {
         String reason = "beyond every number voted for before";
         Signed<ViewChange> own = latest.get(state.self);
         if (own != null && own.statement().view() > state.view()) {
             long view = own.statement().view();
             if (state.members.primary(view) == state.self) {
-                // It may have led that view already, and does not know with what. Said before its status changes:
-                // once the mark of the lost disk is gone, the journal alone keeps it from leading that view again.
+                // The replica may already have led that view with a NEW-VIEW that it has lost, so skip the view. Make
+                // this promise before the status changes, because once the rejoin marker is deleted, only the journal
+                // prevents the replica from leading that view again.
                 view++;
                 out.add(new Effect.Bind(leaving(view)));
             }
@@ -507,7 +523,7 @@ public final class ViewChanger {
             state.enter(ReplicaReport.Status.NORMAL, state.view(), reason, out);
             resign(Math.max(agreement.lastTaken(), state.lastExecuted), out);
         }
-        // The others sent their VIEW-CHANGEs while this one had no vote, and will not be handled again by themselves.
+        // Re-evaluate the VIEW-CHANGEs that arrived while this replica could not vote, because duplicates are ignored.
         followPrimary(out);
         joinOthers(out);
         advance(state.view(), out);
