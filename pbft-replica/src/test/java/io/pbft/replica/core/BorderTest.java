@@ -17,15 +17,15 @@ import java.util.Random;
 import java.util.TreeSet;
 import org.junit.jupiter.api.Test;
 
-/** Members and parameters change while the cluster runs: one era ends at a border, and the next begins there. */
+/** Tests online reconfiguration, in which one era ends at a boundary and the next era starts there. */
 class BorderTest extends ChangingCluster {
     @Test
-    void parametersChangeWithoutAStop() {
+    void parametersChangeWithoutDowntime() {
         ask();
         world.deliver();
         ProtocolParameters other = with(3, 9);
         assertThat(adopt(plan(1, other, 2, 0, 1, 2, 3))).isEqualTo(Verdict.DONE);
-        // A window after the plan, rounded up to a checkpoint; null requests lead there at once.
+        // The boundary is one window after the plan, rounded up to a checkpoint. Null requests reach it immediately.
         tickUntil(20, () -> inEra(1, 0, 1, 2, 3));
         assertThat(world.node(0).era.base().seq()).isEqualTo(16);
         for (int i = 0; i < 20; i++) {
@@ -42,7 +42,7 @@ class BorderTest extends ChangingCluster {
     }
 
     @Test
-    void anotherReplicaTakesThePlaceOfOne() {
+    void newReplicaReplacesMember() {
         ask();
         world.deliver();
         assertThat(adopt(plan(1, world.parameters, 0, 0, 1, 2, 4))).isEqualTo(Verdict.DONE);
@@ -55,7 +55,7 @@ class BorderTest extends ChangingCluster {
                 100,
                 () -> world.node(4).report().status() == ReplicaReport.Status.NORMAL
                         && world.node(4).executed.equals(world.node(0).executed));
-        // Its vote is needed.
+        // After this crash, the quorum needs the new replica.
         world.crash(1);
         ask();
         world.deliver();
@@ -63,9 +63,9 @@ class BorderTest extends ChangingCluster {
         allExecutedEverything(0, 2, 4);
     }
 
-    /** Connections are open from before, and a replica may pass the border a request timeout before the others do. */
+    /** Connections stay open across eras, and a replica may cross the boundary a request timeout before its peers. */
     @Test
-    void whoPassesTheBorderFirstWaitsForTheOthers() {
+    void firstReplicaInNewEraWaitsForItsPeers() {
         assertThat(adopt(plan(1, world.parameters, 0, 0, 1, 2, 3))).isEqualTo(Verdict.DONE);
         tickUntil(20, () -> inEra(1, 0, 1, 2, 3));
         long view = world.node(3).report().view();
@@ -88,7 +88,7 @@ class BorderTest extends ChangingCluster {
     }
 
     @Test
-    void whoWasAwayComesWithALink() {
+    void offlineReplicaCatchesUpWithTransitionProof() {
         ask();
         world.deliver();
         world.crash(3);
@@ -109,20 +109,20 @@ class BorderTest extends ChangingCluster {
     }
 
     @Test
-    void plansThatCannotFollowAreRefused() {
+    void invalidPlansAreRejected() {
         assertThat(adopt(plan(2, world.parameters, 0, 0, 1, 2, 3))).isEqualTo(Verdict.OUTDATED);
-        // Of four, two who stay are no quorum: the cluster might stand still until the new ones are there.
+        // Two retained replicas out of four are not a quorum, so the cluster could stall until the new replicas start.
         assertThat(adopt(plan(1, world.parameters, 0, 0, 1, 4, 5))).isEqualTo(Verdict.TOO_FEW_STAY);
-        // Both are there before the border is.
+        // Both plans are executed before the boundary is reached.
         send(plan(1, world.parameters, 0, 0, 1, 2, 4));
         assertThat(adopt(plan(1, world.parameters, 0, 0, 1, 2, 5))).isEqualTo(Verdict.BORDER_AHEAD);
         tickUntil(20, () -> inEra(1, 0, 1, 2));
         assertThat(adopt(plan(1, world.parameters, 0, 0, 1, 2, 4))).isEqualTo(Verdict.OUTDATED);
     }
 
-    /** Reads that wait for their turn, too: a quorum of the old members may know nothing of what the new ones have done. */
+    /** This includes queued reads, because a quorum of the old members may have missed the new era's writes. */
     @Test
-    void whoHasComeToTheBorderAnswersNoReads() {
+    void replicaAtEraBoundaryAnswersNoReads() {
         BorderTest same = new BorderTest();
         same.adopt(same.plan(1, world.parameters, 0, 0, 1, 2, 3));
         same.tickUntil(20, () -> same.inEra(1, 0));
@@ -140,9 +140,9 @@ class BorderTest extends ChangingCluster {
         assertThat(world.node(0).core.mayRead(0)).isPresent();
     }
 
-    /** Nobody votes for a number above the border, however the primary fills its window. */
+    /** This must be true regardless of how the primary fills its window. */
     @Test
-    void nothingIsSaidOfNumbersAboveTheBorder() {
+    void noReplicaVotesAboveEraBoundary() {
         assertThat(adopt(plan(1, world.parameters, 0, 0, 1, 2, 3))).isEqualTo(Verdict.DONE);
         for (int i = 0; i < 40; i++) {
             ask();
@@ -162,16 +162,16 @@ class BorderTest extends ChangingCluster {
         return message instanceof Signed<?> signed && signed.statement() instanceof Vote vote ? vote.seq() : 0;
     }
 
-    /** Crashes, lost letters, disks that are slow, and one border after the other. */
+    /** Combines crashes, message loss and slow disks with repeated reconfigurations. */
     @Test
-    void whatIsAnsweredIsExecutedOnceByAllInEachEra() {
+    void operationsExecuteExactlyOnceAcrossEras() {
         for (int seed = 0; seed < 60; seed++) {
             new Walk(seed).run();
         }
     }
 
     private static final class Walk {
-        /** Fewer than a session's window has places. */
+        /** Less than the session window. */
         private static final int OUTSTANDING_MAX = 8;
 
         private final BorderTest test = new BorderTest();
@@ -222,7 +222,7 @@ class BorderTest extends ChangingCluster {
             }
         }
 
-        /** Another plan: one member is replaced by a new one, or comes in addition, or only parameters change. */
+        /** Submits a plan that changes the parameters and may replace one member. */
         private void change() {
             CoreWorld.Node newest = newest();
             TreeSet<Integer> members = new TreeSet<>(newest.era.members().ids());
@@ -261,7 +261,7 @@ class BorderTest extends ChangingCluster {
             assertThat(expected).as(name).doesNotHaveDuplicates().hasSize((int) test.number);
         }
 
-        /** Replicas that a plan names come into being only after the border. */
+        /** Starts the new members, which in this test happens only after the boundary. */
         private void joinThoseWhoAreMissing() {
             CoreWorld.Node newest = newest();
             for (int id : newest.era.members().ids()) {
@@ -297,12 +297,12 @@ class BorderTest extends ChangingCluster {
         }
     }
 
-    /** Two of four run another version of the application for a while, between the plan and the border. */
+    /** Two of four replicas temporarily run a different application version between the plan and the boundary. */
     @Test
-    void statesThatDifferBeforeTheBorderAreNotTheEnd() {
+    void clusterRecoversFromDivergenceBeforeEraBoundary() {
         ask();
         world.deliver();
-        // The primary fills up with null requests. Another one has room for an operation there.
+        // Drop the primary's null requests, so that the next primary can order an operation in their place.
         world.link = letter -> !(letter.from().equals(NodeId.replica(0))
                 && letter.message() instanceof Proposal proposal
                 && proposal.prePrepare().statement().seq() > 9);

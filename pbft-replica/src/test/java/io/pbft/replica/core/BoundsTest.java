@@ -31,7 +31,7 @@ import java.util.Random;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 
-/** What a faulty replica can make another keep, send or do twice. */
+/** Tests the limits on the memory, traffic and work that a faulty replica or client can cause. */
 class BoundsTest {
     private final CoreWorld world = new CoreWorld(4);
     private final Batch batch = world.batch("a");
@@ -40,9 +40,11 @@ class BoundsTest {
         world.link = letter -> letter.from().isClient();
     }
 
-    /** Where too many processes share a key, the primary gives up the requests of some: they would wait at backups for ever. */
+    /**
+     * If too many processes share a key, the primary drops some of their requests. Backups must not keep those forever.
+     */
     @Test
-    void noReplicaWaitsForWhatIsNeverExecutedWhileItsClientIsServed() {
+    void requestsOfEvictedSessionsLeaveAllQueues() {
         List<Request> requests = new ArrayList<>();
         for (int process = 0; process < 100; process++) {
             requests.add(new Request(0, CoreWorld.EPOCH + process, 1, 1, -1, List.of(Bytes.utf8("x"))));
@@ -68,8 +70,7 @@ class BoundsTest {
     }
 
     @Test
-    @DisplayName("Requests that a client brings in vain count as if they waited, and are forgotten with time")
-    void whatAClientBringsInVainCountsForAWhile() {
+    void redundantRequestsCountAsQueuedAndDecay() {
         world.submit(0, 1, "x", world.all());
         world.deliver();
         int times = RedundantRequestMeter.FORGOTTEN_PER_SECOND;
@@ -81,7 +82,7 @@ class BoundsTest {
         assertThat(world.node(1).core.waitingOf(0)).isEqualTo(times);
         assertThat(world.node(1).core.waitingOf(1)).isZero();
         assertThat(world.node(2).core.waitingOf(0))
-                .as("nothing that others pass on")
+                .as("forwarded requests do not count")
                 .isZero();
         world.tick(world.ticks(500));
         assertThat(world.node(1).core.waitingOf(0)).isEqualTo(times / 2);
@@ -89,9 +90,9 @@ class BoundsTest {
         assertThat(world.node(1).core.waitingOf(0)).isZero();
     }
 
-    /** A replica that commits to a number waits for the others, and they may be gone for long. */
+    /** A replica that has sent a COMMIT may have to wait a long time for its peers. */
     @Test
-    void readsThatWaitForACommitTakeBoundedMemoryOfEachClient() {
+    void waitingReadsAreBoundedPerClient() {
         alone();
         world.receive(3, 0, world.proposal(0, 1, batch));
         world.receive(3, 1, world.prepare(1, 0, 1, batch));
@@ -114,8 +115,8 @@ class BoundsTest {
     }
 
     @Test
-    @DisplayName("One vote for each sender and view; of many views only the sender's own highest are kept")
-    void votesOfManyViewsPushOutOnlyTheirSendersOwn() {
+    @DisplayName("One vote is stored per sender and view, and only for the sender's highest views")
+    void votesForManyViewsEvictOnlyTheSameSendersVotes() {
         VoteTable<Prepare> votes = new VoteTable<>();
         assertThat(votes.add(world.prepare(1, 0, 1, batch))).isNull();
         for (int view = 0; view < 1_000; view++) {
@@ -130,8 +131,7 @@ class BoundsTest {
     }
 
     @Test
-    @DisplayName("A replica's votes never open more numbers than the window has")
-    void theLogIsNoLargerThanTheWindow() {
+    void votesCannotGrowLogBeyondWindow() {
         alone();
         for (int seq = 1; seq <= 500; seq++) {
             for (int view = 0; view < 5; view++) {
@@ -142,8 +142,8 @@ class BoundsTest {
     }
 
     @Test
-    @DisplayName("Of one sender the VIEW-CHANGE for the highest view counts, two for one view are evidence")
-    void onlyTheHighestViewChangeOfASenderCounts() {
+    @DisplayName("Only a sender's highest VIEW-CHANGE counts, and two for the same view are evidence")
+    void onlyHighestViewChangePerSenderCounts() {
         alone();
         world.receive(3, 1, world.viewChange(1, 9, CheckpointCertificate.GENESIS));
         world.receive(3, 1, world.viewChange(1, 1, CheckpointCertificate.GENESIS));
@@ -156,8 +156,8 @@ class BoundsTest {
     }
 
     @Test
-    @DisplayName("A batch that comes by COMMITs, a decision and a new view runs once")
-    void everyWayOfDecidingRunsABatchOnce() {
+    @DisplayName("A batch that arrives through COMMITs, decisions and a new view is executed once")
+    void batchExecutesOnceHoweverItIsDecided() {
         alone();
         Decision decision = world.decision(0, 1, batch);
         world.receive(3, 0, world.proposal(0, 1, batch));
@@ -180,9 +180,8 @@ class BoundsTest {
     }
 
     @Test
-    @DisplayName("A new primary that is still fetching the state proposes nothing of its own")
-    void aPrimaryThatFetchesTheStateProposesNothing() {
-        // A pipeline deep enough not to stand in the way itself.
+    void newPrimaryProposesNothingDuringStateTransfer() {
+        // Use a pipeline that is too deep to be the reason for not proposing.
         CoreWorld other = new CoreWorld(
                 4,
                 new ProtocolParameters(
@@ -200,8 +199,7 @@ class BoundsTest {
     }
 
     @Test
-    @DisplayName("Questions of one replica are answered a few times a tick")
-    void questionsAreAnsweredAFewTimesATick() {
+    void catchUpRequestsAreLimitedPerTick() {
         world.submit(0, 1, "a", 0);
         world.deliver();
         alone();
@@ -215,8 +213,7 @@ class BoundsTest {
     }
 
     @Test
-    @DisplayName("A small question is not answered with the same decisions again and again")
-    void theSameDecisionsAreSentOnceInHalfAnInterval() {
+    void sameDecisionsAreSentOncePerHalfInterval() {
         world.submit(0, 1, "a", 0);
         world.deliver();
         alone();
@@ -230,7 +227,7 @@ class BoundsTest {
         assertThat(decisionsSentBy(3)).isEqualTo(2);
     }
 
-    /** Six batches of a megabyte each are executed on all replicas, with results as large. */
+    /** Executes six batches of about one megabyte each, with equally large results. */
     private static CoreWorld withLargeBatches(List<Digest> digests) {
         CoreWorld world = new CoreWorld(4, ProtocolParameters.DEFAULT);
         for (int b = 0; b < 6; b++) {
@@ -253,8 +250,7 @@ class BoundsTest {
     }
 
     @Test
-    @DisplayName("Small questions draw megabytes at once, and then no more than a cluster orders in the time")
-    void whatQuestionsDrawIsBounded() {
+    void catchUpResponsesAreLimitedByQuota() {
         List<Digest> digests = new ArrayList<>();
         CoreWorld large = withLargeBatches(digests);
         assertThat(digests).hasSize(6);
@@ -276,14 +272,13 @@ class BoundsTest {
             }
         }
         assertThat(bytes)
-                .as("an honest one gets what it lacks")
+                .as("a correct replica can still catch up")
                 .isGreaterThan(AnswerQuota.BYTES_MAX)
                 .isLessThan(largest(ticks * large.parameters.tickMillis()));
     }
 
     @Test
-    @DisplayName("A client that asks for its results again and again is bounded as well")
-    void whatClientsDrawIsBounded() {
+    void replyFetchesAreLimitedByQuota() {
         CoreWorld large = withLargeBatches(new ArrayList<>());
         int before = large.node(1).effects.size();
         for (int tick = 0; tick < 50; tick++) {
@@ -316,8 +311,7 @@ class BoundsTest {
     }
 
     @Test
-    @DisplayName("A replica that contradicts itself without end is accused once for each type of statement in a view")
-    void oneProofConvicts() {
+    void evidenceIsRecordedOncePerStatementTypeAndView() {
         alone();
         for (int seq = 1; seq <= 10; seq++) {
             world.receive(3, 1, world.prepare(1, 0, seq, batch));
@@ -349,8 +343,7 @@ class BoundsTest {
     }
 
     @Test
-    @DisplayName("The same inputs give the same effects, to the last one")
-    void theCoreIsAFunction() {
+    void sameInputsProduceSameEffects() {
         List<List<Effect>> lives = new ArrayList<>();
         for (int life = 0; life < 2; life++) {
             CoreWorld other = new CoreWorld(4);

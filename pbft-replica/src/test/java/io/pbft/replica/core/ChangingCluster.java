@@ -24,7 +24,7 @@ import java.util.Collection;
 import java.util.List;
 import java.util.stream.IntStream;
 
-/** A cluster whose administrator changes its members and parameters, and whose client goes on asking meanwhile. */
+/** A test cluster whose administrator changes members and parameters while a client keeps sending requests. */
 class ChangingCluster {
     static final int ADMIN = Administrators.FIRST_ID;
     static final long HOUR = 3_600_000;
@@ -33,7 +33,7 @@ class ChangingCluster {
     long asked;
     long number;
 
-    /** All clients, one administrator, and the replicas of the beginning. */
+    /** Registers eight clients, one administrator and the four initial replicas. */
     static GenesisRegistry founders() {
         CoreWorld keys = new CoreWorld(4);
         List<Registration> registered = IntStream.concat(IntStream.range(0, 8), IntStream.of(ADMIN))
@@ -61,7 +61,7 @@ class ChangingCluster {
         return new Plan(era, replicas, parameters, leader, world.wallMillis + HOUR);
     }
 
-    /** The parameters of the beginning, but for these. */
+    /** Returns the initial parameters with a different checkpoint interval and window. */
     static ProtocolParameters with(int checkpointInterval, int window) {
         return CoreWorld.oneByOne().toBuilder()
                 .checkpointInterval(checkpointInterval)
@@ -124,7 +124,7 @@ class ChangingCluster {
         world.submit(0, number, "operation " + number, ids(world.nodes));
     }
 
-    /** Asks again for what {@code executed} lacks, as a client does that waits for answers. */
+    /** Resends the requests that are missing from {@code executed}, as a waiting client would. */
     void askAgain(List<String> executed) {
         long lowest = 1;
         while (executed.contains("operation " + lowest)) {

@@ -37,8 +37,7 @@ class CheckpointTest {
     }
 
     @Test
-    @DisplayName("A replica whose state differs from a quorum's stops executing and replaces it")
-    void aDivergedStateIsReplaced() {
+    void divergedStateIsReplaced() {
         order(1, 2);
         world.node(3).executed.add("a bit flipped");
         order(3, 4);
@@ -51,8 +50,8 @@ class CheckpointTest {
     }
 
     @Test
-    @DisplayName("What was taken from a wrong state proves nothing later, though it happens to be right again")
-    void aStateThatWasWrongForAWhileIsReplacedAllTheSame() {
+    @DisplayName("A later checkpoint of a diverged state is not trusted, even if it happens to match")
+    void temporarilyDivergedStateIsStillReplaced() {
         world.link = letter -> letter.to() != 3 || !carries(letter, Checkpoint.class);
         order(1, 2);
         world.node(3).executed.add("wrong for a while");
@@ -69,7 +68,7 @@ class CheckpointTest {
         assertThat(world.node(3).report().lastExecuted()).isEqualTo(8);
         assertThat(world.node(3).report().stableCheckpoint()).isEqualTo(8);
         assertThat(world.node(3).executed).isEqualTo(world.node(0).executed);
-        // It is needed for the next checkpoints, and there.
+        // After this crash, the next checkpoints need the repaired replica.
         world.crash(2);
         order(9, 30);
         assertThat(world.node(0).executed).hasSize(30);
@@ -78,8 +77,7 @@ class CheckpointTest {
     }
 
     @Test
-    @DisplayName("With the default parameters ordering goes on while a checkpoint is written, for most of an interval")
-    void aCheckpointStopsNobody() {
+    void orderingContinuesWhileCheckpointIsWritten() {
         CoreWorld usual = new CoreWorld(4, ProtocolParameters.DEFAULT);
         usual.nodes.forEach(node -> node.store = false);
         int interval = usual.parameters.checkpointInterval();
@@ -103,8 +101,7 @@ class CheckpointTest {
     }
 
     @Test
-    @DisplayName("While the right state is fetched, nothing runs on the wrong one")
-    void nothingIsExecutedDuringATransfer() {
+    void nothingIsExecutedDuringStateTransfer() {
         order(1, 2);
         world.node(3).executed.add("a bit flipped");
         world.nodes.subList(0, 3).forEach(node -> node.snapshots.clear());
@@ -119,9 +116,7 @@ class CheckpointTest {
     }
 
     @Test
-    @DisplayName(
-            "While the state is replaced no query is answered: of which state the answer is, only the store could say")
-    void readsWaitForTheEndOfATransfer() {
+    void readsWaitUntilStateTransferEnds() {
         order(1, 2);
         world.node(3).executed.add("a bit flipped");
         world.nodes.subList(0, 3).forEach(node -> node.snapshots.clear());
@@ -142,8 +137,7 @@ class CheckpointTest {
     }
 
     @Test
-    @DisplayName("A replica whose state was wrong vouches for each number once, even when it knows better later")
-    void aReplacedStateDoesNotMakeAReplicaContradictItself() {
+    void repairedReplicaDoesNotSignCheckpointTwice() {
         world.link = letter -> !(letter.to() == 3
                 && carries(letter, Checkpoint.class)
                 && !letter.from().equals(NodeId.replica(3)));
@@ -166,8 +160,7 @@ class CheckpointTest {
     }
 
     @Test
-    @DisplayName("A checkpoint that fewer than a quorum claim moves nothing")
-    void aClaimWithoutAQuorumMovesNothing() {
+    void checkpointWithoutQuorumHasNoEffect() {
         Digest state = Digest.of(Bytes.utf8("claimed"));
         world.receive(3, 1, world.checkpoint(1, 8, state));
         world.receive(3, 2, world.checkpoint(2, 8, state));
@@ -178,8 +171,7 @@ class CheckpointTest {
     }
 
     @Test
-    @DisplayName("Of two CHECKPOINTs of one replica the first counts, and both are kept as evidence")
-    void aSecondCheckpointOfOneReplicaIsEvidence() {
+    void conflictingCheckpointIsEvidenceAndDoesNotCount() {
         Digest one = Digest.of(Bytes.utf8("one"));
         Digest other = Digest.of(Bytes.utf8("other"));
         world.receive(3, 0, world.checkpoint(0, 4, one));
@@ -192,8 +184,7 @@ class CheckpointTest {
     }
 
     @Test
-    @DisplayName("CHECKPOINTs of one replica, however many, push out only its own")
-    void checkpointsFarAheadPushOutOnlyTheirSendersOwn() {
+    void checkpointFloodEvictsOnlyTheSameSendersVotes() {
         Digest state = Digest.of(Bytes.utf8("state"));
         CheckpointVotes votes = new CheckpointVotes(seq -> seq % 4 == 0);
         votes.add(world.checkpoint(1, 4, state));
@@ -212,8 +203,7 @@ class CheckpointTest {
     }
 
     @Test
-    @DisplayName("Within the window a laggard is brought up by decisions, without a transfer")
-    void aLaggardWithinTheWindowGetsDecisions() {
+    void replicaWithinWindowCatchesUpWithDecisions() {
         world.link = letter -> letter.to() != 3;
         order(1, 3);
         world.link = letter -> true;
@@ -224,8 +214,7 @@ class CheckpointTest {
     }
 
     @Test
-    @DisplayName("A quiet system brings up a laggard, also past the last stable checkpoint")
-    void aQuietSystemBringsUpALaggard() {
+    void laggingReplicaCatchesUpInIdleCluster() {
         world.link = letter -> letter.to() != 3;
         order(1, 10);
         world.link = letter -> true;
@@ -235,9 +224,7 @@ class CheckpointTest {
     }
 
     @Test
-    @DisplayName(
-            "Who waits outside for a checkpoint, such as a backup, gets the next one from a quiet system, and no more")
-    void aCheckpointThatIsAwaitedOutsideComes() {
+    void idleClusterAdvancesOnlyToAwaitedCheckpoint() {
         int quiet = 60 * world.ticks(world.parameters.statusIntervalMillis());
         order(1, 6);
         world.tick(quiet);
@@ -251,8 +238,7 @@ class CheckpointTest {
     }
 
     @Test
-    @DisplayName("Behind the window, a laggard fetches the state, and goes on voting")
-    void aLaggardBehindTheWindowFetchesTheState() {
+    void replicaBehindWindowFetchesStateAndVotesAgain() {
         world.link = letter -> letter.to() != 3;
         order(1, 30);
         world.link = letter -> true;
@@ -266,8 +252,7 @@ class CheckpointTest {
     }
 
     @Test
-    @DisplayName("A short pause costs no state transfer: decisions are kept as far back as a primary may run ahead")
-    void aLaggardBehindACheckpointGetsTheDecisionsBeforeIt() {
+    void replicaSlightlyBehindCheckpointNeedsNoStateTransfer() {
         world.link = letter -> letter.to() != 3;
         order(1, 10);
         world.link = letter -> true;
@@ -277,8 +262,7 @@ class CheckpointTest {
     }
 
     @Test
-    @DisplayName("A replica that lacks decisions that nobody keeps any more fetches the state at once")
-    void aLaggardBehindTheDecisionsFetchesTheStateAtOnce() {
+    void replicaBehindRetainedDecisionsFetchesStateImmediately() {
         world.link = letter -> letter.to() != 3;
         order(1, 14);
         world.link = letter -> true;
@@ -289,8 +273,8 @@ class CheckpointTest {
     }
 
     @Test
-    @DisplayName("Where nobody gives it decisions or votes, a replica fetches a state that f + 1 vouch for")
-    void aStateNeedsTheWordOfOneCorrectReplica() {
+    @DisplayName("A replica that gets no decisions or votes fetches a state that f + 1 peers have signed")
+    void stateSignedByWeakQuorumIsFetchedAsFallback() {
         world.link = letter ->
                 letter.to() != 3 && !(letter.from().equals(NodeId.replica(2)) && carries(letter, Checkpoint.class));
         order(1, 4);
@@ -305,8 +289,7 @@ class CheckpointTest {
     }
 
     @Test
-    @DisplayName("A transfer that the others have outrun goes after the newer checkpoint")
-    void aTransferFollowsAMovingTarget() {
+    void outdatedStateTransferSwitchesToNewerCheckpoint() {
         world.link = letter -> letter.to() != 3;
         order(1, 20);
         world.link = letter -> true;
@@ -323,8 +306,7 @@ class CheckpointTest {
     }
 
     @Test
-    @DisplayName("The log is cut only when the state is here")
-    void nothingIsTruncatedBeforeTheStateIsHere() {
+    void journalIsTruncatedOnlyAfterStateIsInstalled() {
         world.link = letter -> letter.to() != 3;
         order(1, 20);
         world.link = letter -> true;
@@ -338,8 +320,7 @@ class CheckpointTest {
     }
 
     @Test
-    @DisplayName("Time and client table come with the state: nothing is executed twice after a transfer")
-    void theClientTableComesWithTheState() {
+    void stateTransferRestoresClientTableAndAgreedTime() {
         world.link = letter -> letter.to() != 3;
         order(1, 20);
         world.link = letter -> true;
@@ -349,7 +330,7 @@ class CheckpointTest {
         world.submit(0, 20, "op20", 3);
         world.deliver();
         assertThat(world.node(3).effects(Effect.Reply.class)).hasSize(replies + 1);
-        // A batch that orders it again changes nothing.
+        // Ordering the request again has no effect.
         Batch again = new Batch(1, List.of(world.request(0, 20, "op20")));
         Decision decision = world.decision(0, 21, again);
         world.receive(3, 0, decision);
@@ -363,8 +344,7 @@ class CheckpointTest {
     }
 
     @Test
-    @DisplayName("Nothing above the window is accepted, and no single replica moves it")
-    void nothingOutsideOfTheWindowIsAccepted() {
+    void messagesAboveWindowAreIgnored() {
         long beyond = world.parameters.window() + 1L;
         Proposal proposal = world.proposal(0, beyond, world.batch("far"));
         world.receive(1, 0, proposal);
@@ -378,9 +358,9 @@ class CheckpointTest {
     }
 
     @Test
-    @DisplayName("A primary whose window has moved first proposes nothing that others have no room for")
-    void thePrimaryKeepsAnIntervalOfTheWindowFree() {
-        // The first checkpoint becomes stable at the primary alone, those after it nowhere.
+    @DisplayName("A primary whose window advances first proposes nothing outside its backups' windows")
+    void primaryLeavesLastIntervalOfWindowFree() {
+        // The first checkpoint becomes stable only on the primary, and later checkpoints never do.
         world.link = letter ->
                 !(letter.message() instanceof Signed<?> signed && signed.statement() instanceof Checkpoint checkpoint)
                         || (letter.to() == 0 && checkpoint.seq() == 4);
@@ -398,7 +378,7 @@ class CheckpointTest {
         }
     }
 
-    /** All but replica 3 move to view 1, which begins at the checkpoint at 4; its store has not kept its own yet. */
+    /** Starts view 1 from checkpoint 4 while replica 3 has not yet persisted its own snapshot of that checkpoint. */
     private void viewThatBeginsWhileTheStoreIsSlow() {
         world.node(3).store = false;
         order(1, 5);
@@ -410,8 +390,7 @@ class CheckpointTest {
     }
 
     @Test
-    @DisplayName("A view that begins at a checkpoint which a slow disk has yet to keep causes no transfer of the state")
-    void aSlowStoreIsNoReasonToFetchTheState() {
+    void slowSnapshotCausesNoStateTransferInNewView() {
         viewThatBeginsWhileTheStoreIsSlow();
         CoreWorld.Node slow = world.node(3);
         assertThat(slow.report().view()).isEqualTo(1);
@@ -434,8 +413,7 @@ class CheckpointTest {
     }
 
     @Test
-    @DisplayName("When the slow disk has kept another state than the view began with, that state is replaced")
-    void aSlowStoreWithAWrongStateIsFound() {
+    void slowSnapshotWithDivergedStateIsReplaced() {
         world.node(3).executed.add("a bit flipped");
         viewThatBeginsWhileTheStoreIsSlow();
         CoreWorld.Node slow = world.node(3);
@@ -449,8 +427,7 @@ class CheckpointTest {
     }
 
     @Test
-    @DisplayName("A replica that dies before its slow disk has kept a view's first state fetches it after the restart")
-    void aSlowStoreThatNeverKeepsIt() {
+    void crashBeforeSlowSnapshotCausesStateTransfer() {
         viewThatBeginsWhileTheStoreIsSlow();
         world.crash(3);
         world.node(3).store = true;
@@ -461,10 +438,8 @@ class CheckpointTest {
     }
 
     @Test
-    @DisplayName(
-            "A state that is proven while it is fetched is not installed a second time, over what was executed on it")
-    void aStateThatIsProvenMeanwhileIsInstalledOnce() {
-        // Replica 3 hears of the checkpoint at 8 from 0 and 1 alone, and nobody has decisions for it.
+    void stateCertifiedDuringTransferIsInstalledOnce() {
+        // Replica 3 receives CHECKPOINTs only from replicas 0 and 1, and receives no decisions.
         world.link = letter -> letter.to() != 3
                 ? !carries(letter, Checkpoint.class)
                 : (carries(letter, Checkpoint.class) && !letter.from().equals(NodeId.replica(2)))

@@ -8,7 +8,9 @@ import io.pbft.protocol.message.client.Request;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 
-/** Clients that sign two requests for one number are caught, and nobody else is (rule: one request for a number). */
+/**
+ * Tests that only clients that sign two requests with the same number are reported (rule: one request for a number).
+ */
 class ContradictionTest {
     private static final int LIAR = 2;
 
@@ -21,8 +23,8 @@ class ContradictionTest {
     }
 
     @Test
-    @DisplayName("A client that tells each replica another operation is caught by all, and one of them is executed")
-    void whoTellsEachReplicaAnotherOperationIsCaughtByAll() {
+    @DisplayName("A client that sends each replica a different operation is reported, and one operation executes")
+    void equivocatingClientIsReportedByAllReplicas() {
         for (int id : world.all()) {
             world.submit(LIAR, 1, "to replica " + id, id);
         }
@@ -40,8 +42,7 @@ class ContradictionTest {
     }
 
     @Test
-    @DisplayName("A second request that comes after the first was executed gets no answer")
-    void theAnswerToAnotherOperationIsNoAnswer() {
+    void conflictingRequestGetsNoCachedReply() {
         world.submit(LIAR, 1, "the first", world.all());
         world.deliver();
         int answers = world.node(1).effects(Effect.Reply.class).size();
@@ -52,8 +53,7 @@ class ContradictionTest {
     }
 
     @Test
-    @DisplayName("Whoever repeats requests, the client or any replica, has nobody caught")
-    void repetitionsContradictNothing() {
+    void retransmissionsAreNotReported() {
         Signed<Request> request = world.submit(0, 1, "again and again", world.all());
         for (int id : world.all()) {
             for (int from : world.all()) {

@@ -53,24 +53,24 @@ import java.util.TreeMap;
 import java.util.function.Consumer;
 
 /**
- * A cluster of real cores with nothing around them: promises are kept at once, messages are delivered when the test says so,
- * and everything that was said, run and noted can be looked at. Build, step, compare.
+ * A cluster of real cores without drivers, threads or I/O. By default promises become durable immediately, and messages
+ * are delivered when the test requests it. All messages, executed operations and effects are recorded for assertions.
  */
 public final class CoreWorld {
     public static final ProtocolParameters PARAMETERS = keeping(1 << 20);
     public static final long START_MILLIS = 1_700_000_000_000L;
     public static final long EPOCH = (START_MILLIS - 1_000) << 20;
-    /** An operation that begins so emits an event, whose key is the beginning of the rest. */
+    /** An operation with this prefix emits an event, whose key is the first few bytes after the prefix. */
     static final Bytes TELL = Bytes.utf8("tell ");
 
     public static final Digest CLUSTER = Digest.of(Bytes.utf8("core world"));
 
-    /** The parameters with another bound of results. */
+    /** Returns the test parameters with a different limit on cached results. */
     public static ProtocolParameters keeping(int resultBytesMax) {
         return parameters(100, resultBytesMax);
     }
 
-    /** The parameters with batches of one operation: none waits for another to share a batch with. */
+    /** Returns the test parameters with one operation per batch, so that no request waits to share a batch. */
     public static ProtocolParameters oneByOne() {
         return parameters(1, PARAMETERS.resultBytesMax());
     }
@@ -95,15 +95,15 @@ public final class CoreWorld {
                 resultBytesMax);
     }
 
-    /** What a node says to another. */
+    /** A message with its sender and recipient. */
     public record Letter(NodeId from, int to, Message message) {}
 
-    /** Which letters arrive. */
+    /** Decides which messages are delivered. */
     public interface Link {
         boolean delivers(Letter letter);
     }
 
-    /** How many ticks a letter is under way, besides the time until the next {@link #deliver}. */
+    /** Determines a message's delay in ticks, in addition to the wait for the next {@link #deliver}. */
     public interface Delay {
         int ticks(Letter letter);
     }
@@ -113,27 +113,27 @@ public final class CoreWorld {
         public final int id;
         Core core;
 
-        /** The era that it is in, and how it came there. */
+        /** The replica's current era, and the transition proofs that led to it. */
         Era era = Era.first(CLUSTER, n);
 
         final List<io.pbft.protocol.Link> links = new ArrayList<>();
         public boolean up = true;
 
-        /** Whether it was started without all that it had promised. */
+        /** Whether the replica was started in rejoin mode. */
         boolean rejoins;
 
-        /** Promises are kept only while this holds; otherwise they wait in {@link #unkept}. */
+        /** Whether promises become durable immediately. Otherwise they wait in {@link #unkept}. */
         public boolean disk = true;
 
-        /** Checkpoints become durable only while this holds; otherwise they wait in {@link #unkeptSnapshots}. */
+        /** Whether checkpoints become durable immediately. Otherwise they wait in {@link #unkeptSnapshots}. */
         public boolean store = true;
 
-        /** After so many more promises have become durable the process dies. */
+        /** The replica crashes after this many more promises have become durable. */
         public int promisesToLive = Integer.MAX_VALUE;
-        /** Whether the last of them still leaves. */
+        /** Whether the last promise before that crash is still sent. */
         boolean lastWords = true;
 
-        /** Everything that this replica ever signed for others, in order, across its lives. */
+        /** Every statement that this replica has signed and sent, in order and across restarts. */
         final List<Statement> signedEver = new ArrayList<>();
 
         public final Deque<Promise> unkept = new ArrayDeque<>();
@@ -144,10 +144,10 @@ public final class CoreWorld {
         public final TreeMap<Bytes, Bytes> system = new TreeMap<>();
         public final TreeMap<Long, Snapshot> snapshots = new TreeMap<>();
 
-        /** Of the application: it leaves its mark in the state. */
+        /** The application version, which is appended to each executed operation and thus affects the state. */
         public String version = "";
 
-        /** Whom it serves, where the state says that. */
+        /** The client keys from the last {@link Effect.Serve}. */
         public Map<Integer, PublicKey> served = Map.of();
 
         Optional<CheckpointCertificate> installing = Optional.empty();
@@ -167,7 +167,7 @@ public final class CoreWorld {
             this.core = new Replica(config(this), Recovered.nothing());
         }
 
-        /** One that begins in a later era, with nothing. */
+        /** Creates a replica with an empty disk in the same era as {@code other}. */
         Node(int id, Node other) {
             this.id = id;
             this.era = other.era;
@@ -207,20 +207,20 @@ public final class CoreWorld {
         }
     }
 
-    /** A checkpoint's state as this world keeps it. */
+    /** The state of a checkpoint. */
     public record Snapshot(Digest root, List<String> executed, TreeMap<Bytes, Bytes> system) {}
 
     public final int n;
     public final ProtocolParameters parameters;
-    /** What replicas that start from now on execute under. */
+    /** The execution parameters for replicas that start from now on. */
     List<ExecutionParameters> terms;
 
-    /** Who is registered in the state at first: nobody, and then all clients are served. */
+    /** The initial registrations. If there are none, all clients are served. */
     public final GenesisRegistry founders;
 
     public final List<Node> nodes = new ArrayList<>();
     public final Deque<Letter> mail = new ArrayDeque<>();
-    /** Everything that was ever sent between replicas. */
+    /** All messages that replicas have sent to each other. */
     public final List<Letter> sent = new ArrayList<>();
 
     private final List<Sealer> sealers = new ArrayList<>();
@@ -233,7 +233,7 @@ public final class CoreWorld {
     public Delay delay = letter -> 0;
     private final TreeMap<Long, List<Letter>> later = new TreeMap<>();
     private long ticks;
-    /** While it holds, nobody hands out states. */
+    /** Whether state transfers are blocked. */
     public boolean holdSnapshots;
 
     public CoreWorld(int n) {
@@ -295,12 +295,12 @@ public final class CoreWorld {
                 node.links);
     }
 
-    /** The key that replica {@code id} has from the beginning, member or not. */
+    /** Returns the fixed key of replica {@code id}, whether or not it is a member. */
     PublicKey replicaKey(int id) {
         return scheme.signer(Digest.of(Bytes.utf8("replica " + id)).toBytes()).publicKey();
     }
 
-    /** Another replica comes into being, in the era that {@code other} is in. */
+    /** Starts a new replica in the era of replica {@code other}. */
     Node join(int id, int other) {
         while (sealers.size() <= id) {
             int next = sealers.size();
@@ -321,7 +321,7 @@ public final class CoreWorld {
                 : new Learner(config(node), recovered(node, rejoining));
     }
 
-    /** The replica starts anew in the next era, as its driver would have it. */
+    /** Restarts the replica in the next era, as its driver would. */
     private void cross(Node node, io.pbft.protocol.Link link) {
         Plan plan = link.plan().plan();
         node.links.add(link);
@@ -370,7 +370,7 @@ public final class CoreWorld {
         return sealer.seal(request).message();
     }
 
-    /** A client's request arrives at these replicas. */
+    /** Queues a client request for delivery to the given replicas. */
     public Signed<Request> submit(int client, long number, String operation, int... replicas) {
         Signed<Request> request = request(client, number, operation);
         for (int replica : replicas) {
@@ -387,7 +387,7 @@ public final class CoreWorld {
         return all;
     }
 
-    /** The verifier's word on a message; the test fails where it is a no. */
+    /** Verifies a message and fails the test if it is rejected. */
     public Verified<?> verified(NodeId from, Message message) {
         Verdict verdict = verifier.verify(from, message);
         if (verdict instanceof Verdict.Accepted accepted) {
@@ -396,12 +396,12 @@ public final class CoreWorld {
         throw new AssertionError("not accepted: " + verdict);
     }
 
-    /** Whether the verifier is convinced by it. */
+    /** Returns whether the verifier accepts the evidence. */
     boolean isEvidence(Equivocation evidence) {
         return evidence.verify(verifier);
     }
 
-    /** Delivers until nothing is on its way. */
+    /** Delivers messages until none is queued. */
     public void deliver() {
         while (!mail.isEmpty()) {
             Letter letter = mail.poll();
@@ -420,7 +420,10 @@ public final class CoreWorld {
         }
     }
 
-    /** Where members change, replicas get what belongs to another era than theirs. */
+    /**
+     * Delivers a message. During a reconfiguration, a message from a different era may fail verification and is
+     * dropped.
+     */
     private void receive(Letter letter) {
         Node to = node(letter.to());
         if (to.era.number() == 0 && Era.of(letter.message()) <= 0 && nodes.size() == n) {
@@ -431,14 +434,14 @@ public final class CoreWorld {
         }
     }
 
-    /** Where the state says who is served, a request is refused by those who do not know its client, or not by this key. */
+    /** Delivers a request unless the recipient does not know its client or its key. */
     private void request(Letter letter) {
         if (verdict(letter, node(letter.to()).served) instanceof Verdict.Accepted accepted) {
             step(letter.to(), new Input.Received(accepted.message()));
         }
     }
 
-    /** What a replica that serves these clients says of what it got. */
+    /** Verifies a message as its recipient would with the given client keys. */
     public Verdict verdict(Letter letter, Map<Integer, PublicKey> served) {
         return verifiers
                 .get(node(letter.to()).era.number())
@@ -446,7 +449,7 @@ public final class CoreWorld {
                 .verify(letter.from(), letter.message());
     }
 
-    /** Ticks every replica that is up, and delivers, {@code times} times. */
+    /** Ticks every running replica and delivers the resulting messages, {@code times} times. */
     public void tick(int times) {
         for (int i = 0; i < times; i++) {
             wallMillis += parameters.tickMillis();
@@ -483,7 +486,7 @@ public final class CoreWorld {
                     return;
                 }
                 if (node.core != asked) {
-                    // It has gone on in another era: what the core before still wanted concerns nobody.
+                    // The replica has moved to the next era, so the old core's remaining effects are discarded.
                     break;
                 }
                 node.effects.add(effect);
@@ -492,7 +495,7 @@ public final class CoreWorld {
         }
     }
 
-    /** A replica's message arrives at another at once, past all links. */
+    /** Delivers a replica's message immediately, bypassing {@link #link} and {@link #delay}. */
     public void receive(int to, int from, Message message) {
         step(to, new Input.Received(verified(NodeId.replica(from), message)));
     }
@@ -541,7 +544,7 @@ public final class CoreWorld {
         }
     }
 
-    /** The store catches up: the checkpoints taken become durable. */
+    /** Makes the pending checkpoints durable. */
     public void keepSnapshots(Node node) {
         keptSnapshots(node);
         work(node);
@@ -580,7 +583,7 @@ public final class CoreWorld {
         return Digest.of(Bytes.utf8(text.toString()));
     }
 
-    /** A state transfer ends as soon as somebody who is up has the state. */
+    /** Completes a state transfer if any running replica has the target state. */
     private void install(Node node) {
         if (node.installing.isEmpty() || holdSnapshots) {
             return;
@@ -604,14 +607,14 @@ public final class CoreWorld {
         }
     }
 
-    /** The disk catches up: what was promised becomes durable, leaves, and comes back. */
+    /** Makes the pending promises durable, sends them and queues them as inputs. */
     void keepPromises(Node node) {
         while (!node.unkept.isEmpty() && node.up) {
             keepOne(node);
         }
     }
 
-    /** The first promise that waits becomes durable, and all that follows from it happens. */
+    /** Makes the first pending promise durable and processes the resulting inputs. */
     public void keepNext(Node node) {
         keepOne(node);
         work(node);
@@ -661,7 +664,7 @@ public final class CoreWorld {
         throw new AssertionError(promise);
     }
 
-    /** What a message binds its sender to. */
+    /** Returns the signed statements in a message. */
     private static List<Statement> statements(Message message) {
         List<Statement> statements = new ArrayList<>();
         if (message instanceof Proposal proposal) {
@@ -707,7 +710,7 @@ public final class CoreWorld {
         return sealer(replica).seal(statement).message();
     }
 
-    /** The process dies: what was not durable is gone, the disk stays. */
+    /** Crashes a replica, which loses everything that is not durable. */
     public void crash(int id) {
         node(id).up = false;
         node(id).unkept.clear();
@@ -717,7 +720,7 @@ public final class CoreWorld {
         node(id).installing = Optional.empty();
     }
 
-    /** The disk is empty after a crash. */
+    /** Erases the disk of a crashed replica. */
     void loseDisk(int id) {
         Node node = node(id);
         node.snapshots.clear();
@@ -735,7 +738,7 @@ public final class CoreWorld {
         node.checkpoints.clear();
     }
 
-    /** Starts again from the disk: the state at the last checkpoint, and the journal. */
+    /** Restarts a replica from its last checkpoint and its journal. */
     public void restart(int id) {
         restart(id, false);
     }
@@ -756,7 +759,7 @@ public final class CoreWorld {
         step(id, new Input.Tick(wallMillis));
     }
 
-    /** What is on its disk. */
+    /** Returns the contents of the replica's disk. */
     private static Recovered recovered(Node node, boolean rejoining) {
         Map.Entry<Long, Snapshot> last = node.snapshots.lastEntry();
         return new Recovered(
@@ -789,7 +792,7 @@ public final class CoreWorld {
         return new Batch(wallMillis, requests);
     }
 
-    // What a replica may sign, for tests that play a faulty one or feed a single core.
+    // Message factories for tests that play a Byzantine replica or drive a single core.
 
     public Proposal proposal(long view, long seq, Batch batch) {
         int primary = new Quorum(n).primary(view);
@@ -810,7 +813,7 @@ public final class CoreWorld {
         return signed(replica, new Checkpoint(seq, state, replica));
     }
 
-    /** A prepared certificate by the first backups. */
+    /** Returns a prepared certificate signed by the backups with the lowest IDs. */
     PreparedCertificate preparedCertificate(long view, long seq, Batch batch) {
         Quorum quorum = new Quorum(n);
         List<Signed<Prepare>> prepares = new ArrayList<>();
@@ -822,7 +825,7 @@ public final class CoreWorld {
         return new PreparedCertificate(proposal(view, seq, batch).prePrepare(), prepares);
     }
 
-    /** A commit certificate, with its batch, by the last replicas. */
+    /** Returns a batch with a commit certificate signed by the replicas with the highest IDs. */
     public Decision decision(long view, long seq, Batch batch) {
         List<Signed<Commit>> commits = new ArrayList<>();
         for (int replica = n - new Quorum(n).quorum(); replica < n; replica++) {
@@ -831,7 +834,7 @@ public final class CoreWorld {
         return new Decision(new CommitCertificate(view, seq, batch.digest(), commits), batch);
     }
 
-    /** A checkpoint certificate by the last replicas. */
+    /** Returns a checkpoint certificate signed by the replicas with the highest IDs. */
     public CheckpointCertificate checkpointCertificate(long seq, Digest state) {
         List<Signed<Checkpoint>> proof = new ArrayList<>();
         for (int replica = n - new Quorum(n).quorum(); replica < n; replica++) {
@@ -845,7 +848,7 @@ public final class CoreWorld {
         return signed(replica, new ViewChange(view, stable, List.of(prepared), replica));
     }
 
-    /** A NEW-VIEW with these digests from {@code first} on, right or wrong. */
+    /** Returns a NEW-VIEW that proposes these digests starting at {@code first}, even if that makes it invalid. */
     public Signed<NewView> newView(long view, List<Signed<ViewChange>> viewChanges, long first, Digest... digests) {
         int primary = new Quorum(n).primary(view);
         List<PrePrepare> proposals = new ArrayList<>();
@@ -855,7 +858,7 @@ public final class CoreWorld {
         return sealer(primary).newView(view, viewChanges, proposals, primary).message();
     }
 
-    /** Signs by hashing a secret: enough where every signer is trusted with its own key alone. */
+    /** Signs by hashing a secret, which is sufficient because each signer uses only its own key. */
     private static final class HashedScheme implements SignatureScheme {
         private final Map<PublicKey, Bytes> secrets = new HashMap<>();
 

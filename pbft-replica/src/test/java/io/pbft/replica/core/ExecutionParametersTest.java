@@ -10,12 +10,12 @@ import java.util.List;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 
-/** What execution reads besides the order changes at one number, also for who executes it again. */
+/** Tests that execution parameters change at a fixed sequence number, including during re-execution. */
 class ExecutionParametersTest {
     private static final ExecutionParameters FIRST = ExecutionParameters.of(0, 8, CoreWorld.PARAMETERS);
 
     @Test
-    void whatWasAnsweredComesOutAgain() {
+    void reExecutionUsesOriginalParameters() {
         CoreWorld world = new CoreWorld(4, CoreWorld.oneByOne());
         for (int number = 1; number <= 3; number++) {
             world.submit(0, number, "op" + number, world.all());
@@ -23,7 +23,8 @@ class ExecutionParametersTest {
         }
         assertThat(outcomes(world, 3)).hasSize(4).containsOnly(Outcome.EXECUTED);
 
-        // The session's window shrinks to 2 numbers, but only after 4. No checkpoint was taken: all is executed again.
+        // The session window shrinks to 2 after sequence number 4. There is no checkpoint yet, so everything is
+        // re-executed.
         for (int id : world.all()) {
             world.crash(id);
         }
@@ -57,7 +58,7 @@ class ExecutionParametersTest {
     }
 
     @Test
-    void theLastOnesBelowANumberHold() {
+    void latestParametersBelowSequenceNumberApply() {
         List<ExecutionParameters> terms = List.of(FIRST, FIRST.after(10), FIRST.after(20));
         assertThat(LongStream.of(1, 10, 11, 20, 21, 1_000)
                         .map(seq -> ExecutionParameters.at(terms, seq).after()))
@@ -65,7 +66,7 @@ class ExecutionParametersTest {
     }
 
     @Test
-    void theyBeginAtTheBeginningAndAscend() {
+    void parametersMustStartAtZeroAndAscend() {
         for (List<ExecutionParameters> wrong : List.of(
                 List.<ExecutionParameters>of(),
                 List.of(FIRST.after(1)),
@@ -77,10 +78,10 @@ class ExecutionParametersTest {
     }
 
     @Test
-    void boundsOfResultsThatChangeAreCountedAnew() {
+    void changedResultLimitsRecomputePoolUsage() {
         KeptResults results = new KeptResults(8_000, 1);
         results.add(0, 4_000);
-        // One client's share was 4,000 bytes; of two it is 2,000, and the rest lies in the pool.
+        // The share was 4,000 bytes with one client. With two it is 2,000, and the rest is charged to the pool.
         results.bounds(8_000, 2);
         assertThat(results.room(java.util.Set.of(0)).pooled()).isEqualTo(2_000);
         results.remove(0, 4_000);

@@ -8,21 +8,20 @@ import io.pbft.protocol.message.client.Request;
 import io.pbft.replica.core.state.RequestQueue;
 import java.util.List;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 
-/** A client that is left out is heard, one that is served accuses nobody (Aardvark, NSDI'09, section 4.3). */
+/** Tests that starving a client causes a view change and serving it does not (Aardvark, NSDI'09, section 4.3). */
 class FairnessTest {
     private final CoreWorld world = new CoreWorld(4);
     private long seq;
 
-    /** The primary is the test's: replica 0 says what it wants, the others vote. */
+    /** The test plays the primary, replica 0, and the real backups vote. */
     @BeforeEach
     void thePrimaryIsFaulty() {
         world.node(0).up = false;
     }
 
-    /** The faulty primary orders this batch, and votes for it. */
+    /** Proposes and commits a batch as the faulty primary. */
     private void order(Batch batch) {
         seq++;
         for (int backup = 1; backup < 4; backup++) {
@@ -52,8 +51,7 @@ class FairnessTest {
     }
 
     @Test
-    @DisplayName("A client whose only request is left out while others are served brings the primary down")
-    void aCensoredClientIsHeard() {
+    void starvedClientCausesViewChange() {
         world.submit(0, 1, "censored", 1, 2, 3);
         world.deliver();
         int ticks = 0;
@@ -68,8 +66,7 @@ class FairnessTest {
     }
 
     @Test
-    @DisplayName("Null requests are no progress: a primary that orders nothing but them is as good as silent")
-    void nullRequestsDoNotHideASilentPrimary() {
+    void nullRequestsDoNotCountAsProgress() {
         world.submit(0, 1, "censored", 1, 2, 3);
         world.deliver();
         int ticks = 0;
@@ -83,8 +80,7 @@ class FairnessTest {
     }
 
     @Test
-    @DisplayName("What was executed before is no progress: ordered anew, it hides no silent primary")
-    void oldRequestsDoNotHideASilentPrimary() {
+    void replayedRequestsDoNotCountAsProgress() {
         Batch old = new Batch(
                 world.wallMillis(),
                 List.of(world.request(0, 1, "long executed"), world.request(1, 1, "executed then too")));
@@ -105,8 +101,7 @@ class FairnessTest {
     }
 
     @Test
-    @DisplayName("A client is not served by its old requests, ordered anew or refused beside those of others")
-    void oldRequestsServeNobody() {
+    void replayedOrRejectedRequestsDoNotHideStarvation() {
         Batch old = of(world.request(0, 1, "long executed"));
         Batch refused = of(world.request(0, 1_000_000, "beyond its window"));
         order(old);
@@ -126,8 +121,7 @@ class FairnessTest {
     }
 
     @Test
-    @DisplayName("A client that is being served accuses nobody, though one of its requests is old")
-    void aServedClientDoesNotChangeTheView() {
+    void oldRequestOfServedClientCausesNoViewChange() {
         world.submit(0, 50, "old and waiting", 1, 2, 3);
         world.deliver();
         for (int i = 1; i <= 25; i++) {
@@ -142,15 +136,14 @@ class FairnessTest {
     }
 
     @Test
-    @DisplayName("A request that came last and waits while nothing later is executed accuses nobody before the time")
-    void waitingOnesTurnIsNotCensorship() {
+    void waitingBehindEarlierRequestsIsNotStarvation() {
         for (int i = 1; i <= 5; i++) {
             world.submit(1, i, "earlier " + i, 1, 2, 3);
         }
         world.deliver();
         world.submit(0, 1, "last", 1, 2, 3);
         world.deliver();
-        // In the order of arrival, and slow to be agreed on: every 460 ms one request.
+        // Requests are ordered by arrival, but agreement is slow and takes 460 ms for each.
         world.link = letter -> letter.from().isClient();
         for (int i = 1; i <= 5; i++) {
             Batch batch = of(world.request(1, i, "earlier " + i));
@@ -173,9 +166,8 @@ class FairnessTest {
     }
 
     @Test
-    @DisplayName("Conflicting requests under one number: one is executed, the other's waiting accuses nobody")
-    void conflictingRequestsForceNoViewChange() {
-        // The client says one thing to the backups and another to the primary, under the same numbers.
+    void conflictingRequestsCauseNoViewChange() {
+        // The client sends different operations with the same numbers to the backups and to the primary.
         world.submit(0, 1, "to the backups", 1, 2, 3);
         world.mail.add(
                 new CoreWorld.Letter(io.pbft.protocol.NodeId.client(0), 1, world.request(0, 2, "two of a kind")));
@@ -188,8 +180,7 @@ class FairnessTest {
     }
 
     @Test
-    @DisplayName("A number far beyond the session's window is refused by all alike, and accuses nobody")
-    void aNumberJumpForcesNoViewChange() {
+    void requestFarOutsideSessionWindowCausesNoViewChange() {
         Signed<Request> jump = world.submit(0, 1_000_000, "jump", 1, 2, 3);
         world.deliver();
         order(of(jump));
@@ -210,14 +201,13 @@ class FairnessTest {
     }
 
     @Test
-    @DisplayName("To refuse what waits is progress: a client that asks for nothing else brings no correct primary down")
-    void refusalsOfWhatWaitsAreProgress() {
+    void rejectingQueuedRequestsCountsAsProgress() {
         Signed<Request> waits = world.submit(0, 1_000_000, "jump", 1, 2, 3);
         for (int i = 1; i <= 300; i++) {
             Signed<Request> next = world.submit(0, 1_000_000 + i, "jump", 1, 2, 3);
             world.deliver();
             order(of(waits));
-            // A correct primary does not sit on the next one for longer.
+            // A correct primary takes no longer than this to propose the next request.
             world.tick(2);
             waits = next;
         }
@@ -227,9 +217,7 @@ class FairnessTest {
     }
 
     @Test
-    @DisplayName(
-            "A client that fills its queue at the primary with what is to be refused has no correct primary accused")
-    void whoFillsItsQueueWithRefusalsAccusesNobody() {
+    void clientThatFillsItsQuotaOnPrimaryCausesNoViewChange() {
         world.node(0).up = true;
         world.link = letter -> letter.from().isClient();
         long beyond = 1_000_000;
@@ -241,7 +229,7 @@ class FairnessTest {
         world.deliver();
         assertThat(world.node(0).report().ignored()).containsEntry("request refused: OVERLOADED", 1L);
 
-        // Only the backups hear of the one that can be served.
+        // Only the backups receive the valid request.
         world.link = letter -> true;
         world.submit(0, 1, "waits", 1, 2, 3);
         world.deliver();

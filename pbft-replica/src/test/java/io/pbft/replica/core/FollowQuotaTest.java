@@ -68,7 +68,7 @@ class FollowQuotaTest {
             follow(1, id, Place.START);
         }
         assertThat(state.events.decodedBytes()).isBetween(ONE_TURN, AnswerQuota.BYTES_MAX + ONE_TURN);
-        assertThat(follow(2, 0, Place.START)).as("another client is served").hasSize(1);
+        assertThat(follow(2, 0, Place.START)).as("a second client is served").hasSize(1);
     }
 
     @Test

@@ -21,11 +21,11 @@ import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** A driver carries out what a real core wants of the state, with reads that wait for their turn. */
+/** Tests reads that are queued in the driver, using the effects of a real core. */
 class LateReadsTest extends ChangingCluster {
     private static final Bytes SECRET = Bytes.utf8("secret");
 
-    /** Whatever is ordered writes a new secret, which only those may read whose rights cover it. */
+    /** Every ordered operation writes a new secret, which only clients with permission for its key may read. */
     private static final StateMachine GUARDED = new StateMachine() {
         @Override
         public Bytes apply(Operation operation, State state) {
@@ -47,7 +47,7 @@ class LateReadsTest extends ChangingCluster {
     private final DriverBench bench =
             new DriverBench(input -> input instanceof Input.Connection ? wanted() : List.of(), GUARDED);
 
-    /** What the core of replica 0 has wanted since the last time. */
+    /** Returns the relevant effects that replica 0 has emitted since the last call. */
     private List<Effect> wanted() {
         List<Effect> all = world.node(0).effects;
         List<Effect> news = new ArrayList<>(all.subList(passed, all.size()));
@@ -67,7 +67,7 @@ class LateReadsTest extends ChangingCluster {
     }
 
     @Test
-    void whoeverMayReadLessIsToldNothingThatWasWrittenSince() {
+    void queuedReadsRevealNothingWrittenAfterPermissionsWereReduced() {
         bench.store.state.put(SECRET, Bytes.wrap(new byte[200_000]));
         carryOut();
         for (int nonce = 0; nonce < 60; nonce++) {
@@ -105,7 +105,7 @@ class LateReadsTest extends ChangingCluster {
                 .containsExactly(Outcome.FAILED);
         assertThat(replies)
                 .filteredOn(reply -> reply.seq() > since && reply.outcome() == Outcome.EXECUTED)
-                .as("told with the rights of before, from a state after them")
+                .as("reads of newer state with the old permissions")
                 .isEmpty();
     }
 }

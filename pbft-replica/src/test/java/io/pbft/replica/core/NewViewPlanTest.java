@@ -19,8 +19,8 @@ import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
 
 /**
- * The choice of O (OSDI'99, section 4.4) against an oracle that tries every digest for every number and keeps those for which
- * the paper's sentences hold, word for word, over the whole of V.
+ * Compares the computation of O (OSDI'99, section 4.4) with an oracle that tries every digest for every sequence number
+ * and applies the paper's definition literally to all of V.
  */
 class NewViewPlanTest {
     private static final Digest NULL = Digest.of(Bytes.utf8("null"));
@@ -28,7 +28,7 @@ class NewViewPlanTest {
     private static final int SEQ_MAX = 4;
     private static final int VIEW_MAX = 3;
 
-    /** In one view a number prepares with one digest only: that is what quorums of PREPAREs guarantee. */
+    /** Quorums of PREPAREs guarantee that only one digest prepares per view and sequence number. */
     private static Digest preparedIn(long[][] choice, long seq, long view) {
         return Digest.of(Bytes.utf8("digest " + choice[(int) seq][(int) view]));
     }
@@ -64,7 +64,10 @@ class NewViewPlanTest {
         return max;
     }
 
-    /** Case 1: "there is at least one set in P of some VIEW-CHANGE with n", and d is that of the highest view in V. */
+    /**
+     * Case 1 of the paper: V contains a certificate for n, and d is the digest of the certificate with the highest
+     * view.
+     */
     private static boolean allowed(List<Signed<ViewChange>> v, long seq, Digest digest) {
         List<PreparedCertificate> all = new ArrayList<>();
         for (Signed<ViewChange> vote : v) {
@@ -95,7 +98,7 @@ class NewViewPlanTest {
                     allowed.add(candidate);
                 }
             }
-            assertThat(allowed).as("V decides number %d alone", seq).hasSize(1);
+            assertThat(allowed).as("digests that V allows at %d", seq).hasSize(1);
             assertThat(plan.digest(seq)).isEqualTo(allowed.get(0));
         }
     }
@@ -131,9 +134,9 @@ class NewViewPlanTest {
     }
 
     @Test
-    void everyCombinationForOneNumber() {
-        // Each of three replicas: nothing, or prepared in view 0, 1, 2 or 3, or a stable checkpoint at the number
-        // itself.
+    void agreesWithTheOracleOnAllCasesForOneSequenceNumber() {
+        // Each of three replicas reports nothing, a certificate from view 0 to 3, or a stable checkpoint at that
+        // number.
         Digest[] digests = {
             Digest.of(Bytes.utf8("digest 0")), Digest.of(Bytes.utf8("digest 1")),
             Digest.of(Bytes.utf8("digest 2")), Digest.of(Bytes.utf8("digest 3"))

@@ -24,7 +24,7 @@ import java.util.TreeMap;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 
-/** What a view begins with (OSDI'99, section 4.4; TOCS'02, section 2.3.5). */
+/** Tests the start of a new view (OSDI'99, section 4.4; TOCS'02, section 2.3.5). */
 class NewViewTest {
     private static final CheckpointCertificate START = CheckpointCertificate.GENESIS;
 
@@ -39,7 +39,7 @@ class NewViewTest {
         return world.ticks(world.parameters.requestTimeoutMillis());
     }
 
-    /** V of view 1, in which replica 0 shows that {@code batch} prepared at 1. */
+    /** Returns a set V for view 1 in which replica 0 reports {@code batch} as prepared at sequence number 1. */
     private List<Signed<ViewChange>> preparedAtOne() {
         return List.of(
                 world.viewChange(0, 1, START, world.preparedCertificate(0, 1, batch)),
@@ -48,8 +48,7 @@ class NewViewTest {
     }
 
     @Test
-    @DisplayName("What prepared anywhere in V survives, at its number: numbers never start over")
-    void whatPreparedSurvivesAtItsNumber() {
+    void preparedBatchKeepsItsSequenceNumber() {
         world.link = letter -> !(letter.message() instanceof Signed<?> signed
                 && signed.statement() instanceof Commit commit
                 && commit.view() == 0);
@@ -67,7 +66,7 @@ class NewViewTest {
     }
 
     @Test
-    @DisplayName("Null requests fill gaps: they execute as nothing, move execution on, count for checkpoints")
+    @DisplayName("Null requests fill gaps, execute no operation and count toward checkpoints")
     void gapsAreFilledWithNullRequests() {
         PreparedCertificate at5 = world.preparedCertificate(0, 5, batch);
         for (int id = 1; id < 4; id++) {
@@ -90,8 +89,7 @@ class NewViewTest {
     }
 
     @Test
-    @DisplayName("A NEW-VIEW with another O than V demands is refused, and its view left at once")
-    void aWrongNewViewIsLeftAtOnce() {
+    void invalidNewViewIsRejectedAndItsViewSkipped() {
         Digest other = world.batch("another").digest();
         List<Signed<ViewChange>> v = preparedAtOne();
         List<Signed<NewView>> wrong = List.of(
@@ -113,8 +111,7 @@ class NewViewTest {
     }
 
     @Test
-    @DisplayName("A NEW-VIEW below one's own VIEW-CHANGE is refused")
-    void aNewViewBelowOnesOwnViewChangeIsRefused() {
+    void newViewBelowOwnViewChangeIsRejected() {
         world.link = letter -> letter.from().isClient();
         world.receive(3, 0, world.proposal(0, 1, batch));
         world.receive(3, 1, world.viewChange(1, 2, START));
@@ -127,8 +124,7 @@ class NewViewTest {
     }
 
     @Test
-    @DisplayName("A second, different NEW-VIEW of a view changes nothing there, and convicts its sender")
-    void aSecondNewViewOfAViewIsEvidence() {
+    void conflictingNewViewIsEvidenceAndChangesNothing() {
         world.link = letter -> letter.from().isClient();
         world.receive(3, 0, world.proposal(0, 1, batch));
         world.receive(3, 1, world.viewChange(1, 1, START));
@@ -150,9 +146,7 @@ class NewViewTest {
     }
 
     @Test
-    @DisplayName(
-            "A VIEW-CHANGE of the former primary that comes late does not make a replica forget the NEW-VIEW it holds")
-    void aLateViewChangeDoesNotTakeTheNewViewAway() {
+    void lateViewChangeDoesNotDiscardPendingNewView() {
         world.link = letter -> false;
         world.receive(3, 1, world.newView(1, preparedAtOne(), 1, batch.digest()));
         assertThat(world.node(3).report().view()).isZero();
@@ -164,8 +158,7 @@ class NewViewTest {
     }
 
     @Test
-    @DisplayName("A backup enters a view only with every batch that it proposes again")
-    void aBackupFetchesABatchBeforeItEnters() {
+    void backupFetchesMissingBatchBeforeEnteringView() {
         world.link = letter -> letter.from().isClient();
         world.receive(3, 1, world.newView(1, preparedAtOne(), 1, batch.digest()));
         assertThat(world.node(3).promises(Promise.EnterView.class)).isEmpty();
@@ -182,8 +175,7 @@ class NewViewTest {
     }
 
     @Test
-    @DisplayName("A window full of batches is fetched question by question, as answers come, not tick by tick")
-    void manyBatchesAreFetchedAsAnswersCome() {
+    void batchFetchContinuesWithoutWaitingForTicks() {
         CoreWorld wide = new CoreWorld(
                 4,
                 new ProtocolParameters(
@@ -218,8 +210,7 @@ class NewViewTest {
     }
 
     @Test
-    @DisplayName("A replica that shows that it prepared may be silent: then others are asked for the batch")
-    void aBatchIsAskedOfOthersWhenItsHolderIsSilent() {
+    void batchIsFetchedFromOtherPeersIfItsHolderIsSilent() {
         world.link = letter -> letter.from().isClient();
         world.receive(2, 0, world.proposal(0, 1, batch));
         world.receive(3, 1, world.newView(1, preparedAtOne(), 1, batch.digest()));
@@ -230,8 +221,7 @@ class NewViewTest {
     }
 
     @Test
-    @DisplayName("A new primary leads only with every batch of O at hand, and fetches what it lacks")
-    void theNewPrimaryFetchesABatchBeforeItLeads() {
+    void newPrimaryFetchesMissingBatchBeforeLeading() {
         world.link = letter -> letter.from().isClient();
         world.receive(0, 0, world.proposal(0, 1, batch));
         world.receive(1, 0, preparedAtOne().get(0));
@@ -247,8 +237,7 @@ class NewViewTest {
     }
 
     @Test
-    @DisplayName("A view begins at the highest proven checkpoint, and who lacks its state fetches it")
-    void theViewBeginsAtTheHighestProvenCheckpoint() {
+    void viewStartsAtHighestProvenCheckpointAndFetchesItsState() {
         CheckpointCertificate stable = world.checkpointCertificate(8, Digest.of(Bytes.utf8("at 8")));
         List<Signed<ViewChange>> v = List.of(
                 world.viewChange(0, 1, START, world.preparedCertificate(0, 1, batch)),
@@ -261,8 +250,7 @@ class NewViewTest {
     }
 
     @Test
-    @DisplayName("After VIEW-CHANGE for v + 1 no PREPARE and no COMMIT in v")
-    void noVoteInAViewThatWasLeft() {
+    void replicaDoesNotVoteInViewItHasLeft() {
         Proposal proposal = world.proposal(0, 1, batch);
         world.receive(3, 0, proposal);
         world.receive(3, 1, world.viewChange(1, 1, START));
@@ -276,9 +264,7 @@ class NewViewTest {
     }
 
     @Test
-    @DisplayName(
-            "A replica that moved on alone still executes what a quorum of the old view decides, and delays nobody")
-    void whoMovedOnAloneGoesOnExecuting() {
+    void replicaThatLeftViewAloneKeepsExecuting() {
         world.submit(1, 1, "only replica 3 waits", 3);
         world.link = letter -> letter.to() != 0 || letter.from().index() != 3;
         world.deliver();
@@ -292,17 +278,16 @@ class NewViewTest {
         }
         world.tick(20);
         assertThat(world.node(0).report().view())
-                .as("nobody has followed it yet")
+                .as("no peer has followed yet")
                 .isZero();
         assertThat(world.node(3).executed).isEqualTo(world.node(0).executed);
         assertThat(world.node(3).report().stableCheckpoint()).isGreaterThan(0);
     }
 
     @Test
-    @DisplayName("Requests of O are not proposed again beside it; what it drops is")
-    void requestsAreCarriedOverOrQueuedAgainNeverBoth() {
+    void requestsAreEitherCarriedOverOrRequeued() {
         CoreWorld world = new CoreWorld(4, CoreWorld.oneByOne());
-        // "a" prepares at 1; "b" is proposed at 2 and reaches replica 1 alone; "c" was never proposed.
+        // "a" prepares at 1, "b" is proposed at 2 and reaches only replica 1, and "c" is never proposed.
         world.link = letter -> !carries(letter, Commit.class)
                 && !(letter.message() instanceof Proposal p
                         && p.prePrepare().statement().seq() == 2
@@ -331,9 +316,8 @@ class NewViewTest {
     }
 
     @Test
-    @DisplayName("What a null request of the new view presses out waits again")
-    void whatANullRequestPressesOutWaitsAgain() {
-        // Replica 1 alone holds a proposal at 1; another one prepared at 2.
+    void requestDisplacedByNullRequestIsRequeued() {
+        // Only replica 1 has a proposal at 1, and a different batch has prepared at 2.
         Batch pressedOut = new Batch(world.wallMillis(), List.of(world.request(2, 1, "pressed out")));
         world.receive(1, 0, world.proposal(0, 1, pressedOut));
         for (int id = 1; id < 4; id++) {
@@ -351,8 +335,7 @@ class NewViewTest {
     }
 
     @Test
-    @DisplayName("The batch of a prepared certificate is kept though a later view proposed something else there")
-    void theBatchOfAPreparedCertificateIsKept() {
+    void preparedBatchIsRetainedAfterLaterViewReplacesIt() {
         world.link = letter -> letter.from().isClient();
         world.receive(3, 0, world.proposal(0, 1, batch));
         world.receive(3, 1, world.prepare(1, 0, 1, batch));
@@ -372,8 +355,7 @@ class NewViewTest {
     }
 
     @Test
-    @DisplayName("During a view change COMMITs of the old view still decide")
-    void commitsDecideDuringAChangeOfView() {
+    void commitsOfOldViewCountDuringViewChange() {
         world.link = letter -> letter.from().isClient();
         world.receive(3, 0, world.proposal(0, 1, batch));
         world.receive(3, 1, world.viewChange(1, 1, START));
@@ -386,8 +368,7 @@ class NewViewTest {
     }
 
     @Test
-    @DisplayName("During a view change decisions are taken")
-    void decisionsCountDuringAChangeOfView() {
+    void decisionsAreAcceptedDuringViewChange() {
         world.link = letter -> letter.from().isClient();
         world.receive(3, 1, world.viewChange(1, 1, START));
         world.receive(3, 2, world.viewChange(2, 1, START));
@@ -396,9 +377,8 @@ class NewViewTest {
     }
 
     @Test
-    @DisplayName(
-            "What was refused can come again: it waits for a batch of its own, not for the one that is carried over")
-    void whatIsCarriedOverAndWasExecutedIsNotOnItsWay() {
+    @DisplayName("A rejected request that is resent gets a new batch, although its old batch is carried over")
+    void resentRequestIsNotMatchedToExecutedCarriedOverBatch() {
         Signed<Request> refused = world.request(
                 new Request(0, CoreWorld.EPOCH, 1, 1L << 40, -1, List.of(Bytes.utf8("beyond any window"))));
         for (int id : world.all()) {

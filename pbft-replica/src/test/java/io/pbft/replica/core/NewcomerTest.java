@@ -13,14 +13,14 @@ import io.pbft.replica.core.replicated.ReconfigurationState;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** A replica that is to join is awaited, and is a member once it has the state and has said so. */
+/** Tests that a new replica becomes a member only after it has copied the state and reported that it is ready. */
 class NewcomerTest extends ChangingCluster {
     @Test
-    void aNewReplicaIsAMemberOnceItHasTheState() {
+    void learnerBecomesMemberOnceItHasTheState() {
         ask();
         world.deliver();
         assertThat(await(plan(1, world.parameters, 0, 0, 1, 2, 4))).isEqualTo(Verdict.DONE);
-        // It does not come. The cluster is as it was, and bears the loss of a member.
+        // The new replica does not start. The cluster is unchanged and still tolerates the loss of a member.
         world.crash(2);
         for (int i = 0; i < 30; i++) {
             ask();
@@ -45,7 +45,7 @@ class NewcomerTest extends ChangingCluster {
     }
 
     @Test
-    void whoIsNotAwaitedAnyMoreDoesNotJoin() {
+    void cancelledLearnerDoesNotJoin() {
         assertThat(await(plan(1, world.parameters, 0, 0, 1, 2, 4))).isEqualTo(Verdict.DONE);
         assertThat(world.node(0).served).containsKey(Learners.client(4));
         assertThat(await(plan(1, world.parameters, 0, 0, 1, 2, 3))).isEqualTo(Verdict.DONE);
@@ -55,13 +55,13 @@ class NewcomerTest extends ChangingCluster {
         assertThat(standing().awaited()).isEmpty();
         assertThat(standing().border()).isZero();
         assertThat(world.node(4).report().status()).isEqualTo(ReplicaReport.Status.JOINING);
-        // Another change does not bring it in either.
+        // A later reconfiguration does not add it either.
         assertThat(adopt(plan(1, with(3, 9), 2, 0, 1, 2, 3))).isEqualTo(Verdict.DONE);
         tickUntil(200, () -> inEra(1, 0, 1, 2, 3));
     }
 
     @Test
-    void allWhoAreNewAreWaitedForAndWhatIsKeptOfItOutlivesARestart() {
+    void planWaitsForAllLearnersAcrossRestart() {
         assertThat(await(plan(1, world.parameters, 0, 0, 1, 2, 3, 4))).isEqualTo(Verdict.DONE);
         world.join(4, 0);
         world.node(4).store = true;
@@ -86,7 +86,7 @@ class NewcomerTest extends ChangingCluster {
         allExecutedEverything(0, 1, 2, 3, 4, 5);
     }
 
-    /** What a learner asks under its replica's key, for the {@code epoch}th time. */
+    /** Sends a learner's "ready" request under its replica key, in the session that {@code epoch} selects. */
     private void saysReady(int id, long epoch) {
         Request request = new Request(
                 Learners.client(id),
@@ -101,9 +101,9 @@ class NewcomerTest extends ChangingCluster {
         }
     }
 
-    /** What else it asks for costs nobody a look at the signatures in it. */
+    /** Any other operation is rejected before the signatures inside it are verified. */
     @Test
-    void aNewReplicaMaySayNothingButThatItIsReady() {
+    void learnerMayOnlyReportThatItIsReady() {
         Plan joins = plan(1, world.parameters, 0, 0, 1, 2, 3, 4);
         assertThat(await(joins)).isEqualTo(Verdict.DONE);
         world.join(4, 0);
@@ -119,9 +119,9 @@ class NewcomerTest extends ChangingCluster {
         }
     }
 
-    /** Its request waits, or is on its way, when administrators no longer want it. */
+    /** The learner's request is queued or in transit when the administrators cancel its addition. */
     @Test
-    void whatWaitsOfOneThatIsNotToJoinAnyMoreIsForgotten() {
+    void requestsOfCancelledLearnerAreDropped() {
         assertThat(await(plan(1, world.parameters, 0, 0, 1, 2, 3, 4, 5))).isEqualTo(Verdict.DONE);
         world.join(4, 0);
         world.crash(4);
@@ -136,9 +136,9 @@ class NewcomerTest extends ChangingCluster {
         allExecutedEverything(0, 1, 2, 3);
     }
 
-    /** One that is not to join any more stands in for nobody, also where it speaks up in the very batch that says so. */
+    /** This is true even if its report is in the same batch that replaces it. */
     @Test
-    void whoIsReplacedWhileItIsAwaitedMakesNobodyReady() {
+    void replacedLearnerCannotMakePlanReady() {
         assertThat(await(plan(1, world.parameters, 0, 0, 1, 2, 3, 4))).isEqualTo(Verdict.DONE);
         ReconfigurationState plans = new ReconfigurationState(world.config(0));
         plans.await(1, approved(plan(1, world.parameters, 0, 0, 1, 2, 3, 4)));
@@ -147,9 +147,9 @@ class NewcomerTest extends ChangingCluster {
         assertThat(plans.border()).isEqualTo(Long.MAX_VALUE);
     }
 
-    /** It was ready once. Then another change came first, and it is awaited anew. */
+    /** The learner was ready, a different plan was adopted first, and the learner is now added again. */
     @Test
-    void whoIsAwaitedAgainSaysAgainThatItIsReady() {
+    void learnerAddedAgainRepeatsItsReadyReport() {
         assertThat(await(plan(1, world.parameters, 0, 0, 1, 2, 3, 4, 5))).isEqualTo(Verdict.DONE);
         world.join(4, 0);
         tickUntil(300, () -> standing().ready().contains(4));
@@ -161,7 +161,7 @@ class NewcomerTest extends ChangingCluster {
     }
 
     @Test
-    void signaturesUnderAPlanThatWaitsDoNotLetItTakeEffectAtOnce() {
+    void signaturesForWaitingAndImmediatePlansAreNotInterchangeable() {
         Plan joins = plan(1, world.parameters, 0, 0, 1, 2, 3, 4);
         send(new AdminOperation.Adopt(waiting(joins)));
         world.deliver();
@@ -171,9 +171,9 @@ class NewcomerTest extends ChangingCluster {
         assertThat(standing().awaited()).isEmpty();
     }
 
-    /** What administrators have taken back does not come again with their signatures of before. */
+    /** A cancelled plan must not come back through its old signatures. */
     @Test
-    void aPlanThatAnotherTookThePlaceOfIsOver() {
+    void replacedPlanCannotBeReplayed() {
         Plan joins = plan(1, world.parameters, 0, 0, 1, 2, 3, 4);
         assertThat(await(joins)).isEqualTo(Verdict.DONE);
         world.tick(10);

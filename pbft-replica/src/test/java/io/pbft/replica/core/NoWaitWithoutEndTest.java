@@ -6,14 +6,15 @@ import io.pbft.protocol.MessageType;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.message.Status;
 import io.pbft.replica.core.monitor.PrimaryWatch;
-import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 
-/** Each reason for which a replica does not suspect the primary ends: otherwise those that have one wait for each other. */
+/**
+ * Tests that every extension of the request timeout is bounded, so that replicas cannot wait for each other forever.
+ */
 class NoWaitWithoutEndTest {
     private static final NodeId PRIMARY = NodeId.replica(0);
 
-    /** Three operations are done everywhere, of four replicas. */
+    /** Returns four replicas that have all executed three operations. */
     private static CoreWorld world() {
         CoreWorld world = new CoreWorld(4, CoreWorld.oneByOne());
         for (int i = 1; i <= 3; i++) {
@@ -28,10 +29,9 @@ class NoWaitWithoutEndTest {
     }
 
     @Test
-    @DisplayName("Two replicas that lack what a third has executed replace a primary that says STATUS alone")
-    void latenessEnds() {
+    void laggingReplicasReplacePrimaryThatSendsOnlyStatus() {
         CoreWorld world = world();
-        // Replica 3 is not told of number 4, and only replica 1 gets the primary's COMMIT.
+        // Replica 3 misses the proposal for sequence number 4, and only replica 1 receives the primary's COMMIT.
         world.link = letter -> !letter.from().equals(PRIMARY)
                 || switch (letter.message().type()) {
                     case STATUS -> true;
@@ -58,10 +58,9 @@ class NoWaitWithoutEndTest {
     }
 
     @Test
-    @DisplayName("A replica that lost a certificate in a crash helps to put it together again")
-    void certificatesArePutTogetherAnew() {
+    void restartedReplicaHelpsRebuildLostCertificate() {
         CoreWorld world = world();
-        // Replica 2 gets no vote of 1 and 3, and the primary no COMMIT: both lack number 4.
+        // Replica 2 receives no votes from 1 and 3, and the primary receives no COMMITs, so neither executes number 4.
         world.link = letter -> {
             MessageType type = letter.message().type();
             boolean vote = type == MessageType.COMMIT || type == MessageType.PREPARE;
@@ -79,16 +78,15 @@ class NoWaitWithoutEndTest {
         world.tick(5 * world.ticks(world.parameters.statusIntervalMillis()));
         for (int id = 0; id < 3; id++) {
             assertThat(world.node(id).executed).as("replica %d", id).endsWith("op4");
-            assertThat(world.node(id).report().view()).as("nobody is accused").isZero();
+            assertThat(world.node(id).report().view()).as("no view change").isZero();
         }
     }
 
     @Test
-    @DisplayName("A primary under which nothing is executed gives up its view: only one backup knows what waits")
-    void aPrimaryGivesUp() {
+    void stalledPrimaryResignsIfOnlyOneBackupHasTheRequest() {
         CoreWorld world = world();
         world.crash(3);
-        // The primary's proposals reach nobody, and replica 2 has never heard of the request.
+        // The primary's proposals are lost, and replica 2 never receives the request.
         world.link = letter -> letter.message().type() != MessageType.PROPOSAL
                 || !letter.from().equals(PRIMARY);
         world.submit(0, 4, "op4", 0, 1);
@@ -103,8 +101,7 @@ class NoWaitWithoutEndTest {
     }
 
     @Test
-    @DisplayName("A replica that fetches a state that nobody serves suspects the primary in the end")
-    void fetchingAStateEnds() {
+    void replicaInStalledStateTransferEventuallySuspectsPrimary() {
         CoreWorld world = world();
         world.holdSnapshots = true;
         world.link = letter -> letter.to() != 3;

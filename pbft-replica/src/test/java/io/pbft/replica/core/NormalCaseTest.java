@@ -44,9 +44,11 @@ class NormalCaseTest {
         }
     }
 
-    /** A batch costs its votes whatever its size: what comes while one is under way shares the next one. */
+    /**
+     * A batch costs the same votes at any size, so requests that arrive while one is in flight share the next batch.
+     */
     @Test
-    void whatWaitsIsProposedTogetherOnceNothingIsUnderWay() {
+    void queuedRequestsShareOneBatchOncePipelineIsEmpty() {
         CoreWorld world = new CoreWorld(4);
         CoreWorld.Node primary = world.node(0);
         receive(world, 1, "a");
@@ -61,7 +63,7 @@ class NormalCaseTest {
     }
 
     @Test
-    void muchThatWaitsIsProposedAtOnce() {
+    void largeBacklogIsProposedImmediately() {
         CoreWorld world = new CoreWorld(4);
         receive(world, 1, "a");
         String[] many = new String[Pipeline.WORTH_OPERATIONS];
@@ -70,7 +72,7 @@ class NormalCaseTest {
         assertThat(proposedOperations(world.node(0))).containsExactly(1, many.length);
     }
 
-    /** The primary receives a request of these operations, and what it sends stays on its way. */
+    /** Delivers a request to the primary without delivering the primary's messages. */
     private static void receive(CoreWorld world, long number, String... operations) {
         Signed<Request> request = world.request(0, number, operations);
         world.step(0, new Input.Received(world.verified(NodeId.client(0), request)));
@@ -83,7 +85,7 @@ class NormalCaseTest {
     }
 
     @Test
-    void nothingLeavesBeforeItIsDurable() {
+    void votesAreNotSentBeforeTheyAreDurable() {
         CoreWorld world = new CoreWorld(4);
         world.node(1).disk = false;
         world.submit(0, 1, "a", 0);

@@ -21,7 +21,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** The rules of the normal case, one test each: TOCS'02, sections 2.3 and 2.4; OSDI'99, sections 4.1 and 4.2. */
+/** Tests each rule of the normal case (TOCS'02, sections 2.3 and 2.4; OSDI'99, sections 4.1 and 4.2). */
 class PaperNormalCaseTest {
     private final CoreWorld world = new CoreWorld(4);
     private final Batch batch = world.batch("a");
@@ -67,10 +67,9 @@ class PaperNormalCaseTest {
         assertThat(backup().promises(Promise.AgreeTo.class)).hasSize(1);
     }
 
-    /** OSDI'99, section 4.2: it has not accepted a PRE-PREPARE for this view and number with another digest. */
+    /** OSDI'99, section 4.2: a backup accepts only one digest per view and sequence number. */
     @Test
-    @DisplayName("Of two PRE-PREPAREs for one view and number the first is accepted, both are evidence")
-    void aSecondDigestForOneViewAndNumberIsNotAccepted() {
+    void conflictingPrePrepareIsRejectedAndKeptAsEvidence() {
         alone();
         world.receive(3, 0, proposal);
         world.receive(3, 0, world.proposal(0, 1, world.batch("b")));
@@ -80,15 +79,15 @@ class PaperNormalCaseTest {
         assertThat(((PrePrepare) evidence.first().statement()).digest()).isEqualTo(batch.digest());
     }
 
-    /** OSDI'99, section 4.2: the number lies between the watermarks h and H = h + L. */
+    /** OSDI'99, section 4.2: the sequence number must lie between the watermarks h and H = h + L. */
     @Test
-    void theNumberLiesBetweenTheWatermarks() {
+    void sequenceNumberMustLieBetweenWatermarks() {
         alone();
         long high = world.parameters.window();
         world.receive(3, 0, world.proposal(0, high + 1, world.batch("above")));
         assertThat(backup().promises(Promise.AgreeTo.class)).isEmpty();
         world.receive(3, 0, world.proposal(0, high, world.batch("at H")));
-        // The primary proposes in the last checkpoint interval once its own window has moved, and can prove that.
+        // A proposal in the last checkpoint interval is deferred until the primary proves that its window has advanced.
         assertThat(backup().promises(Promise.AgreeTo.class)).isEmpty();
         long first = world.parameters.checkpointInterval();
         world.receive(3, 0, new StableProof(world.checkpointCertificate(first, Digest.of(Bytes.utf8("state")))));
@@ -98,8 +97,8 @@ class PaperNormalCaseTest {
     /** TOCS'02, section 2.3.2: prepared(m, v, n, i) needs the PRE-PREPARE and 2f PREPAREs of different backups for it. */
     @ParameterizedTest
     @ValueSource(ints = {4, 5, 6, 7, 8, 10, 13})
-    @DisplayName("Prepared needs a quorum less the primary, of different backups, with the same digest")
-    void preparedNeedsEnoughMatchingPreparesOfDifferentBackups(int n) {
+    @DisplayName("Prepared needs matching PREPAREs from distinct backups that form a quorum with the primary")
+    void preparedNeedsMatchingPreparesFromDistinctBackups(int n) {
         CoreWorld other = new CoreWorld(n);
         other.link = letter -> letter.from().isClient();
         int needed = new io.pbft.protocol.Quorum(n).prepares();
@@ -109,7 +108,7 @@ class PaperNormalCaseTest {
         other.receive(n - 1, 1, other.prepare(1, 0, 1, batch));
         other.receive(n - 1, 2, other.prepare(2, 0, 1, wrong));
         other.receive(n - 1, 2, other.prepare(2, 0, 1, batch));
-        // Its own and replica 1's count so far: replica 2's second word does not.
+        // So far only its own vote and that of replica 1 count. The second vote of replica 2 does not.
         for (int sender = 3; sender < n - 1 && sender < needed + 1; sender++) {
             assertThat(other.node(n - 1).promises(Promise.CommitTo.class)).isEmpty();
             other.receive(n - 1, sender, other.prepare(sender, 0, 1, batch));
@@ -121,8 +120,7 @@ class PaperNormalCaseTest {
 
     /** OSDI'99, section 4.2: PREPAREs may come before the PRE-PREPARE that they are for. */
     @Test
-    @DisplayName("Votes that come before the PRE-PREPARE count once it is there")
-    void votesBeforeThePrePrepareCount() {
+    void preparesThatArriveBeforePrePrepareCount() {
         alone();
         world.receive(3, 1, world.prepare(1, 0, 1, batch));
         world.receive(3, 2, world.prepare(2, 0, 1, batch));
@@ -131,11 +129,12 @@ class PaperNormalCaseTest {
         assertThat(backup().promises(Promise.CommitTo.class)).hasSize(1);
     }
 
-    /** TOCS'02, section 2.3.2: committed-local needs 2f + 1 matching COMMITs; only then is the request executed. */
+    /**
+     * TOCS'02, section 2.3.2: a request is executed only after committed-local, which needs 2f + 1 matching COMMITs.
+     */
     @ParameterizedTest
     @ValueSource(ints = {4, 5, 6, 7, 8, 10, 13})
-    @DisplayName("A batch commits with a quorum of equal COMMITs of different replicas, not with fewer")
-    void committedNeedsAQuorumOfEqualCommits(int n) {
+    void committedNeedsQuorumOfMatchingCommitsFromDistinctReplicas(int n) {
         CoreWorld other = new CoreWorld(n);
         other.link = letter -> letter.from().isClient();
         int quorum = new io.pbft.protocol.Quorum(n).quorum();
@@ -149,7 +148,6 @@ class PaperNormalCaseTest {
         assertThat(other.node(n - 1).executed).containsExactly("a");
     }
 
-    /** COMMITs for one number and digest of different views do not add up. */
     @Test
     void commitsOfDifferentViewsDoNotAddUp() {
         alone();
@@ -160,9 +158,9 @@ class PaperNormalCaseTest {
         assertThat(backup().executed).isEmpty();
     }
 
-    /** TOCS'02, section 2.3.2: requests are executed in the order of their numbers, after all lower ones. */
+    /** TOCS'02, section 2.3.2: a request is executed only after all lower sequence numbers. */
     @Test
-    void executionFollowsTheNumbers() {
+    void batchesExecuteInSequenceNumberOrder() {
         alone();
         Batch second = new Batch(world.wallMillis(), List.of(world.request(1, 1, "b")));
         world.receive(3, 0, world.decision(0, 2, second));
@@ -171,9 +169,9 @@ class PaperNormalCaseTest {
         assertThat(backup().executed).containsExactly("a", "b");
     }
 
-    /** TOCS'02, section 2.3.1: what was executed already is answered again, not executed again. */
+    /** TOCS'02, section 2.3.1: a replica resends the reply to an executed request instead of executing it again. */
     @Test
-    void aRepeatedRequestIsAnsweredFromWhatIsRemembered() {
+    void retransmittedRequestIsAnsweredFromCache() {
         Signed<Request> request = world.submit(0, 1, "a", 0);
         world.deliver();
         world.mail.add(new CoreWorld.Letter(NodeId.client(0), 3, request));
@@ -184,10 +182,9 @@ class PaperNormalCaseTest {
         assertThat(replies.get(1).answers()).isEqualTo(replies.get(0).answers());
     }
 
-    /** TOCS'02, section 2.3.1: a request that a backup has not executed it passes on to the primary. */
+    /** TOCS'02, section 2.3.1: a backup forwards a request that it has not executed to the primary. */
     @Test
-    @DisplayName("A backup passes on what a client sends to it alone, and again when it is lost")
-    void aBackupPassesARequestOnToThePrimary() {
+    void backupForwardsRequestAndRetriesAfterLoss() {
         world.submit(0, 1, "a", 3);
         world.deliver();
         assertThat(world.node(0).executed).containsExactly("a");
@@ -200,9 +197,12 @@ class PaperNormalCaseTest {
         assertThat(world.node(0).report().view()).isZero();
     }
 
-    /** OSDI'99, section 4.3: every K numbers a checkpoint; TOCS'02, section 2.3.4: a quorum of equal ones makes it stable. */
+    /**
+     * A checkpoint is taken every K sequence numbers (OSDI'99, section 4.3) and becomes stable with a quorum of
+     * matching CHECKPOINTs (TOCS'02, section 2.3.4).
+     */
     @Test
-    void aCheckpointEveryIntervalAndStableWithAQuorum() {
+    void checkpointIsTakenEveryIntervalAndBecomesStableWithQuorum() {
         for (int i = 1; i <= 9; i++) {
             world.submit(0, i, "op" + i, 0);
             world.deliver();
@@ -217,14 +217,13 @@ class PaperNormalCaseTest {
             assertThat(truncate.stable().proof()).hasSize(3);
         }
         assertThat(backup().report().logSlots())
-                .as("below the low watermark nothing is kept")
+                .as("slots below the low watermark are discarded")
                 .isEqualTo(1);
     }
 
-    /** The primary proposes a time; a backup vouches for it only near its own clock. */
+    /** A backup accepts the primary's timestamp only if it is close to its own clock. */
     @Test
-    @DisplayName("A PRE-PREPARE whose time is too far off is not agreed to, and agreed time never goes back")
-    void theProposedTimeIsCheckedAndNeverGoesBack() {
+    void timestampIsCheckedAndAgreedTimeNeverDecreases() {
         alone();
         long skew = world.parameters.clockSkewMillis();
         Signed<Request> one = world.request(0, 1, "a");
@@ -243,8 +242,7 @@ class PaperNormalCaseTest {
 
     /** SRDS'21 and Paxos quorum reads: see docs/explanation/differences.md. */
     @Test
-    @DisplayName("An up-to-date read waits for all that COMMIT was sent for, and sees committed state only")
-    void anUpToDateReadWaitsForWhatWasCommittedTo() {
+    void upToDateReadWaitsForPromisedCommits() {
         alone();
         world.receive(3, 0, proposal);
         world.receive(3, 1, world.prepare(1, 0, 1, batch));
@@ -266,8 +264,7 @@ class PaperNormalCaseTest {
     }
 
     @Test
-    @DisplayName("The reads' rule holds across a restart: a COMMIT from before still has to be executed")
-    void theReadsRuleHoldsAcrossARestart() {
+    void upToDateReadWaitsForCommitsPromisedBeforeRestart() {
         alone();
         world.receive(3, 0, proposal);
         world.receive(3, 1, world.prepare(1, 0, 1, batch));
@@ -279,12 +276,11 @@ class PaperNormalCaseTest {
         assertThat(backup().effects(Effect.Query.class)).isEmpty();
     }
 
-    /** TOCS'02, section 5.2: what is lost is sent again, so that loss alone changes no view. */
+    /** TOCS'02, section 5.2: lost messages are retransmitted, so that loss by itself causes no view change. */
     @ParameterizedTest
     @ValueSource(
             classes = {Proposal.class, io.pbft.protocol.message.Prepare.class, io.pbft.protocol.message.Commit.class})
-    @DisplayName("A PRE-PREPARE, PREPARE or COMMIT that everybody lost is said again, without a view change")
-    void lostVotesAreSaidAgain(Class<?> lost) {
+    void lostVotesAreResentWithoutViewChange(Class<?> lost) {
         world.link = letter -> !lost.isInstance(letter.message())
                 && !(letter.message() instanceof Signed<?> signed && lost.isInstance(signed.statement()));
         world.submit(0, 1, "a", world.all());
@@ -299,8 +295,8 @@ class PaperNormalCaseTest {
     }
 
     @Test
-    @DisplayName("TOCS'02 2.3.2: a PREPARE of a view that is past is not accepted; one of a view to come is kept")
-    void aPrepareOfAnEarlierViewIsNotAccepted() {
+    @DisplayName("TOCS'02 2.3.2: a PREPARE for an earlier view is ignored, and one for a later view is stored")
+    void prepareOfEarlierViewIsIgnored() {
         alone();
         world.receive(3, 1, world.newView(1, viewChanges(1), 1));
         Batch batch = world.batch("a");
@@ -322,11 +318,11 @@ class PaperNormalCaseTest {
     }
 
     @Test
-    @DisplayName("TOCS'02 5.1.4: the primary has no more batches in flight than the pipeline is deep")
+    @DisplayName("TOCS'02 5.1.4: the pipeline depth limits the primary's batches in flight")
     void thePipelineIsBounded() {
         alone();
         world.submit(0, 1, "first", 0);
-        // It takes long though nothing else is under way: the others are far away.
+        // The batch is slow although it runs alone, so the primary assumes high latency.
         world.tick(Pipeline.FAR_TICKS + 1);
         decide(1);
         for (int i = 2; i <= 20; i++) {
@@ -348,7 +344,7 @@ class PaperNormalCaseTest {
     }
 
     @Test
-    @DisplayName("TOCS'02 2.3.2: a quorum of COMMITs decides for whoever holds the batch, prepared here or not")
+    @DisplayName("TOCS'02 2.3.2: a quorum of COMMITs decides a batch even if it has not prepared locally")
     void aQuorumOfCommitsDecidesWithoutPrepares() {
         alone();
         Batch batch = world.batch("a");

@@ -12,7 +12,7 @@ import java.util.List;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 
-/** Sentences about changing views that state a rule, each with its section (OSDI'99, section 4.4; TOCS'02, section 2.3.5). */
+/** Tests each rule of the view change (OSDI'99, section 4.4; TOCS'02, section 2.3.5). */
 class PaperViewChangeTest {
     private final CoreWorld world = new CoreWorld(4);
 
@@ -23,7 +23,7 @@ class PaperViewChangeTest {
         }
     }
 
-    /** The primary of view 0 dies, and the others ask for view 1. */
+    /** Crashes the primary of view 0 and waits until the backups request view 1. */
     private void thePrimaryDies() {
         world.crash(0);
         world.submit(1, 1, "next", 1, 2, 3);
@@ -53,9 +53,9 @@ class PaperViewChangeTest {
 
     @Test
     @DisplayName("OSDI'99 4.4: P has a set for each request that prepared at i with a sequence number higher than n")
-    void aViewChangeShowsWhatPreparedAboveTheCheckpointAndNothingElse() {
+    void viewChangeContainsOnlyCertificatesAboveCheckpoint() {
         order(1, 6);
-        // The seventh is accepted by all and prepared by nobody.
+        // Every replica accepts the seventh request, but none prepares it.
         world.link = letter -> letter.from().isClient() || letter.message() instanceof Proposal;
         order(7, 7);
         world.link = letter -> true;
@@ -67,15 +67,15 @@ class PaperViewChangeTest {
                 .containsExactly(5L, 6L);
     }
 
-    /** Nothing but VIEW-CHANGEs gets through, so that nothing prepares late. */
+    /** Delivers only VIEW-CHANGEs, so that nothing prepares late. */
     private void thePrimaryLeavesUnheard() {
         world.link = letter -> CheckpointTest.carries(letter, ViewChange.class);
         world.tick(world.ticks(world.parameters.requestTimeoutMillis()) + 2);
     }
 
     @Test
-    @DisplayName("OSDI'99 4.4: replicas redo the protocol between min-s and max-s, and do not execute it again")
-    void whatWasExecutedIsAgreedOnAgainAndNotExecutedAgain() {
+    @DisplayName("OSDI'99 4.4: replicas redo the protocol between min-s and max-s without re-executing")
+    void executedBatchesAreAgreedAgainButNotReExecuted() {
         order(1, 6);
         thePrimaryDies();
         Signed<NewView> newView =
@@ -94,8 +94,8 @@ class PaperViewChangeTest {
     }
 
     @Test
-    @DisplayName("OSDI'99 4.4: the new primary's next number is the one after max-s")
-    void newRequestsComeAfterWhatIsCarriedOver() {
+    @DisplayName("OSDI'99 4.4: the new primary continues at max-s + 1")
+    void newRequestsFollowCarriedOverBatches() {
         order(1, 6);
         thePrimaryDies();
         assertThat(world.node(1).promises(Promise.Propose.class))
@@ -104,7 +104,7 @@ class PaperViewChangeTest {
     }
 
     @Test
-    @DisplayName("TOCS'02 2.3.5: the primary of v + 1 needs 2f VIEW-CHANGEs for v + 1 of others, and adds its own")
+    @DisplayName("TOCS'02 2.3.5: the primary of v + 1 needs 2f VIEW-CHANGEs for v + 1 in addition to its own")
     void theNewPrimaryNeedsAQuorumForItsView() {
         world.link = letter -> letter.from().isClient();
         CheckpointCertificate start = CheckpointCertificate.GENESIS;
@@ -112,7 +112,7 @@ class PaperViewChangeTest {
         world.receive(1, 2, world.viewChange(2, 1, start));
         assertThat(world.node(1).promises(Promise.LeaveView.class)).hasSize(1);
         assertThat(world.node(1).promises(Promise.LeadView.class))
-                .as("one wants a later view")
+                .as("the third VIEW-CHANGE is for a later view")
                 .isEmpty();
         world.node(1).disk = false;
         world.receive(1, 0, world.viewChange(0, 1, start));
@@ -140,7 +140,7 @@ class PaperViewChangeTest {
                     .containsExactly(5L, 6L, 7L);
         }
         assertThat(world.node(1).prepares)
-                .as("the primary's PRE-PREPARE is its word")
+                .as("the PRE-PREPARE is the primary's vote")
                 .noneMatch(vote -> vote.statement().view() == 1);
     }
 }

@@ -10,19 +10,18 @@ import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.proof.Equivocation;
 import java.util.List;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** A primary that tells each replica of one batch only, and different ones of different batches, is proven to do so. */
+/** Tests that backups obtain evidence against a primary that proposes different batches to different replicas. */
 class PrimaryEquivocationTest {
     private final CoreWorld world = new CoreWorld(4);
     private final Batch one = world.batch("one");
     private final Batch two = world.batch("two");
 
     @BeforeEach
-    void nobodyHearsThePrimary() {
+    void dropMessagesFromPrimary() {
         world.link = letter -> letter.from().isReplica() && letter.from().index() != 0;
     }
 
@@ -30,7 +29,7 @@ class PrimaryEquivocationTest {
         world.link = letter -> letter.from().isClient();
     }
 
-    /** The PRE-PREPAREs without batches that {@code from} sent to {@code to}. */
+    /** Returns the PRE-PREPAREs without batches that {@code from} sent to {@code to}. */
     private List<Signed<PrePrepare>> shown(CoreWorld in, int from, int to) {
         return in.sent.stream()
                 .filter(letter -> letter.from().equals(NodeId.replica(from)) && letter.to() == to)
@@ -54,8 +53,7 @@ class PrimaryEquivocationTest {
 
     @ParameterizedTest
     @ValueSource(ints = {4, 5, 7, 10})
-    @DisplayName("Replicas that were told of different batches show each other what they were told")
-    void bothSidesHoldTheProof(int n) {
+    void backupsWithDifferentProposalsExchangeEvidence(int n) {
         CoreWorld other = new CoreWorld(n);
         other.link = world.link;
         Proposal first = other.proposal(0, 1, one);
@@ -74,8 +72,7 @@ class PrimaryEquivocationTest {
     }
 
     @Test
-    @DisplayName("Also those whose votes came before the PRE-PREPARE are shown it, for a COMMIT as for a PREPARE")
-    void votesThatCameBeforeAreAnswered() {
+    void conflictingVotesReceivedBeforePrePrepareAreAnswered() {
         alone();
         world.receive(3, 1, world.prepare(1, 0, 1, two));
         world.receive(3, 2, world.commit(2, 0, 1, two));
@@ -87,15 +84,14 @@ class PrimaryEquivocationTest {
     }
 
     @Test
-    @DisplayName("A replica is shown the PRE-PREPARE of one view and number once, however often it votes")
-    void aLiarIsShownNoMoreThanItSays() {
+    void prePrepareIsSentOncePerReplicaViewAndSequenceNumber() {
         alone();
         world.receive(3, 0, world.proposal(0, 1, one));
         for (int round = 0; round < 5; round++) {
             world.receive(3, 1, world.prepare(1, 0, 1, two));
             world.receive(3, 1, world.commit(1, 0, 1, two));
             for (int view = 2; view <= 4; view++) {
-                // Votes of later views press out those of this one, so that they are new when they come again.
+                // Votes for later views evict those for this view, so that the repeated votes look new.
                 world.receive(3, 1, world.commit(1, view, 1, two));
                 world.receive(3, 1, world.prepare(1, view, 1, two));
             }
@@ -104,21 +100,19 @@ class PrimaryEquivocationTest {
         world.receive(3, 2, world.commit(2, 0, 1, two));
         assertThat(shown(world, 3, 2)).hasSize(1);
         for (int seq = 2; seq <= 100; seq++) {
-            // What nobody proposed, and what lies beyond the window, is answered by nothing.
+            // Votes without a proposal or outside the window get no response.
             world.receive(3, 1, world.prepare(1, 0, seq, two));
         }
         assertThat(shown(world, 3, 1)).hasSize(1);
     }
 
     @Test
-    @DisplayName(
-            "the primary that said it is not shown its own PRE-PREPARE, nor does it show it, and nobody shows itself")
-    void thePrimaryHasNothingToLearn() {
+    void prePrepareIsNotSentToOrByPrimaryOrToSelf() {
         alone();
         world.receive(3, 0, world.proposal(0, 1, one));
         world.receive(3, 0, world.commit(0, 0, 1, two));
         assertThat(shown(world, 3, 0)).isEmpty();
-        // A second process with this replica's key.
+        // Simulates a second process with this replica's key.
         world.receive(3, 2, world.commit(3, 0, 1, two));
         assertThat(shown(world, 3, 3)).isEmpty();
         world.submit(0, 1, "three", 0);
@@ -129,8 +123,7 @@ class PrimaryEquivocationTest {
     }
 
     @Test
-    @DisplayName("A PRE-PREPARE without its batch is no proposal: it opens nothing, and nothing is agreed to by it")
-    void whatIsShownIsNotProposed() {
+    void prePrepareWithoutBatchIsNotAProposal() {
         alone();
         Proposal proposal = world.proposal(0, 1, one);
         world.receive(3, 2, proposal.prePrepare());
@@ -148,8 +141,7 @@ class PrimaryEquivocationTest {
     }
 
     @Test
-    @DisplayName("another batch at another number or in another view is no contradiction")
-    void otherPlacesDoNotContradict() {
+    void differentViewOrSequenceNumberIsNotEquivocation() {
         alone();
         world.receive(3, 0, world.proposal(0, 1, one));
         world.receive(3, 0, world.proposal(0, 2, two));
@@ -163,8 +155,7 @@ class PrimaryEquivocationTest {
     }
 
     @Test
-    @DisplayName("what a replica accepted before its restart contradicts what it is shown after it")
-    void theProofOutlivesARestart() {
+    void equivocationIsDetectedAcrossRestart() {
         alone();
         Proposal first = world.proposal(0, 1, one);
         Proposal second = world.proposal(0, 1, two);

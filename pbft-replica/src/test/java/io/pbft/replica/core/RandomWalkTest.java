@@ -14,8 +14,8 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * Bare cores under reordering, loss, duplication, stalled disks, cut links and crashes, with correct replicas only: no two ever
- * execute differently, and once the faults end everything that clients ask for is executed, once.
+ * Runs correct cores under random reordering, loss, duplication, disk stalls, partitions and crashes. The replicas must
+ * never execute different batches, and once the faults stop, every request must be executed exactly once.
  */
 class RandomWalkTest {
     private static final int OPERATIONS = 60;
@@ -24,28 +24,28 @@ class RandomWalkTest {
 
     @ParameterizedTest
     @ValueSource(ints = {4, 6, 7})
-    void allExecuteTheSameOnce(int n) {
+    void replicasExecuteSameOperationsExactlyOnce(int n) {
         for (int seed = 0; seed < SEEDS; seed++) {
             walk(n, seed);
         }
     }
 
-    /** Sizes that are not 3f + 1, and larger ones. */
+    /** Covers larger clusters and sizes other than 3f + 1. */
     @ParameterizedTest
     @ValueSource(ints = {5, 8, 10, 13})
-    void allExecuteTheSameOnceAtOtherSizes(int n) {
+    void replicasExecuteSameOperationsAtOtherClusterSizes(int n) {
         for (int seed = 0; seed < SEEDS_OF_OTHER_SIZES; seed++) {
             walk(n, seed);
         }
     }
 
     /**
-     * Found by these walks, by n and seed. 7, 172: two kinds of questions took turns by one counter, and the only replica that
-     * could have answered was never asked.
+     * Regression cases, by cluster size and seed. In (7, 172), two kinds of catch-up request shared a round-robin
+     * counter, so the only replica that could respond was never asked.
      */
     @ParameterizedTest
     @CsvSource({"4, 172", "7, 172"})
-    void whatOnceFailed(int n, int seed) {
+    void previouslyFailingSeedsPass(int n, int seed) {
         walk(n, seed);
     }
 
@@ -65,7 +65,7 @@ class RandomWalkTest {
         private final double stalls;
         private int submitted;
         private int cutOff = -1;
-        /** What was executed at each sequence number, by anyone. */
+        /** The batch that any replica executed at each sequence number. */
         private final Map<Long, Digest> history = new TreeMap<>();
 
         Walk(int n, int seed) {
@@ -127,7 +127,7 @@ class RandomWalkTest {
                 world.node(down.get(0)).disk = true;
                 world.restart(down.get(0));
             } else if (down.size() < world.n) {
-                // More than f may be down at a time: only progress suffers.
+                // More than f replicas may be down at once, which affects only liveness.
                 world.crash(random.nextInt(world.n));
             }
         }
@@ -167,7 +167,7 @@ class RandomWalkTest {
                     world.restart(node.id);
                 }
             }
-            // Clients say again what they have no answer for.
+            // Clients resend their requests.
             for (int i = 0; i < submitted; i++) {
                 world.submit(i % 4, 1 + i / 4, "op" + i, world.all());
             }
@@ -181,7 +181,7 @@ class RandomWalkTest {
             assertThat(new HashSet<>(order)).hasSize(submitted);
             for (CoreWorld.Node node : world.nodes) {
                 assertThat(node.executed).as("replica %d", node.id).isEqualTo(order);
-                // All are correct: nobody holds evidence against anybody, whatever crashed when.
+                // All replicas are correct, so no crash may produce evidence of equivocation.
                 assertThat(node.effects(Effect.Accuse.class))
                         .as("replica %d", node.id)
                         .isEmpty();

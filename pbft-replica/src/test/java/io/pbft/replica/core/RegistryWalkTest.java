@@ -24,9 +24,9 @@ import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
 
 /**
- * Clients get new keys and new ones come while messages are lost, replicas die and are back, and one replica lies: it orders
- * requests under keys of its own, and what a thief signs with keys that were replaced. Nothing of that is ever executed, all
- * execute the same, and what clients ask for is executed once.
+ * Adds clients and rotates their keys while messages are lost and replicas restart. A Byzantine primary orders forged
+ * requests, and replaced keys are still used to sign requests. None of these requests may be executed, all replicas
+ * must agree, and every genuine request must be executed exactly once.
  */
 class RegistryWalkTest {
     private static final int SEEDS = 60;
@@ -35,7 +35,7 @@ class RegistryWalkTest {
     private static final int ADMIN = Administrators.FIRST_ID;
 
     @Test
-    void nobodyActsInTheNameOfAnother() {
+    void forgedRequestsAreNeverExecuted() {
         for (int seed = 0; seed < SEEDS; seed++) {
             try {
                 new Walk(seed).run();
@@ -45,7 +45,7 @@ class RegistryWalkTest {
         }
     }
 
-    /** A client with the key that it has now, and what it is waiting for. */
+    /** A client with its key history and its last request number. */
     private static final class Client {
         final List<String> keys = new ArrayList<>();
         long number;
@@ -139,7 +139,7 @@ class RegistryWalkTest {
             send(request(id, client.key(), client.number, Bytes.utf8(operation(id, client.number))));
         }
 
-        /** As a client does until it has its answer, with the key that it has by then. */
+        /** Resends the client's requests under its current key until they are executed. */
         private void settle(int id) {
             Client client = clients.get(id);
             for (long number = 1; number <= client.number; number++) {
@@ -154,8 +154,7 @@ class RegistryWalkTest {
             return world.nodes.stream().skip(1).allMatch(node -> node.executed.contains(operation));
         }
 
-        // Another key for a client, or a new client; until some replica has it, as an administrator who waits for the
-        // answer.
+        // Rotates a client's key or adds a client, and retries until some replica has applied the change.
         private void change() {
             boolean fresh = random.nextInt(3) == 0;
             int id = fresh ? clients.size() : anyClient();
@@ -166,7 +165,7 @@ class RegistryWalkTest {
                     .approve(CoreWorld.CLUSTER, List.of(signer(world, "admin")));
             Signed<Request> request = request(ADMIN, "admin", changes, new AdminOperation.Make(approved).encode());
             for (int round = 0; !isServed(id, wanted.key()); round++) {
-                assertThat(round).as("a change is made in the end").isLessThan(1_000);
+                assertThat(round).as("the change is eventually applied").isLessThan(1_000);
                 send(request);
                 world.tick(10);
             }
@@ -180,7 +179,7 @@ class RegistryWalkTest {
             return world.nodes.stream().skip(1).anyMatch(node -> key.equals(node.served.get(id)));
         }
 
-        // Whoever has an old key asks with it, for what nobody asked for.
+        // Sends a forged request that is signed with a replaced key.
         private void steal(int id) {
             Client client = clients.get(id);
             if (client.keys.size() > 1) {
@@ -189,7 +188,7 @@ class RegistryWalkTest {
             }
         }
 
-        // The liar leads its view, and orders what its client did not ask for.
+        // If the Byzantine replica is the primary, it orders a forged request.
         private void lie(int id) {
             long view = world.node(1).report().view();
             if (new Quorum(4).primary(view) != LIAR) {

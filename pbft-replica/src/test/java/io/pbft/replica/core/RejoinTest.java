@@ -18,7 +18,7 @@ import java.util.List;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 
-/** A replica that lost its disk votes only beyond everything that it may have voted for (rule: lost disk). */
+/** Tests that a replica that lost its disk votes only above all of its possible earlier votes (rule: lost disk). */
 class RejoinTest {
     private final CoreWorld world = new CoreWorld(4);
     private int submitted;
@@ -52,7 +52,7 @@ class RejoinTest {
     }
 
     @Test
-    void votesOnlyBeyondWhatItMayHaveVotedForAndThenForGood() {
+    void votesOnlyAboveItsPossibleEarlierVotes() {
         order(11);
         long before = highestVoteBeforeTheLoss(3);
         assertThat(before).isEqualTo(11);
@@ -75,7 +75,7 @@ class RejoinTest {
                 assertThat(checkpoint.seq()).isGreaterThan(before + bound);
             }
         }
-        // It is worth a vote again.
+        // After this crash, the quorum needs the rejoined replica.
         world.crash(2);
         order(10);
         assertThat(world.node(3).executed).hasSize(submitted);
@@ -83,8 +83,7 @@ class RejoinTest {
     }
 
     @Test
-    @DisplayName("To have executed as far is not enough: below a stable checkpoint there is no voting again")
-    void executedButNotStableIsNotFarEnough() {
+    void rejoinBoundMustBeStableAndNotOnlyExecuted() {
         order(3);
         loseDiskOf(3);
         long bound = 2L * world.parameters.window();
@@ -103,7 +102,7 @@ class RejoinTest {
         assertThat(world.node(3).report().status()).isEqualTo(ReplicaReport.Status.NORMAL);
     }
 
-    /** The number of the checkpoint that a letter proves, or votes for; 0 where it is about none. */
+    /** Returns the checkpoint that a message proves or votes for, or 0 for any other message. */
     private static long provenCheckpoint(CoreWorld.Letter letter) {
         if (letter.message() instanceof StableProof proof) {
             return proof.certificate().seq();
@@ -118,8 +117,7 @@ class RejoinTest {
     }
 
     @Test
-    @DisplayName("One that keeps pace from the start learns the bound all the same")
-    void theBoundIsLearntWithoutEverLaggingBehind() {
+    void replicaThatNeverLagsStillLearnsRejoinBound() {
         loseDiskOf(3);
         for (int i = 0; i < 60; i++) {
             order(1);
@@ -132,7 +130,7 @@ class RejoinTest {
     }
 
     @Test
-    void neitherJoinsNorAccusesNorAnswersReadsMeanwhile() {
+    void rejoiningReplicaNeitherVotesNorAnswersReads() {
         order(6);
         loseDiskOf(3);
         world.link = letter -> letter.from().isClient() || letter.to() != 3;
@@ -153,10 +151,9 @@ class RejoinTest {
     }
 
     @Test
-    @DisplayName("An old copy of the journal with a VIEW-CHANGE in it gives no vote to one that rejoins")
-    void anOldCopyWithAViewChangeGivesNoVote() {
+    void viewChangeInOldJournalCopyDoesNotEnableVoting() {
         order(2);
-        // The copy is of a replica that had left view 0 alone; it went on, and voted, in view 2.
+        // The journal copy dates from when the replica had left view 0 alone. It later voted in view 2.
         world.link = letter -> letter.from().isClient();
         world.submit(0, 50, "waits", 3);
         world.deliver();
@@ -181,8 +178,7 @@ class RejoinTest {
     }
 
     @Test
-    @DisplayName("A replica that left a view before it rejoined does not vote in it once it may vote again")
-    void aViewThatWasLeftStaysLeft() {
+    void rejoinedReplicaDoesNotVoteInViewItHadLeft() {
         order(2);
         world.link = letter -> letter.from().isClient();
         world.submit(0, 50, "waits", 3);
@@ -201,7 +197,7 @@ class RejoinTest {
         assertThat(world.node(3).report().status()).isEqualTo(ReplicaReport.Status.VIEW_CHANGE);
         order(8);
         RestartTest.neverContradictsItself(world.node(3));
-        // The others change the view too, and it is worth a vote in the next.
+        // Once its peers change the view too, the replica votes again.
         world.crash(0);
         order(1);
         world.tick(2 * world.ticks(world.parameters.requestTimeoutMillis()));
@@ -210,8 +206,7 @@ class RejoinTest {
     }
 
     @Test
-    @DisplayName("A replica that left a view for one of its own, and may have led that, leaves it too")
-    void aViewThatItMayHaveLedIsNotLedAgain() {
+    void rejoinedReplicaSkipsViewItMayHaveLed() {
         order(2);
         world.link = letter -> letter.from().isClient();
         world.receive(3, 0, world.viewChange(0, 3, CheckpointCertificate.GENESIS));
@@ -219,7 +214,7 @@ class RejoinTest {
         assertThat(world.node(3).promises(Promise.LeadView.class)).hasSize(1);
         world.deliver();
         world.crash(3);
-        // The copy is of the moment before.
+        // The journal copy dates from just before the NEW-VIEW.
         world.node(3).newView = java.util.Optional.empty();
         world.restart(3, true);
         world.link = letter -> true;
@@ -228,7 +223,7 @@ class RejoinTest {
             world.tick(7);
         }
         assertThat(world.node(3).report().status()).isEqualTo(ReplicaReport.Status.VIEW_CHANGE);
-        // The mark of the lost disk goes with the change of status: by then the journal must have the VIEW-CHANGE.
+        // The status change deletes the rejoin marker, so the VIEW-CHANGE must be journaled first.
         assertThat(world.node(3).effects)
                 .filteredOn(effect -> leaves(effect, 4) || changesStatusTo(effect, ReplicaReport.Status.VIEW_CHANGE))
                 .last()
@@ -253,8 +248,7 @@ class RejoinTest {
     }
 
     @Test
-    @DisplayName("A NEW-VIEW that waits for its batches brings nobody back to a view that was left")
-    void aNewViewThatWaitsBringsNobodyBack() {
+    void pendingNewViewDoesNotReturnReplicaToEarlierView() {
         order(2);
         world.link = letter -> letter.from().isClient();
         world.receive(3, 0, world.viewChange(0, 2, CheckpointCertificate.GENESIS));
@@ -272,7 +266,7 @@ class RejoinTest {
                 world.viewChange(2, 1, CheckpointCertificate.GENESIS));
         world.receive(3, 1, world.newView(1, v, 1, Codec.digest(unknown)));
         order(30);
-        // The state of a checkpoint beyond the bound comes at once, and the batch not at all.
+        // The replica installs a checkpoint above the rejoin bound, but the batch never arrives.
         world.link = letter -> true;
         world.tick(20 * world.ticks(world.parameters.statusIntervalMillis()));
         assertThat(world.node(3).report().lastExecuted()).isGreaterThanOrEqualTo(28);
@@ -281,8 +275,7 @@ class RejoinTest {
     }
 
     @Test
-    @DisplayName("What f + 1 others wanted before it could vote it joins once it can")
-    void joinsWhatOthersWantedMeanwhile() {
+    void joinsViewChangeRequestedWhileRejoining() {
         order(3);
         loseDiskOf(3);
         world.receive(3, 1, world.viewChange(1, 1, CheckpointCertificate.GENESIS));
@@ -290,15 +283,14 @@ class RejoinTest {
         assertThat(world.node(3).report().status()).isEqualTo(ReplicaReport.Status.REJOINING);
         world.tick(60 * world.ticks(world.parameters.statusIntervalMillis()));
         assertThat(world.node(3).notes(CoreEvent.JOINED_VIEW_CHANGE)).hasSize(1);
-        // Nobody else wanted it in truth, so the primary comes after it.
+        // No peer really left the view, so the primary resigns to restore this replica's vote.
         assertThat(world.node(3).report().status()).isEqualTo(ReplicaReport.Status.NORMAL);
         assertThat(world.node(0).report().view())
                 .isEqualTo(world.node(3).report().view());
     }
 
     @Test
-    @DisplayName("A checkpoint that it took before it could vouch is vouched for as soon as it can")
-    void vouchesForOpenCheckpointsOnceItMayVote() {
+    void signsPendingCheckpointsAfterRejoining() {
         order(3);
         loseDiskOf(3);
         for (int i = 0; i < 80 && world.node(3).report().status() != ReplicaReport.Status.NORMAL; i++) {
@@ -321,18 +313,17 @@ class RejoinTest {
     }
 
     @Test
-    @DisplayName("In a quiet system null requests carry the next checkpoints to where it votes again")
-    void aQuietSystemGivesItsVoteBack() {
+    void idleClusterReachesRejoinBoundWithNullRequests() {
         order(3);
         loseDiskOf(3);
         world.tick(60 * world.ticks(world.parameters.statusIntervalMillis()));
         assertThat(world.node(3).report().status()).isEqualTo(ReplicaReport.Status.NORMAL);
-        // Two windows beyond a checkpoint at 0, and not one number more.
+        // The cluster advances exactly two windows beyond checkpoint 0.
         assertThat(world.node(0).report().lastExecuted()).isEqualTo(24);
         assertThat(nullRequestsProposed()).isEqualTo(21);
         assertThat(world.node(3).executed).isEqualTo(world.node(0).executed);
         assertThat(world.node(1).report().view()).isZero();
-        // It is worth a vote again.
+        // After this crash, the quorum needs the rejoined replica.
         world.crash(2);
         order(1);
         world.tick(5);
@@ -372,8 +363,7 @@ class RejoinTest {
     }
 
     @Test
-    @DisplayName("No null request is ordered if client traffic reaches the awaited checkpoint soon")
-    void aBusySystemNeedsNoNullRequests() {
+    void busyClusterReachesRejoinBoundWithoutNullRequests() {
         order(3);
         loseDiskOf(3);
         for (int i = 0; i < 20; i++) {
@@ -385,9 +375,8 @@ class RejoinTest {
     }
 
     @Test
-    @DisplayName(
-            "A replica that always waits for a checkpoint costs two windows once, then one null request an interval")
-    void whoAlwaysWaitsIsGivenLittle() {
+    @DisplayName("A replica that always awaits a checkpoint costs its credit, then one null request per interval")
+    void replicaThatAlwaysWaitsIsLimitedToItsCredit() {
         order(3);
         int interval = world.ticks(world.parameters.statusIntervalMillis());
         for (int i = 0; i < 100; i++) {
