@@ -8,10 +8,9 @@ import io.pbft.protocol.MalformedMessage;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.Proposal;
 import io.pbft.replica.core.checkpoint.IdleCheckpointTrigger;
-import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 
-/** A replica does not contradict votes that a crash may have taken from its memory (rule: reserved votes). */
+/** Tests that a replica never contradicts votes that it may have lost in a crash (rule: reserved votes). */
 class ReservationTest {
     private final CoreWorld world = new CoreWorld(4, CoreWorld.oneByOne());
 
@@ -26,9 +25,7 @@ class ReservationTest {
     }
 
     @Test
-    @DisplayName(
-            "a backup that started again agrees to nothing in the range that was reserved, and to what comes behind it")
-    void aBackupHasNoVoteInTheReservedRange() {
+    void restartedBackupPreparesOnlyAboveReservedRange() {
         restarted(3, 2);
         alone();
         for (long seq = 1; seq <= 3; seq++) {
@@ -40,8 +37,7 @@ class ReservationTest {
     }
 
     @Test
-    @DisplayName("where it had no vote its COMMIT keeps the batch too, and elsewhere does not write it twice")
-    void aCommitKeepsTheBatchThatNoVoteKept() {
+    void commitJournalsBatchOnlyIfNoPrepareDid() {
         restarted(3, 1);
         alone();
         for (long seq = 1; seq <= 2; seq++) {
@@ -60,9 +56,7 @@ class ReservationTest {
     }
 
     @Test
-    @DisplayName(
-            "a primary that may have proposed more than it knows leaves its view, and all others go with it at once")
-    void aPrimaryThatForgotLeavesItsView() {
+    void primaryThatMayHaveLostProposalsResigns() {
         world.submit(0, 1, "a", 0);
         world.deliver();
         restarted(0, 8);
@@ -78,7 +72,7 @@ class ReservationTest {
     }
 
     @Test
-    void aPrimaryThatKnowsAllThatItProposedStays() {
+    void primaryWithAllItsProposalsKeepsItsView() {
         world.submit(0, 1, "a", 0);
         world.deliver();
         restarted(0, 1);
@@ -89,8 +83,7 @@ class ReservationTest {
     }
 
     @Test
-    @DisplayName("whom a primary alone told that it leaves tells the others, and none is left behind in another view")
-    void whoIsToldTellsTheOthers() {
+    void backupRelaysPrimarysResignation() {
         world.link = letter -> !letter.from().equals(io.pbft.protocol.NodeId.replica(0)) || letter.to() == 1;
         restarted(0, 8);
         world.tick(3);
@@ -101,8 +94,7 @@ class ReservationTest {
     }
 
     @Test
-    @DisplayName("a quiet system orders null requests, so that a replica that was killed soon has its vote again")
-    void aQuietSystemGivesAVoteBack() {
+    void idleClusterSkipsReservedRangeWithNullRequests() {
         restarted(3, 5);
         int interval = world.ticks(world.parameters.statusIntervalMillis());
         world.tick((IdleCheckpointTrigger.QUIET_INTERVALS + 3) * interval);
@@ -113,7 +105,7 @@ class ReservationTest {
     }
 
     @Test
-    void whatIsEncodedIsReadBack() {
+    void encodingRoundTripsAndRejectsMalformedInput() {
         Reservation reservation = new Reservation(3, 1L << 40);
         assertThat(Reservation.decode(reservation.encode())).isEqualTo(reservation);
         assertThatThrownBy(() -> Reservation.decode(Bytes.utf8("short"))).isInstanceOf(MalformedMessage.class);

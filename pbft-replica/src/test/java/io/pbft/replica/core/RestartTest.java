@@ -20,20 +20,23 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
-import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * A replica dies at any promise and comes back from its disk: it never contradicts what it signed before, and it is of use
- * again. (TOCS'02, section 2: a replica that recovers with its stable storage is a correct one that was slow.)
+ * Crashes replicas at arbitrary promises and restarts them from their disks. A restarted replica must never contradict
+ * its earlier statements and must resume its work. In the model of TOCS'02, section 2, a replica that recovers from
+ * stable storage is a correct replica that was slow.
  */
 public class RestartTest {
     private static final int OPERATIONS = 14;
 
-    /** One busy life with a view change, cut short after {@code promises} promises of the replicas in {@code dying}. */
+    /**
+     * Runs a workload with a view change, in which each replica in {@code dying} crashes after {@code promises}
+     * promises.
+     */
     private static CoreWorld livesUntil(int promises, boolean lastWords, int... dying) {
         CoreWorld world = new CoreWorld(4);
         for (int id : dying) {
@@ -44,7 +47,7 @@ public class RestartTest {
             world.submit(0, i, "op" + i, world.all());
             world.deliver();
             if (i == OPERATIONS / 2) {
-                // The primary falls silent for a while: everybody changes the view.
+                // Silence the primary temporarily to force a view change.
                 world.link =
                         letter -> letter.from().index() != 0 || letter.from().isClient();
                 world.submit(1, 1, "other", 1, 2, 3);
@@ -98,7 +101,7 @@ public class RestartTest {
             }
             Object before = said.putIfAbsent(about, what);
             assertThat(before == null || before.equals(what))
-                    .as("replica %d says one thing only: %s", node.id, about)
+                    .as("replica %d signs only one value for %s", node.id, about)
                     .isTrue();
         }
     }
@@ -115,8 +118,7 @@ public class RestartTest {
 
     @ParameterizedTest
     @ValueSource(ints = {0, 1, 2})
-    @DisplayName("A crash after any promise, and no vote is ever contradicted")
-    void oneReplicaDiesAfterAnyPromise(int replica) {
+    void crashAfterAnyPromiseCausesNoConflictingVote(int replica) {
         for (int promises = 1; promises <= 60; promises += 2) {
             for (boolean lastWords : new boolean[] {true, false}) {
                 CoreWorld world = livesUntil(promises, lastWords, replica);
@@ -127,8 +129,7 @@ public class RestartTest {
     }
 
     @Test
-    @DisplayName("The whole cluster loses power and goes on from its disks alone")
-    void allReplicasDieAfterAnyPromise() {
+    void clusterRecoversFromPowerLossAfterAnyPromise() {
         for (int promises = 1; promises <= 60; promises++) {
             CoreWorld world = livesUntil(promises, promises % 2 == 0, 0, 1, 2, 3);
             revive(world);
@@ -138,22 +139,20 @@ public class RestartTest {
 
     @ParameterizedTest
     @CsvSource({"4", "8", "12"})
-    @DisplayName(
-            "A checkpoint that became durable just before the crash is vouched for after it: maybe nobody else can")
-    void aDurableCheckpointIsVouchedForAfterTheCrash(int seq) {
+    void durableCheckpointIsSignedAfterRestart(int seq) {
         CoreWorld world = new CoreWorld(4, withWindow(2));
         for (int i = 1; i < seq; i++) {
             world.submit(0, i, "op" + i, 0);
             world.deliver();
         }
-        // The snapshot is durable at once; the promise that follows it is not.
+        // The snapshot becomes durable immediately, but the CHECKPOINT promise that follows it does not.
         for (CoreWorld.Node node : world.nodes) {
             node.disk = node.id == 3;
         }
         world.submit(0, seq, "op" + seq, 0);
         world.deliver();
         for (int round = 0; round < 3; round++) {
-            // The votes for the last number become durable one by one, the CHECKPOINT does not.
+            // Persist the votes for the last sequence number one at a time, but not the CHECKPOINT.
             for (CoreWorld.Node node : world.nodes) {
                 while (!node.unkept.isEmpty() && !(node.unkept.peek() instanceof Promise.Vouch)) {
                     world.keepNext(node);
@@ -187,8 +186,7 @@ public class RestartTest {
     }
 
     @Test
-    @DisplayName("What was promised beyond the old window, while the state was being fetched, outlives a restart")
-    void promisesBeyondTheOldWindowOutliveARestart() {
+    void promisesMadeDuringStateTransferSurviveRestart() {
         CoreWorld world = new CoreWorld(4, withWindow(2));
         world.link = letter -> letter.to() != 3;
         for (int i = 1; i <= 12; i++) {
@@ -216,7 +214,10 @@ public class RestartTest {
         assertThat(shown.prepared()).extracting(PreparedCertificate::seq).containsExactly(13L);
     }
 
-    /** A backup that entered view 1, whose O proposes {@code carried} at 1, and died before it had voted in it. */
+    /**
+     * Restarts a backup that crashed after entering view 1 and before voting. The NEW-VIEW proposes {@code carried} at
+     * 1.
+     */
     private static CoreWorld enteredAndDied(Batch carried) {
         CoreWorld world = new CoreWorld(4);
         world.receive(3, 0, world.proposal(0, 1, carried));
@@ -234,15 +235,14 @@ public class RestartTest {
     }
 
     @Test
-    @DisplayName("A view entered before a crash still binds its primary to O after it")
-    void theNewViewStillBindsAfterARestart() {
+    void newViewStillBindsPrimaryAfterRestart() {
         CoreWorld world = new CoreWorld(4);
         Batch carried = world.batch("carried");
         world = enteredAndDied(carried);
         Proposal other = world.proposal(1, 1, world.batch("another"));
         world.receive(3, 1, other);
         assertThat(world.node(3).prepares)
-                .as("no PREPARE against what the NEW-VIEW carries over")
+                .as("no PREPARE that conflicts with the NEW-VIEW")
                 .noneMatch(vote -> vote.statement()
                         .digest()
                         .equals(other.prePrepare().statement().digest()));
@@ -253,8 +253,7 @@ public class RestartTest {
     }
 
     @Test
-    @DisplayName("What a NEW-VIEW carries over is voted for after a restart, however old its agreed time is")
-    void carriedOverBatchesAreNotMeasuredAgainstTheClock() {
+    void carriedOverBatchIsAcceptedDespiteOldTimestamp() {
         CoreWorld world = new CoreWorld(4);
         Batch carried = world.batch("carried");
         world = enteredAndDied(carried);
@@ -266,8 +265,7 @@ public class RestartTest {
     }
 
     @Test
-    @DisplayName("The checkpoint that a NEW-VIEW begins with bounds the votes of one that restarts in this view")
-    void noVoteBelowTheCheckpointOfTheNewViewAfterARestart() {
+    void restartedReplicaDoesNotVoteBelowNewViewCheckpoint() {
         CoreWorld world = new CoreWorld(4);
         CheckpointCertificate stable = world.checkpointCertificate(4, Digest.of(Bytes.utf8("state at 4")));
         List<Signed<ViewChange>> v = List.of(
@@ -285,8 +283,7 @@ public class RestartTest {
     }
 
     @Test
-    @DisplayName("After a restart during state transfer no fast read is answered from before a promised COMMIT")
-    void noFastReadFromBeforeAPromisedCommitAfterARestart() {
+    void readWaitsForPromisedCommitAfterRestartDuringStateTransfer() {
         CoreWorld world = new CoreWorld(4);
         world.holdSnapshots = true;
         world.link = letter -> letter.from().isClient();
@@ -311,8 +308,7 @@ public class RestartTest {
     }
 
     @Test
-    @DisplayName("What was agreed to before a crash is known after it, and its contradiction is evidence")
-    void whatWasAgreedToIsKnownAfterARestart() {
+    void proposalThatConflictsWithPreCrashVoteIsEvidence() {
         CoreWorld world = new CoreWorld(4);
         world.link = letter -> letter.from().isClient();
         world.receive(3, 0, world.proposal(0, 1, world.batch("a")));
@@ -324,8 +320,7 @@ public class RestartTest {
     }
 
     @Test
-    @DisplayName("What prepared before a crash is shown in the VIEW-CHANGE after it")
-    void whatPreparedIsShownAfterARestart() {
+    void viewChangeContainsCertificatesFromBeforeRestart() {
         CoreWorld world = new CoreWorld(4);
         world.link = letter -> letter.from().isClient();
         Batch batch = world.batch("a");

@@ -14,7 +14,7 @@ import io.pbft.protocol.message.client.Request;
 import io.pbft.replica.core.ordering.RequestForwarder;
 import org.junit.jupiter.api.Test;
 
-/** What is large is sent once, unless its receiver says that it lacks it. */
+/** Tests that a large message is sent only once, unless its receiver requests it. */
 class SlowLinksTest {
     private static final String LARGE = "x".repeat(CoreWorld.PARAMETERS.batchBytesMax() / 16 + 1);
     private static final int TIMEOUT = CoreWorld.PARAMETERS.requestTimeoutMillis() / CoreWorld.PARAMETERS.tickMillis();
@@ -39,7 +39,7 @@ class SlowLinksTest {
     }
 
     @Test
-    void aProposalThatIsOnItsWayIsNotSentAgain() {
+    void proposalInTransitIsNotResent() {
         world.delay = letter -> isBulk(letter.message()) ? TIMEOUT / 2 : 0;
         world.submit(1, 1, LARGE, 0);
         world.tick(2 * TIMEOUT);
@@ -50,7 +50,7 @@ class SlowLinksTest {
     }
 
     @Test
-    void oneThatWasLostIsAskedFor() {
+    void lostProposalIsFetched() {
         world.link = letter -> !(letter.message() instanceof Proposal);
         world.submit(1, 1, LARGE, 0);
         world.tick(TIMEOUT / 2);
@@ -61,7 +61,7 @@ class SlowLinksTest {
     }
 
     @Test
-    void aBatchThatWasAskedForIsNotSentAgainWhileItIsOnItsWay() {
+    void fetchedBatchInTransitIsNotResent() {
         world.link = letter -> !(letter.message() instanceof Proposal);
         world.delay = letter -> letter.message() instanceof BatchBody ? TIMEOUT / 2 : 0;
         world.submit(1, 1, LARGE, 0);
@@ -70,7 +70,7 @@ class SlowLinksTest {
         assertThat(sent(MessageType.BATCH_BODY)).isEqualTo(3);
     }
 
-    /** The backups are left with a request that another one has settled. */
+    /** Leaves the backups with a queued request that a different request has settled. */
     private void settleBehindTheBackups() {
         world.mail.add(new CoreWorld.Letter(NodeId.client(1), 0, world.request(1, 1, "a", "b")));
         world.submit(1, 2, "b", 1, 2, 3);
@@ -78,7 +78,7 @@ class SlowLinksTest {
     }
 
     @Test
-    void aRequestThatIsSettledRunsNoTimerForTheNext() {
+    void settledRequestDoesNotConsumeNextRequestsTimeout() {
         settleBehindTheBackups();
         world.tick(TIMEOUT - 2);
         world.submit(1, 3, LARGE, 1, 2, 3);
@@ -87,7 +87,7 @@ class SlowLinksTest {
     }
 
     @Test
-    void megabytesThatOnlyBackupsHaveAllReachThePrimary() {
+    void largeRequestsKnownOnlyToBackupsReachPrimary() {
         for (int number = 1; number <= 60; number++) {
             world.submit(1, number, LARGE + LARGE, 1, 2, 3);
         }
@@ -97,7 +97,7 @@ class SlowLinksTest {
     }
 
     @Test
-    void whatAnotherReplicaBroughtGoesWholeWhereNothingElseHappens() {
+    void requestFromPeerIsForwardedInFullWhenIdle() {
         world.mail.add(new CoreWorld.Letter(NodeId.replica(3), 2, world.request(1, 1, LARGE)));
         world.tick(TIMEOUT);
         allHaveExecuted(1);
@@ -105,7 +105,7 @@ class SlowLinksTest {
     }
 
     @Test
-    void backupsPassOnOneRequestAndNameTheOthers() {
+    void backupsForwardFirstRequestAndSendNoticesForTheRest() {
         world.delay = letter -> isBulk(letter.message()) ? TIMEOUT / 2 : 0;
         for (int client = 0; client < 5; client++) {
             world.submit(client, 1, LARGE, world.all());
@@ -117,7 +117,7 @@ class SlowLinksTest {
     }
 
     @Test
-    void thePrimaryAsksForWhatItLacks() {
+    void primaryFetchesAnnouncedRequestsItLacks() {
         for (int client = 0; client < 5; client++) {
             world.submit(client, 1, LARGE, 2);
         }
@@ -128,7 +128,7 @@ class SlowLinksTest {
     }
 
     @Test
-    void itDoesNotAskForWhatWasExecuted() {
+    void primaryDoesNotFetchExecutedRequest() {
         Signed<Request> request = world.submit(1, 1, LARGE, 0);
         world.deliver();
         world.receive(0, 2, Notice.of(request.statement()));
@@ -136,7 +136,7 @@ class SlowLinksTest {
     }
 
     @Test
-    void onlyThePrimaryIsAnsweredAndOnceForANotice() {
+    void backupServesOnlyThePrimaryOncePerNotice() {
         world.link = letter -> letter.from().isClient();
         world.submit(1, 1, "first", 2);
         Notice wanted = Notice.of(world.submit(2, 1, LARGE, 2).statement()).asWanted();
@@ -152,7 +152,7 @@ class SlowLinksTest {
     }
 
     @Test
-    void aNewPrimaryGetsWhatOnlyOneBackupHas() {
+    void newPrimaryReceivesRequestsKnownToOneBackup() {
         world.link = letter -> letter.to() != 0;
         for (int client = 0; client < 5; client++) {
             world.submit(client, 1, LARGE, 2);
@@ -165,7 +165,7 @@ class SlowLinksTest {
     }
 
     @Test
-    void whereReplicasMayBeOfVersion1AllGoesWhole() {
+    void version1ClusterUsesNoOutlinesOrNotices() {
         world = new CoreWorld(4);
         world.link = letter -> letter.from().isClient();
         world.submit(1, 1, LARGE, world.all());

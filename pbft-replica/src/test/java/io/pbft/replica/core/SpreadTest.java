@@ -25,7 +25,7 @@ import java.util.List;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
 
-/** Requests that go from their clients to all replicas. */
+/** Tests requests that clients broadcast to all replicas. */
 class SpreadTest {
     private CoreWorld world = new CoreWorld(4, CoreWorld.PARAMETERS, ChangingCluster.founders());
     private final int patience = world.ticks(world.parameters.requestTimeoutMillis()) / Spreading.PATIENCE_DIVISOR;
@@ -63,7 +63,7 @@ class SpreadTest {
         });
     }
 
-    /** As a primary makes it where batches name keys. */
+    /** Builds a batch with client keys, as a primary does once the registry is active. */
     private Batch batch(String operation) {
         Batch unnamed = world.batch(operation);
         int client = unnamed.requests().get(0).statement().client();
@@ -80,7 +80,7 @@ class SpreadTest {
     }
 
     @Test
-    void noReplicaSendsWhatAllHold() {
+    void requestThatAllReplicasHaveIsNotRetransmitted() {
         spread(1, 1, 0, 1, 2, 3);
         allHaveExecuted("op 1/1");
         assertThat(got(Outline.class)).containsExactly(1, 2, 3);
@@ -90,7 +90,7 @@ class SpreadTest {
     }
 
     @Test
-    void whereReplicasMayBeOfVersion1ItIsARequestToThePrimary() {
+    void version1ClusterTreatsSpreadAsOrdinaryRequest() {
         world = new CoreWorld(4);
         spread(1, 1, 0, 1, 2, 3);
         allHaveExecuted("op 1/1");
@@ -99,14 +99,14 @@ class SpreadTest {
     }
 
     @Test
-    void backupsMayHaveItBeforeThePrimary() {
+    void backupsMayReceiveRequestBeforePrimary() {
         spread(spread(1, 1, 1, 2, 3), 0);
         allHaveExecuted("op 1/1");
         assertThat(got(Outline.class)).containsExactly(1, 2, 3);
     }
 
     @Test
-    void aSilentBackupCostsATickAndIsSentTheWhole() {
+    void silentBackupCostsOneTickAndGetsFullProposal() {
         spread(1, 1, 0, 1, 2);
         allHaveExecuted();
         world.tick(1);
@@ -116,7 +116,7 @@ class SpreadTest {
     }
 
     @Test
-    void theLastBackupGetsAsLongAgainAsTheOthersTook() {
+    void primaryWaitsForLastBackupAsLongAsForTheFirstOnes() {
         Signed<Request> request = spread(1, 1, 0);
         world.tick(3);
         spread(request, 1, 2);
@@ -127,14 +127,14 @@ class SpreadTest {
     }
 
     @Test
-    void nobodyWaitsForABackupWithoutAConnection() {
+    void primaryDoesNotWaitForDisconnectedBackup() {
         world.step(0, new Input.Connection(3, false));
         spread(1, 1, 0, 1, 2);
         assertThat(world.node(0).executed).containsExactly("op 1/1");
     }
 
     @Test
-    void whoSpreadsToThePrimaryAloneDelaysOnlyItself() {
+    void clientThatSpreadsOnlyToPrimaryDelaysOnlyItself() {
         spread(1, 1, 0);
         world.submit(2, 1, "other", 0);
         world.tick(patience - 1);
@@ -144,19 +144,19 @@ class SpreadTest {
     }
 
     @Test
-    void whoSpreadsToBackupsAloneEndsNoView() {
+    void spreadingOnlyToBackupsCausesNoViewChange() {
         Signed<Request> request = spread(1, 1, 1, 2, 3);
         world.tick(3 * world.ticks(world.parameters.fairnessTimeoutMillis()));
         allHaveExecuted();
 
-        // They have said that they hold it, and have forgotten it since.
+        // The backups reported having the request, but have evicted it since.
         spread(request, 0);
         allHaveExecuted("op 1/1");
         assertThat(got(BatchBody.class)).containsExactly(1, 2, 3);
     }
 
     @Test
-    void aPrimaryThatLeavesOutWhatIsSpreadIsReplacedOnceItsClientAsksAgain() {
+    void primaryThatSkipsSpreadRequestIsReplacedAfterClientRetry() {
         world.link = letter -> letter.to() != 0;
         spread(1, 1, 0, 1, 2, 3);
         world.submit(1, 1, "op 1/1", 0, 1, 2, 3);
@@ -165,7 +165,7 @@ class SpreadTest {
     }
 
     @Test
-    void whatWaitedAtAPrimaryThatHandsOverGoesToTheNext() {
+    void resigningPrimaryForwardsDelayedRequest() {
         spread(1, 1, 0);
         world.step(0, new Input.Stopping());
         world.tick(1);
@@ -173,7 +173,7 @@ class SpreadTest {
     }
 
     @Test
-    void whatABackupSaidBeforeItsConnectionClosedCountsNoMore() {
+    void backupsReportsAreDiscardedOnDisconnect() {
         Signed<Request> request = spread(1, 1, 1, 2, 3);
         world.step(0, new Input.Connection(3, false));
         spread(request, 0);
@@ -181,7 +181,7 @@ class SpreadTest {
     }
 
     @Test
-    void nobodyVotesWithoutTheBatchAndTheQuestionForItIsRepeated() {
+    void backupRetriesBatchFetchAndVotesOnlyWithBatch() {
         Batch batch = batch("a");
         world.receive(1, 0, outline(batch));
         world.tick(2);
@@ -197,7 +197,7 @@ class SpreadTest {
     }
 
     @Test
-    void anOutlineThatNamesAnotherRequestGetsNoVoteAndIsCompletedOnce() {
+    void outlineWithWrongRequestIsReconstructedOnceAndGetsNoVote() {
         Outline right = outline(batch("a"));
         Request other = spread(1, 1, 1).statement();
         Outline wrong = new Outline(right.prePrepare(), right.rest(), List.of(other.digest()));
@@ -208,14 +208,14 @@ class SpreadTest {
     }
 
     @Test
-    void anOutlineOfAnotherBatchIsEvidence() {
+    void conflictingOutlineIsEvidence() {
         world.receive(1, 0, world.proposal(0, 1, batch("a")));
         world.receive(1, 0, outline(batch("b")));
         assertThat(world.node(1).effects(Effect.Accuse.class)).hasSize(1);
     }
 
     @Test
-    void whatAClientSpreadsBeyondItsShareIsNotHeldAndCountsAgainstIt() {
+    void requestsBeyondClientLimitAreDroppedAndCounted() {
         for (int number = 1; number <= HeldRequests.CLIENT_REQUESTS_MAX + 5; number++) {
             spread(1, number, 1);
         }
@@ -224,7 +224,7 @@ class SpreadTest {
     }
 
     @Test
-    void whatWasProposedOrExecutedTakesNoRoom() {
+    void proposedAndExecutedRequestsFreeTheirCapacity() {
         world.link = letter -> !(letter.message() instanceof Held);
         int count = HeldRequests.CLIENT_REQUESTS_MAX + 5;
         for (int number = 1; number <= count; number++) {
@@ -238,7 +238,7 @@ class SpreadTest {
     }
 
     @Test
-    void whereRoomIsShortWhoHasMostGivesWay() {
+    void largestClientIsEvictedWhenStoreIsFull() {
         List<Bytes> megabyte = Collections.nCopies(4, Bytes.wrap(new byte[Limits.OPERATION_BYTES_MAX]));
         for (int client = 0; client < 7; client++) {
             for (int i = 0; i < 17; i++) {
@@ -246,13 +246,13 @@ class SpreadTest {
             }
         }
         long before = heldBy(1);
-        assertThat(before).as("15 of each fill its share, and 95 all room").isBetween(95L, 7 * 15L - 1);
+        assertThat(before).as("15 requests fit per client, and 95 in total").isBetween(95L, 7 * 15L - 1);
         spread(world.request(new Request(7, CoreWorld.EPOCH, 1, 1, -1, megabyte)), 1);
         assertThat(heldBy(1)).isEqualTo(before + 1);
     }
 
     @Test
-    void whatABackupSaysIsRememberedWithinBounds() {
+    void reportsPerBackupAreBounded() {
         Holders holders = new Holders();
         for (int i = 0; i <= Holders.REMEMBERED_MAX; i++) {
             holders.add(1, Digest.of(Bytes.utf8("" + i)));

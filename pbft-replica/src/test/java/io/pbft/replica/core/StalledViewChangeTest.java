@@ -9,14 +9,14 @@ import io.pbft.protocol.message.ViewChange;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** View changes that once stood still for ever, found by the simulator. */
+/** Regression tests for permanent stalls around view changes that the simulator found. */
 class StalledViewChangeTest {
     /**
-     * Replica 0 is gone. Replica 3 alone heard its VIEW-CHANGE for view 1, saw a quorum, waited in vain for the NEW-VIEW and
-     * moved on to view 2; the others never had a quorum for view 1, and one VIEW-CHANGE for view 2 is less than f + 1.
+     * Replica 0 is down. Only replica 3 received its VIEW-CHANGE for view 1, so only replica 3 saw a quorum, timed out
+     * and moved to view 2. Its peers never had a quorum for view 1, and one VIEW-CHANGE for view 2 is less than f + 1.
      */
     @Test
-    void thoseBehindFollowOneWhoseWaitHasEnded() {
+    void replicasFollowPeerThatTimedOutFirst() {
         CoreWorld world = new CoreWorld(4);
         world.crash(0);
         world.link = letter -> !letter.from().equals(NodeId.replica(3));
@@ -38,9 +38,11 @@ class StalledViewChangeTest {
         }
     }
 
-    /** It had asked for view 1 alone, and lived on state transfers from then on, while all others were served in view 0. */
+    /**
+     * A lagging replica must not leave view 0 alone, or it would depend on state transfers while its peers continue.
+     */
     @Test
-    void aReplicaThatIsLateAccusesNobody() {
+    void laggingReplicaDoesNotSuspectPrimary() {
         CoreWorld world = new CoreWorld(4);
         world.link = letter -> letter.to() != 3 || letter.from().isClient() || letter.message() instanceof Status;
         int patience = world.ticks(world.parameters.requestTimeoutMillis());

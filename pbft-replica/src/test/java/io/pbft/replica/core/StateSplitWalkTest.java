@@ -11,14 +11,14 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * Replicas run different versions of the application, die and start again at any moment, and lose messages. Once an operator has
- * given all the same version, and f at most are gone, the service goes on.
+ * Runs replicas with different application versions under random crashes, restarts and message loss. The service must
+ * resume once all replicas run the same version and at most f of them are down.
  */
 class StateSplitWalkTest {
     private static final ProtocolParameters PARAMETERS = new ProtocolParameters(
             32, 128, 4, 100, 1 << 20, 10, 500, 100, 2_000, 500, 8_000, 100, 5_000, 64, 4, 1 << 20);
 
-    /** One walk, which its seed decides. */
+    /** One random scenario, which its seed determines. */
     private static final class Walk {
         private final Random random;
         private final CoreWorld world;
@@ -136,7 +136,7 @@ class StateSplitWalkTest {
             waitIntervals(200);
             order(100);
             for (int operation = 0; operation < operations; operation++) {
-                // Whoever had it waiting may have died.
+                // The replicas that had the request queued may have crashed.
                 submit(operation);
             }
             waitIntervals(300);
@@ -156,15 +156,18 @@ class StateSplitWalkTest {
         }
     }
 
-    /** Each of these once ended in a halt for good: nobody knew of the split, or what wrong versions made was fetched. */
+    /**
+     * Regression seeds for permanent stalls, caused by an undetected divergence or by fetching the wrong version's
+     * state.
+     */
     @ParameterizedTest
     @ValueSource(longs = {283, 438, 532, 666, 751, 1027, 1049, 1058, 1073, 1169, 1170})
-    void whatOnceFailed(long seed) {
+    void previouslyFailingSeedsPass(long seed) {
         new Walk(seed).run();
     }
 
     @Test
-    void theServiceGoesOn() {
+    void serviceResumesAfterDivergence() {
         for (long seed = 0; seed < 10; seed++) {
             new Walk(seed).run();
         }

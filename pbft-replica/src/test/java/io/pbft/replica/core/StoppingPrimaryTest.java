@@ -3,18 +3,19 @@ package io.pbft.replica.core;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.protocol.MessageType;
-import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 
-/** An orderly stop of the primary costs clients no timeout (rule: orderly stop). No time passes in these tests. */
+/**
+ * Tests that a graceful shutdown of the primary costs clients no timeout (rule: orderly stop). The clock never
+ * advances.
+ */
 class StoppingPrimaryTest {
     @Test
-    @DisplayName("A primary that is told to stop hands over, with what it had not ordered yet")
-    void thePrimaryHandsOver() {
+    void stoppingPrimaryHandsOverViewAndPendingRequests() {
         CoreWorld world = new CoreWorld(4);
         world.submit(0, 1, "a", world.all());
         world.deliver();
-        // Only the primary knows of this one, and cannot tell.
+        // Only the primary has this request, and its proposal is lost.
         world.link = letter -> letter.message().type() != MessageType.PROPOSAL;
         world.submit(0, 2, "b", 0);
         world.deliver();
@@ -34,8 +35,7 @@ class StoppingPrimaryTest {
     }
 
     @Test
-    @DisplayName("A backup that is told to stop changes nothing")
-    void aBackupJustGoes() {
+    void stoppingBackupCausesNoViewChange() {
         CoreWorld world = new CoreWorld(4);
         world.step(2, new Input.Stopping());
         world.deliver();
@@ -44,8 +44,7 @@ class StoppingPrimaryTest {
     }
 
     @Test
-    @DisplayName("One that does not stop after all votes on, in the next view")
-    void whoStaysVotesOn() {
+    void primaryThatKeepsRunningVotesInNextView() {
         CoreWorld world = new CoreWorld(4);
         world.step(0, new Input.Stopping());
         world.deliver();

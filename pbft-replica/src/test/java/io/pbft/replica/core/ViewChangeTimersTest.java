@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** When a view is left, and for which (OSDI'99, section 4.5.2; TOCS'02, section 2.3.5). */
+/** Tests when a replica leaves a view and which view it requests (OSDI'99, section 4.5.2; TOCS'02, section 2.3.5). */
 class ViewChangeTimersTest {
     private static int ticks(CoreWorld world, int millis) {
         return world.ticks(millis);
@@ -36,8 +36,7 @@ class ViewChangeTimersTest {
     }
 
     @Test
-    @DisplayName("The timer runs from the first knowledge of a request, stops when it is executed")
-    void theRequestTimerStartsWithARequestAndStopsWithItsExecution() {
+    void requestTimerRunsOnlyWhileRequestIsWaiting() {
         CoreWorld world = new CoreWorld(4);
         world.tick(5 * request(world));
         assertThat(world.node(1).report().view()).as("idle").isZero();
@@ -52,8 +51,7 @@ class ViewChangeTimersTest {
     }
 
     @Test
-    @DisplayName("While requests wait, each execution starts the patience anew")
-    void executionRestartsTheTimerWhileOthersWait() {
+    void executionRestartsRequestTimer() {
         CoreWorld world = new CoreWorld(4);
         world.submit(1, 1, "waits", 1);
         world.link = letter -> !(letter.to() == 0
@@ -73,8 +71,7 @@ class ViewChangeTimersTest {
     }
 
     @Test
-    @DisplayName("No timer runs in a view change before a quorum wants the view")
-    void noTimerBeforeAQuorumWantsTheView() {
+    void newViewTimerDoesNotStartWithoutQuorum() {
         CoreWorld world = new CoreWorld(4);
         world.submit(0, 1, "a", 1);
         world.link = letter -> letter.from().isClient();
@@ -87,11 +84,10 @@ class ViewChangeTimersTest {
     }
 
     @Test
-    @DisplayName("A replica that waits for a view is not left waiting by one that has gone further")
-    void aQuorumForThisViewOrLaterStartsTheTimer() {
+    void quorumForThisOrLaterViewStartsTimer() {
         CoreWorld world = new CoreWorld(4);
         world.crash(0);
-        // Replica 3's VIEW-CHANGE for view 1 reaches nobody; it hears the others, waits, and goes on to view 2.
+        // Replica 3's VIEW-CHANGE for view 1 is lost. It receives its peers' messages, times out and moves to view 2.
         world.link = letter -> letter.from().isClient() || letter.from().index() != 3;
         world.submit(0, 1, "a", 1, 2, 3);
         world.deliver();
@@ -107,7 +103,7 @@ class ViewChangeTimersTest {
         }
     }
 
-    /** The views that replica {@code id} left for, and the tick of each, while nobody ever leads. */
+    /** Returns the ticks that replica {@code id} spends in each view while no view starts successfully. */
     private static List<Integer> waits(CoreWorld world, int id, int failures) {
         List<Integer> waits = new ArrayList<>();
         int since = 0;
@@ -125,12 +121,11 @@ class ViewChangeTimersTest {
     }
 
     @Test
-    @DisplayName("The wait for a NEW-VIEW doubles with each failed view, is capped, and progress resets it")
-    void theNewViewTimerDoublesIsCappedAndResets() {
+    void newViewTimeoutDoublesUpToLimitAndResetsOnProgress() {
         CoreWorld world = new CoreWorld(4);
         world.link = letter -> !carries(letter, NewView.class);
         world.node(1).disk = true;
-        // Nobody's NEW-VIEW arrives, so each primary enters alone and the others go on.
+        // All NEW-VIEWs are lost, so each primary enters its view alone and the backups move on.
         world.submit(0, 1, "a", world.all());
         world.link = letter -> letter.from().isClient() || carries(letter, ViewChange.class);
         world.deliver();
@@ -141,7 +136,7 @@ class ViewChangeTimersTest {
         assertThat(waits.get(1)).isEqualTo(base);
         for (int i = 2; i < waits.size(); i++) {
             int expected = Math.min(cap, base << (i - 1));
-            // Others, who entered alone, may be the ones that give up and be joined, never the other way round.
+            // Joining peers that give up first can shorten the wait, but nothing can extend it.
             assertThat(waits.get(i)).as("failure %d of %s", i, waits).isLessThanOrEqualTo(expected);
             assertThat(waits.get(i)).as("failure %d of %s", i, waits).isGreaterThan(expected / 2);
         }
@@ -151,7 +146,7 @@ class ViewChangeTimersTest {
         world.submit(0, 2, "b", 1, 2, 3, 0);
         world.deliver();
         assertThat(world.node(3).executed).containsExactly("a", "b");
-        // After progress the patience is the first one again.
+        // Progress resets the timeout to its initial value.
         world.crash(
                 new io.pbft.protocol.Quorum(4).primary(world.node(3).report().view()));
         world.submit(0, 3, "c", world.all());
@@ -171,7 +166,7 @@ class ViewChangeTimersTest {
     }
 
     @Test
-    @DisplayName("f + 1 VIEW-CHANGEs for later views move a replica to the smallest of them, its timer quiet")
+    @DisplayName("A replica joins the smallest later view once f + 1 peers request later views")
     void weakQuorumIsJoinedAtTheSmallestView() {
         CoreWorld world = new CoreWorld(7);
         for (int sender = 4; sender < 6; sender++) {
@@ -184,8 +179,7 @@ class ViewChangeTimersTest {
     }
 
     @Test
-    @DisplayName("One replica's VIEW-CHANGEs count once, however many it sends")
-    void oneReplicaIsNotAWeakQuorum() {
+    void manyViewChangesFromOneReplicaCountOnce() {
         CoreWorld world = new CoreWorld(4);
         for (int view = 1; view < 20; view++) {
             world.receive(1, 3, world.viewChange(3, view, CheckpointCertificate.GENESIS));
@@ -194,8 +188,7 @@ class ViewChangeTimersTest {
     }
 
     @Test
-    @DisplayName("A lost VIEW-CHANGE is said again, and so is a lost NEW-VIEW")
-    void whatIsOwedIsRepeated() {
+    void lostViewChangeAndNewViewAreResent() {
         CoreWorld world = new CoreWorld(4);
         world.crash(0);
         world.submit(0, 1, "a", 1, 2, 3);
@@ -232,7 +225,7 @@ class ViewChangeTimersTest {
             world.tick(1);
             ticks++;
         }
-        // One request timeout, then one for each failed view, doubling.
+        // Allow one request timeout, plus a doubling view-change timeout for each failed view.
         int base = ticks(world, world.parameters.viewChangeTimeoutMillis());
         assertThat(ticks).isLessThanOrEqualTo(request(world) + base * ((1 << (f - 1)) - 1) + 5 * f);
         for (int id = f; id < n; id++) {
@@ -242,8 +235,7 @@ class ViewChangeTimersTest {
     }
 
     @Test
-    @DisplayName("However long a replica slept, it wakes to one tick and accuses nobody")
-    void aPauseAccusesNobody() {
+    void longProcessPauseCausesNoViewChange() {
         CoreWorld world = new CoreWorld(4);
         world.submit(0, 1, "a", 0);
         world.link = letter -> letter.to() != 3;
@@ -256,15 +248,14 @@ class ViewChangeTimersTest {
     }
 
     @Test
-    @DisplayName(
-            "A closed connection to the primary shortens the patience and decides nothing while requests are executed")
-    void aDisconnectedPrimaryIsGivenLessTime() {
+    @DisplayName("A closed connection shortens the timeout, but causes no view change while requests execute")
+    void disconnectedPrimaryGetsShorterTimeout() {
         CoreWorld world = new CoreWorld(4);
         int early = ticks(world, world.parameters.disconnectedTimeoutMillis());
         for (int id = 1; id < 4; id++) {
             world.step(id, new Input.Connection(0, false));
         }
-        // One request waits all the time, others are executed.
+        // One request stays queued throughout, while other requests are executed.
         world.link = letter -> letter.to() != 0
                 || !(letter.message() instanceof Signed<?> signed
                         && signed.statement() instanceof io.pbft.protocol.message.client.Request request
@@ -281,7 +272,7 @@ class ViewChangeTimersTest {
         world.deliver();
         world.tick(20 * early);
         assertThat(world.node(1).report().view())
-                .as("down, and nothing asked of it")
+                .as("disconnected, but no request is waiting")
                 .isZero();
         world.crash(0);
         world.submit(0, 21, "b", 1, 2, 3);
@@ -304,8 +295,7 @@ class ViewChangeTimersTest {
     }
 
     @Test
-    @DisplayName("A primary that starts later than the others is not accused of what could not reach it")
-    void aPrimaryThatStartsLateKeepsItsView() {
+    void primaryThatStartsLateKeepsItsView() {
         CoreWorld world = withoutItsPrimary();
         world.tick(2 * request(world) - 1);
         world.restart(0);
@@ -315,7 +305,7 @@ class ViewChangeTimersTest {
         world.link = letter -> letter.to() != 0;
         world.tick(request(world) - 1);
         world.link = letter -> true;
-        assertThat(world.node(1).report().view()).as("told once it was there").isZero();
+        assertThat(world.node(1).report().view()).as("the timer restarts when the primary connects").isZero();
         world.submit(0, 1, "a", 0);
         world.deliver();
         world.tick(2 * request(world));
@@ -324,8 +314,7 @@ class ViewChangeTimersTest {
     }
 
     @Test
-    @DisplayName("A primary that never comes is replaced all the same, and one that comes and is silent too")
-    void aPrimaryThatNeverComesIsReplaced() {
+    void absentOrSilentPrimaryIsReplaced() {
         CoreWorld never = withoutItsPrimary();
         never.tick(PrimaryWatch.ABSENT_PATIENCE * request(never) + 2);
         assertThat(never.node(1).report().view()).isEqualTo(1);
@@ -340,8 +329,7 @@ class ViewChangeTimersTest {
     }
 
     @Test
-    @DisplayName("The time of one that arrives begins anew once: closing and opening the connection gains nothing")
-    void aConnectionThatIsOpenedAgainGivesNoTime() {
+    void reconnectingDoesNotRestartTimer() {
         CoreWorld world = withoutItsPrimary();
         for (int tick = 0; tick < request(world) + 2; tick++) {
             for (int id = 1; id < 4; id++) {
@@ -355,8 +343,7 @@ class ViewChangeTimersTest {
     }
 
     @Test
-    @DisplayName("A connection that comes back takes the hint away")
-    void aReconnectedPrimaryHasAllItsTime() {
+    void reconnectedPrimaryGetsFullTimeout() {
         CoreWorld world = new CoreWorld(4);
         for (int id = 1; id < 4; id++) {
             world.step(id, new Input.Connection(0, false));

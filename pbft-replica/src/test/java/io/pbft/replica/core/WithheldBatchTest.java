@@ -16,13 +16,12 @@ import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.ViewChange;
 import java.util.List;
 import java.util.TreeSet;
-import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 
 /**
- * A prepared certificate whose batch one replica alone still holds, and that one lies: it shows the certificate in time
- * for every view change and hands the batch to nobody (rule: withheld batches). It can come by one where votes are lost
- * and a later view proposes something else at the same number.
+ * Tests a Byzantine replica that reports a prepared certificate in every view change but withholds the batch, which no
+ * other replica still has (rule: withheld batches). This can happen if votes are lost and a later view proposes a
+ * different batch for the same sequence number.
  */
 class WithheldBatchTest {
     private static final CheckpointCertificate START = CheckpointCertificate.GENESIS;
@@ -31,8 +30,8 @@ class WithheldBatchTest {
     private PreparedCertificate certificate;
 
     /**
-     * View 0 prepares a batch in the eyes of {@code liar} alone; view 1 proposes another one at its number, which nobody
-     * prepares, so that all others have let the first one go.
+     * Prepares a batch in view 0 on {@code liar} only. View 1 then proposes a different batch for that sequence number,
+     * which never prepares but makes the correct replicas discard the first batch.
      */
     private void onlyHeldBy(int liar) {
         world.node(liar).up = false;
@@ -64,7 +63,7 @@ class WithheldBatchTest {
         }
     }
 
-    private void allButTheLiarExecuteWhatIsWanted() {
+    private void assertCorrectReplicasExecutedRequest() {
         for (CoreWorld.Node node : world.nodes) {
             if (node.up) {
                 assertThat(node.executed).as("replica %d", node.id).contains("wanted");
@@ -73,13 +72,12 @@ class WithheldBatchTest {
     }
 
     @Test
-    @DisplayName("A new primary does not wait for a batch for ever where it can begin the view without it")
-    void aNewPrimaryBeginsWithWhatItCanHave() {
+    void newPrimaryChoosesQuorumWithoutWithheldBatch() {
         onlyHeldBy(0);
         long shown = 1;
         for (int ticks = 0; ticks < 20_000 && !world.node(1).executed.contains("wanted"); ticks++) {
             long next = world.node(3).report().view() + 1;
-            // The liar is there first with each new primary, and with nobody else.
+            // The Byzantine replica sends its VIEW-CHANGE early, and only to each new primary.
             for (long view = shown + 1; view <= next; view++) {
                 if (view % 4 != 0) {
                     world.receive((int) (view % 4), 0, world.viewChange(0, view, START, certificate));
@@ -91,14 +89,13 @@ class WithheldBatchTest {
             world.link = letter -> !lost || !CheckpointTest.carries(letter, Prepare.class);
             world.tick(1);
         }
-        allButTheLiarExecuteWhatIsWanted();
+        assertCorrectReplicasExecutedRequest();
     }
 
     @Test
-    @DisplayName("The wait for a view whose batches do not come ends, though its NEW-VIEW was there first")
-    void theWaitForBatchesIsTimed() {
+    void waitForBatchesOfNewViewTimesOut() {
         onlyHeldBy(2);
-        // The VIEW-CHANGEs of 0 and 3 arrive at the liar, which is the primary of view 2, and at 1, and nowhere else.
+        // The VIEW-CHANGEs of replicas 0 and 3 reach only replica 1 and the Byzantine primary of view 2.
         world.link = letter -> letter.to() == 1 && !CheckpointTest.carries(letter, Prepare.class);
         int ticks = 0;
         while (world.nodes.stream().anyMatch(node -> node.up && node.report().view() < 2)) {
@@ -117,7 +114,7 @@ class WithheldBatchTest {
         }
         world.link = letter -> true;
         world.tick(4 * world.ticks(world.parameters.viewChangeTimeoutMaxMillis()));
-        allButTheLiarExecuteWhatIsWanted();
+        assertCorrectReplicasExecutedRequest();
     }
 
     private static List<Digest> askedBy(CoreWorld.Node node) {
@@ -128,8 +125,7 @@ class WithheldBatchTest {
     }
 
     @Test
-    @DisplayName("Where each quorum lacks a batch, those that correct replicas show are asked for too")
-    void whatEachQuorumLacksIsAskedFor() {
+    void missingBatchesOfAllCandidateQuorumsAreRequested() {
         world.link = letter -> false;
         Batch held = world.batch("held by one correct replica");
         world.receive(1, 0, world.viewChange(0, 1, START, world.preparedCertificate(0, 1, world.batch("withheld"))));
@@ -145,8 +141,7 @@ class WithheldBatchTest {
     }
 
     @Test
-    @DisplayName("Many batches that nobody hands out do not keep the others from being asked for")
-    void eachRoundAsksForOtherBatches() {
+    void withheldBatchesDoNotBlockOtherFetches() {
         int many = 3 * Limits.FETCH_BATCHES_MAX;
         CoreWorld wide = new CoreWorld(
                 4,
@@ -165,8 +160,7 @@ class WithheldBatchTest {
     }
 
     @Test
-    @DisplayName("A liar that wants one later view after the other makes nobody ask for the same batches again")
-    void laterViewsAskForNothing() {
+    void viewChangesForLaterViewsTriggerNoRepeatedFetch() {
         world.link = letter -> false;
         Batch held = world.batch("held by one correct replica");
         world.receive(1, 0, world.viewChange(0, 1, START));

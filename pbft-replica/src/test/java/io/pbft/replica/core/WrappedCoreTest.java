@@ -8,9 +8,9 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 
 class WrappedCoreTest {
-    /** A question that has an answer by default would get that one, and not the core's. */
+    /** A method that is not delegated would silently return the default value of {@link Core}. */
     @Test
-    void everyQuestionGoesToTheCoreInside() {
+    void delegatesEveryQueryToWrappedCore() {
         List<String> answered = Arrays.stream(WrappedCore.class.getDeclaredMethods())
                 .filter(Method::isDefault)
                 .map(Method::getName)

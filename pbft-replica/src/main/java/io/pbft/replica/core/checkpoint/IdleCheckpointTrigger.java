@@ -9,9 +9,10 @@ import java.util.TreeMap;
 /**
  * Decides when the primary orders null requests to reach a checkpoint that a replica waits for (rule: quiet system).
  * For example, a replica that lost its disk votes again only from a stable checkpoint beyond every sequence number that
- * it may have voted on, and a replica that crashed cannot vote in its reserved range ({@link io.pbft.replica.core.Reservation}). Light
- * traffic would take minutes to get there. The primary therefore pads the log if nothing was executed for
- * {@link #QUIET_INTERVALS} status intervals, or if the replica has waited for {@link #WAIT_INTERVALS}. Not thread-safe.
+ * it may have voted on, and a replica that crashed cannot vote in its reserved range ({@link
+ * io.pbft.replica.core.Reservation}). Light traffic would take minutes to get there. The primary therefore pads the log
+ * if nothing was executed for {@link #QUIET_INTERVALS} status intervals, or if the replica has waited for {@link
+ * #WAIT_INTERVALS}. Not thread-safe.
  *
  * <p>Padding cannot affect safety, because a primary may propose a null request at any time. It cannot starve clients,
  * because a pending batch is proposed first. A Byzantine replica can pretend to wait, so each replica has a credit that

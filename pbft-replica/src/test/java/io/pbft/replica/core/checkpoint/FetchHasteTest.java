@@ -18,7 +18,7 @@ class FetchHasteTest {
     }
 
     @Test
-    void aLargeStateCanWaitWhileLaterTargetsAreNamed() {
+    void largeTransferIsThrottledWhilePeersAdvance() {
         haste.named(0);
         haste.begins(0);
         assertThat(haste.hurries(0, FetchHaste.SMALL_BYTES - 1)).isTrue();
@@ -29,14 +29,14 @@ class FetchHasteTest {
     }
 
     @Test
-    void aTargetIsKeptToForAWhile() {
+    void targetIsKeptForConfiguredTime() {
         haste.begins(5);
         assertThat(haste.allowsToKeep(5 + KEPT - 1, 0)).isTrue();
         assertThat(haste.allowsToKeep(5 + KEPT, 0)).isFalse();
     }
 
     @Test
-    void anUrgentTargetIsKeptToForSomeRoundTrips() {
+    void urgentTargetIsKeptForSeveralRoundTrips() {
         haste.installed(0);
         haste.begins(0);
         long roundTrip = 20;
@@ -47,7 +47,7 @@ class FetchHasteTest {
     }
 
     @Test
-    void whatTheOthersDidSinceAStateCameIsUrgent() {
+    void transferSoonAfterPreviousOneIsUrgent() {
         haste.installed(0);
         haste.named(SOON);
         haste.begins(SOON - 1);
@@ -58,25 +58,25 @@ class FetchHasteTest {
     }
 
     @Test
-    void targetsThatPassAndBringItNoNearerAreUrgent() {
+    void transferThatDoesNotConvergeIsUrgent() {
         haste.begins(0);
         haste.goesOn(SOON, 1_600);
         haste.goesOn(2 * SOON, 1_500);
         haste.named(2 * SOON);
-        assertThat(hurriesWithMuch(2 * SOON)).as("a sixteenth has come").isFalse();
+        assertThat(hurriesWithMuch(2 * SOON)).as("progress of one sixteenth").isFalse();
         haste.goesOn(3 * SOON, 1_450);
         haste.named(3 * SOON);
-        assertThat(hurriesWithMuch(3 * SOON)).as("less has come").isTrue();
+        assertThat(hurriesWithMuch(3 * SOON)).as("progress of less than one sixteenth").isTrue();
         haste.goesOn(4 * SOON, 10);
         haste.named(4 * SOON);
         assertThat(hurriesWithMuch(4 * SOON))
-                .as("it stays so until a state is here")
+                .as("urgent until the transfer ends")
                 .isTrue();
     }
 
-    /** The others make the next checkpoint before they have given anything of this one. */
+    /** The peers create the next checkpoint before they have served any part of the current one. */
     @Test
-    void aTargetThatPassesAtOnceIsNoSign() {
+    void shortLivedTargetDoesNotMakeTransferUrgent() {
         haste.begins(0);
         haste.goesOn(KEPT, 1_600);
         haste.goesOn(KEPT + 1, 1_600);
@@ -87,9 +87,9 @@ class FetchHasteTest {
         assertThat(hurriesWithMuch(2 * KEPT + 1)).isFalse();
     }
 
-    /** It has looked at little of what is here already. */
+    /** The newest target has not yet found most of the entries that are available locally. */
     @Test
-    void theLastOfSeveralTargetsNeedNotHaveComeNearer() {
+    void convergenceUsesBestTargetOfPeriod() {
         haste.begins(0);
         haste.goesOn(KEPT, 1_600);
         haste.goesOn(KEPT + SOON - 1, 800);
@@ -98,9 +98,9 @@ class FetchHasteTest {
         assertThat(hurriesWithMuch(KEPT + SOON)).isFalse();
     }
 
-    /** Each passes before its root is here. */
+    /** Each target is superseded before its root arrives. */
     @Test
-    void targetsOfWhichNothingComesAreUrgent() {
+    void transferThatNeverReceivesRootIsUrgent() {
         haste.begins(0);
         haste.goesOn(KEPT, 1_600);
         for (long tick = KEPT; tick < KEPT + SOON; tick++) {
@@ -113,7 +113,7 @@ class FetchHasteTest {
     }
 
     @Test
-    void targetsThatPassAtOnceAgainAndAgainAreUrgent() {
+    void continuouslyShortLivedTargetsMakeTransferUrgent() {
         haste.begins(0);
         long tick = 0;
         while (!hurriesWithMuch(tick)) {

@@ -17,14 +17,15 @@ import io.pbft.replica.core.Recovered;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Predicate;
-import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 
-/** Who is asked by one that lacks something (TOCS'02, section 5.2), and what a proposal is worth before the time is known. */
+/**
+ * Tests which peers a lagging replica queries (TOCS'02, section 5.2), and proposals that arrive before the first tick.
+ */
 class CatchUpTest {
     private final CoreWorld world = new CoreWorld(4);
 
-    /** Whom replica 3 asks, question by question. */
+    /** Returns the recipients of replica 3's matching messages, in order. */
     private List<Integer> asked(Predicate<CoreWorld.Letter> question) {
         List<Integer> asked = new ArrayList<>();
         for (CoreWorld.Letter letter : world.sent) {
@@ -36,12 +37,11 @@ class CatchUpTest {
     }
 
     /**
-     * Asking for decisions and asking for batches once took turns by one counter. The one question then always skipped the
-     * replica to which the other had moved on, and the only one that would have answered was never asked.
+     * If decision requests and batch requests shared a round-robin counter, they could always skip the only peer that
+     * responds.
      */
     @Test
-    @DisplayName("Each question takes its own turns: of three in a row, every other replica is asked one")
-    void questionsOfTwoKindsDoNotSkipEachOthersTurns() {
+    void decisionAndBatchRequestsRotateIndependently() {
         Batch batch = world.batch("a");
         world.link = letter -> letter.to() != 3 || letter.message().type() == MessageType.STATUS;
         for (int replica = 0; replica < 3; replica++) {
@@ -63,9 +63,7 @@ class CatchUpTest {
     }
 
     @Test
-    @DisplayName(
-            "A proposal that comes before the first tick is not vouched for: there is no clock to measure its time by")
-    void aProposalBeforeTheFirstTickIsNotVouchedFor() {
+    void proposalBeforeFirstTickGetsNoPrepare() {
         Replica core = new Replica(world.config(3), Recovered.nothing());
         Batch batch = world.batch("a");
         Input proposal = new Input.Received(world.verified(NodeId.replica(0), world.proposal(0, 1, batch)));
@@ -80,8 +78,7 @@ class CatchUpTest {
     }
 
     @Test
-    @DisplayName("It is kept all the same: when the others commit it, nothing has to be fetched")
-    void aProposalBeforeTheFirstTickIsKept() {
+    void proposalBeforeFirstTickExecutesWithoutFetch() {
         Replica core = new Replica(world.config(3), Recovered.nothing());
         Batch batch = world.batch("a");
         Effects out = new Effects();

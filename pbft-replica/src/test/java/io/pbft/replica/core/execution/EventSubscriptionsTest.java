@@ -19,7 +19,7 @@ import io.pbft.replica.core.state.ReplicaState;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** What a replica answers to those who follow events. */
+/** Tests a replica's responses to event subscribers. */
 class EventSubscriptionsTest {
     private static final NodeId CLIENT = NodeId.client(5);
 
@@ -58,7 +58,7 @@ class EventSubscriptionsTest {
     }
 
     @Test
-    void whatIsThereIsToldAtOnceAndTheRestOnceItHappens() {
+    void storedEventsAreSentImmediatelyAndNewOnesWhenEmitted() {
         run("tell a/1", "nothing", "tell b/1");
         ask(1, after(1, Place.START, "a/", Long.MAX_VALUE));
         assertThat(answers(1)).hasSize(1);
@@ -67,15 +67,15 @@ class EventSubscriptionsTest {
 
         ask(1, after(1, Place.endOf(1), "a/", Long.MAX_VALUE));
         run("tell b/2");
-        assertThat(answers(1)).as("nothing for it").hasSize(1);
+        assertThat(answers(1)).as("no matching event").hasSize(1);
         run("tell a/2");
         assertThat(keys(answers(1).get(1))).containsExactly("a/2");
         run("tell a/3");
-        assertThat(answers(1)).as("it was answered").hasSize(2);
+        assertThat(answers(1)).as("a request is answered only once").hasSize(2);
     }
 
     @Test
-    void allReplicasHaveOneChainWhetherOrNotTheySendTheEvents() {
+    void replicasReturnSameMarksWithOrWithoutContent() {
         run("tell a", "tell b");
         run("tell c");
         for (int replica = 0; replica < 4; replica++) {
@@ -90,9 +90,9 @@ class EventSubscriptionsTest {
         assertThat(keys(answers(2).get(0))).containsExactly("b", "c");
     }
 
-    /** Those who ask for as much as they may leave room for the others. */
+    /** Clients that use their full limit must not lock out a new client. */
     @Test
-    void whoAsksForMostGivesWay() {
+    void clientWithMostRequestsIsEvictedFirst() {
         int greedy = EventSubscriptions.WAITING_MAX / EventSubscriptions.PER_CLIENT_MAX;
         EventSubscriptions followers = new EventSubscriptions(new ReplicaState(world.config(0), Recovered.nothing()));
         for (int client = 0; client < greedy; client++) {
@@ -107,7 +107,7 @@ class EventSubscriptionsTest {
     }
 
     @Test
-    void withoutEventsItAnswersAtTheNumberAskedFor() {
+    void emptyResponseIsSentAtRequestedSequenceNumber() {
         run("a");
         ask(1, after(1, Place.START, "", 2));
         assertThat(answers(1)).isEmpty();
@@ -119,7 +119,7 @@ class EventSubscriptionsTest {
     }
 
     @Test
-    void whatAskedLaterTakesThePlaceOfWhatWaits() {
+    void newRequestReplacesWaitingRequestWithSameId() {
         ask(1, after(1, Place.START, "a", Long.MAX_VALUE));
         ask(1, after(1, Place.START, "b", Long.MAX_VALUE));
         run("tell a");
@@ -129,7 +129,7 @@ class EventSubscriptionsTest {
     }
 
     @Test
-    void whatNobodyRepeatsIsForgotten() {
+    void requestExpiresUnlessResent() {
         ask(1, after(1, Place.START, "", Long.MAX_VALUE));
         world.tick(world.ticks(EventSubscriptions.FORGOTTEN_MILLIS));
         run("tell a");
@@ -137,18 +137,18 @@ class EventSubscriptionsTest {
     }
 
     @Test
-    void aQuestionForTheHorizonWaitsForWhatWasPromised() {
+    void upToDateRequestWaitsOnlyForPromisedCommits() {
         world.link = letter -> letter.to() != 1 || letter.from().index() == 0;
         run("a");
         assertThat(world.node(1).report().lastExecuted()).isZero();
         assertThat(world.node(1).promises(Promise.CommitTo.class)).isEmpty();
         ask(1, new Follow(1, 1, Bytes.EMPTY, Bytes.EMPTY, Place.NOW, 0, true, false));
-        assertThat(answers(1)).as("it had promised nothing").hasSize(1);
+        assertThat(answers(1)).as("no COMMIT was promised").hasSize(1);
     }
 
-    /** Otherwise a replica that is always somewhat behind would never answer who repeats it. */
+    /** Otherwise a replica that always lags slightly would never answer a client that keeps resending. */
     @Test
-    void aQuestionForTheHorizonThatIsRepeatedSpeaksOfTheFirstMoment() {
+    void resentUpToDateRequestKeepsItsOriginalBound() {
         ReplicaState state = new ReplicaState(world.config(0), Recovered.nothing());
         EventSubscriptions followers = new EventSubscriptions(state);
         Effects out = new Effects();
@@ -164,7 +164,7 @@ class EventSubscriptionsTest {
     }
 
     @Test
-    void aClusterThatKeepsNoneSaysSo() {
+    void clusterWithEventsDisabledReportsNone() {
         world = new CoreWorld(4);
         run("tell a");
         ask(1, after(1, Place.START, "", 0));
@@ -174,7 +174,7 @@ class EventSubscriptionsTest {
     }
 
     @Test
-    void whatLeftTheLogIsGone() {
+    void evictedEventsAreReportedAsGone() {
         world = new CoreWorld(4, CoreWorld.PARAMETERS.withEventBytesMax(1));
         for (int i = 0; i < 20; i++) {
             run("tell " + i);
@@ -187,7 +187,7 @@ class EventSubscriptionsTest {
     }
 
     @Test
-    void aLargeAnswerComesInParts() {
+    void largeResponseIsSplit() {
         world = new CoreWorld(4, CoreWorld.keeping(64 << 20).withEventBytesMax(1 << 20));
         String large = "tell " + "x".repeat(200_000);
         run(large, large, large, large);
@@ -201,7 +201,7 @@ class EventSubscriptionsTest {
     }
 
     @Test
-    void oneClientHasSoManyQuestionsAtMost() {
+    void waitingRequestsAreLimitedPerClient() {
         for (int id = 0; id <= EventSubscriptions.PER_CLIENT_MAX; id++) {
             ask(1, after(id, Place.START, "", Long.MAX_VALUE));
         }

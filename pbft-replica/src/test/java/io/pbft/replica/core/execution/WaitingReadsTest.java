@@ -30,7 +30,7 @@ class WaitingReadsTest {
     }
 
     @Test
-    void aClientThatFillsItsRoomLeavesTheOthersTheirs() {
+    void clientAtItsLimitDoesNotAffectOtherClients() {
         int most = (int) (WaitingReads.CLIENT_BYTES_MAX / (LARGE.size() + WaitingReads.READ_BYTES));
         assertThat(add(1, 5, LARGE, 1_000)).isEqualTo(most);
         assertThat(add(2, 6, Bytes.utf8("q"), 4_000)).isEqualTo(4_000);
@@ -42,7 +42,7 @@ class WaitingReadsTest {
     }
 
     @Test
-    void allClientsTogetherHaveARoom() {
+    void totalSizeIsLimited() {
         int added = 0;
         for (int client = 0; client < 100; client++) {
             added += add(client, 1, LARGE, 100);

@@ -9,12 +9,11 @@ import io.pbft.replica.core.Concern;
 import io.pbft.replica.core.CoreEvent;
 import io.pbft.replica.core.CoreWorld;
 import io.pbft.replica.core.ReplicaReport;
-import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 
-/** A replica that left its view while the others go on there is named, and gets its vote back. */
+/** Tests that a replica that left its view without its peers is reported and regains its vote. */
 class LoneVotesTest {
-    /** Replica 3 hears clients alone for a while, and leaves view 0; the others serve them. */
+    /** Isolates replica 3 from its peers until it leaves view 0, while the peers keep serving the client. */
     private static CoreWorld world() {
         CoreWorld world = new CoreWorld(4);
         world.link = letter -> letter.to() != 3 || letter.from().isClient();
@@ -26,12 +25,11 @@ class LoneVotesTest {
     }
 
     @Test
-    @DisplayName("All replicas name it, and the primary gives up its view for it: then all four vote again")
-    void itsVoteComesBack() {
+    void primaryResignsToRestoreLoneReplicasVote() {
         CoreWorld world = world();
         int patience = world.ticks(world.parameters.fairnessTimeoutMillis());
         world.tick(patience / 2);
-        assertThat(world.node(3).executed).as("it gets what the others decide").containsExactly("a");
+        assertThat(world.node(3).executed).as("it still executes decisions").containsExactly("a");
         assertThat(world.node(0).report().view()).isZero();
         world.tick(patience / 2 + world.ticks(world.parameters.statusIntervalMillis()));
         Concern concern = new Concern(Concern.Kind.LEFT_ALONE, 3, 1);
@@ -55,8 +53,7 @@ class LoneVotesTest {
     }
 
     @Test
-    @DisplayName("While it has not caught up nobody follows it: it is said, on its own machine too")
-    void whoIsBehindIsNotFollowed() {
+    void laggingLoneReplicaIsReportedButCausesNoResignation() {
         CoreWorld world = world();
         world.link = letter -> letter.to() != 3 || letter.message().type() == MessageType.STATUS;
         for (int i = 2; i <= 30; i++) {
@@ -72,8 +69,7 @@ class LoneVotesTest {
     }
 
     @Test
-    @DisplayName("One that says so without end costs each primary its view once in ten of the longest timeouts")
-    void aLiarGainsLittle() {
+    void byzantineReplicaCausesOneResignationPerPrimaryAndPeriod() {
         CoreWorld world = new CoreWorld(4);
         world.crash(3);
         int rounds = LoneVotes.FOLLOWED_AGAIN_AFTER

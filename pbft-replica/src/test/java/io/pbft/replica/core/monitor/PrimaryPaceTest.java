@@ -24,21 +24,20 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.function.IntUnaryOperator;
-import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * A primary that is slow to everybody is replaced, one that is busy is not (Aardvark, NSDI'09, section 4.1.3; rule:
- * slow primary). The request timeout is 50 ticks, so that 25 are slow; the fairness timeout is 200. These are
- * the judgements of each backup by itself: {@link TurnaroundTest} has those that take the complaints of others.
+ * Tests that a slow primary is replaced and a busy one is not (Aardvark, NSDI'09, section 4.1.3; rule: slow primary).
+ * The request timeout is 50 ticks, so a delay of 25 ticks is slow. The fairness timeout is 200 ticks. These tests cover
+ * the decisions of individual backups, and {@link TurnaroundTest} covers those that need complaints from peers.
  */
 class PrimaryPaceTest {
     private CoreWorld world = new CoreWorld(4);
     private int number;
 
-    /** The view's primary proposes so many ticks late, and nobody hears a complaint of it. */
+    /** Delays each primary's proposals by the given number of ticks, and drops all complaints. */
     private void delayProposals(IntUnaryOperator ticksOfPrimary) {
         world.link = letter -> !(letter.message() instanceof Status status && status.isComplaint());
         world.delay = letter -> letter.message() instanceof Proposal
@@ -46,7 +45,7 @@ class PrimaryPaceTest {
                 : 0;
     }
 
-    /** Clients that ask all replicas, one request after the other, for so many ticks; until the view changes. */
+    /** Sends a request to all replicas every {@code pause} ticks, for {@code ticks} ticks or until the view changes. */
     private int ask(int ticks, int pause) {
         return ask(ticks, pause, world.all());
     }
@@ -67,8 +66,7 @@ class PrimaryPaceTest {
     }
 
     @Test
-    @DisplayName("A primary that is just fast enough for the request timer, and slow to all, loses its office")
-    void aPrimaryThatIsSlowToAllIsReplaced() {
+    void primaryJustWithinRequestTimeoutIsReplaced() {
         delayProposals(primary -> primary == 0 ? 45 : 0);
         int ticks = ask(1_000, 46);
         assertThat(ticks).isBetween(199, 300);
@@ -79,35 +77,32 @@ class PrimaryPaceTest {
         assertThat(world.node(1).notes(CoreEvent.REQUEST_TIMED_OUT))
                 .extracting(Effect.Note::detail)
                 .containsExactly("the primary is slow to all");
-        // The next one is quick, and stays.
+        // The next primary is fast and keeps its view.
         assertThat(ask(2_000, 46)).isEqualTo(2_000);
     }
 
     @Test
-    @DisplayName("Many requests under way at a time do not hide it")
-    void aPipelineDoesNotHideIt() {
+    void concurrentRequestsDoNotHideSlowPrimary() {
         delayProposals(primary -> primary == 0 ? 45 : 0);
         assertThat(ask(1_000, 12)).isBetween(199, 300);
     }
 
     @Test
-    @DisplayName("No backup leaves by itself where the primary takes less than half of the request timeout")
-    void aLittleDelayIsForgiven() {
+    void delayBelowHalfTheRequestTimeoutIsTolerated() {
         delayProposals(primary -> 22);
         assertThat(ask(3_000, 30)).isEqualTo(3_000);
     }
 
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
-    @DisplayName("Where f + 1 primaries in a row are slow it is not them: no more than f views end for it")
-    void whereAllAreSlowTheViewStays(boolean backupsHearOfQuickRequests) {
+    void atMostFConsecutiveSlowPrimariesAreReplaced(boolean backupsHearOfQuickRequests) {
         delayProposals(primary -> 45);
         assertThat(ask(1_000, 46)).isLessThan(1_000);
         world.tick(20);
         assertThat(world.node(1).report().view()).isEqualTo(1);
         assertThat(ask(5_000, 46)).isEqualTo(5_000);
 
-        // It becomes quick, and slow again: then it is the primary.
+        // If the primary becomes fast and then slow again, the delay is attributed to it.
         delayProposals(primary -> 0);
         assertThat(ask(2_500, 46, backupsHearOfQuickRequests ? world.all() : new int[] {1}))
                 .isEqualTo(2_500);
@@ -118,8 +113,7 @@ class PrimaryPaceTest {
     }
 
     @Test
-    @DisplayName("At n = 7, two slow primaries in a row are replaced")
-    void asManyAsMayBeFaultyAreReplaced() {
+    void twoConsecutiveSlowPrimariesOfSevenAreReplaced() {
         CoreWorld seven = new CoreWorld(7);
         seven.delay =
                 letter -> letter.message() instanceof Proposal && letter.from().index() < 2 ? 45 : 0;
@@ -131,10 +125,9 @@ class PrimaryPaceTest {
     }
 
     @Test
-    @DisplayName("Where much is done the primary is busy, not slow")
-    void aBusyPrimaryIsLeftAlone() {
+    void busyPrimaryIsNotReplaced() {
         delayProposals(primary -> 45);
-        // A bundle of sixty every 46 ticks: more than the hundred that one batch may hold, for each 200 ticks.
+        // Sixty operations every 46 ticks exceed the threshold of one full batch (100 operations) per 200 ticks.
         String[] operations = new String[60];
         Arrays.fill(operations, "bundled");
         for (int i = 0; i < 40; i++) {
@@ -157,10 +150,9 @@ class PrimaryPaceTest {
         return world.request(new Request(i % 8, CoreWorld.EPOCH, first, first, -1, payloads));
     }
 
-    /** The primary is the test's: it proposes in time, but nothing commits for long. */
+    /** The test plays a primary that proposes promptly, but each batch takes a long time to commit. */
     @Test
-    @DisplayName("While something is in flight the wait is for agreement, not for the primary")
-    void slowAgreementIsNotASlowPrimary() {
+    void slowAgreementIsNotBlamedOnPrimary() {
         world.node(0).up = false;
         world.link = letter -> letter.from().isClient() || letter.message().type() == MessageType.CHECKPOINT;
         for (int seq = 1; seq <= 16; seq++) {
@@ -168,7 +160,7 @@ class PrimaryPaceTest {
             for (int backup = 1; backup < 4; backup++) {
                 world.receive(backup, 0, world.proposal(0, seq, batch));
             }
-            // The next request comes while this one's votes are held up; the primary has no room for it.
+            // The next request arrives while the votes are delayed, so the primary has no capacity for it.
             world.submit(1, seq + 1, "op" + (seq + 1), 1, 2, 3);
             world.deliver();
             world.tick(40);
@@ -185,9 +177,8 @@ class PrimaryPaceTest {
     }
 
     @Test
-    @DisplayName("Time runs from when this replica told the primary: a liar among the backups makes no primary slow")
-    void aRequestThatThePrimaryWasNotToldOfProvesNothing() {
-        // Replica 3 and a client conspire: the others hear of the request from replica 3, the primary does not.
+    void byzantineBackupCannotMakePrimaryLookSlow() {
+        // Replica 3 colludes with a client and forwards its requests to the backups, but not to the primary.
         world.node(3).up = false;
         for (int i = 1; i <= 24; i++) {
             Signed<Request> request = world.request(1, i, "op" + i);
@@ -201,14 +192,12 @@ class PrimaryPaceTest {
     }
 
     @Test
-    @DisplayName("Null requests do not hide that nothing is in flight")
-    void nullRequestsAreNothingInFlight() {
+    void nullRequestsDoNotHideSlowPrimary() {
         aSlowPrimaryIsNotHiddenBy(Batch.NULL, 0);
     }
 
     @Test
-    @DisplayName("Requests that were executed long ago do not hide idleness, however many operations they hold")
-    void oldRequestsAreNothingInFlight() {
+    void replayedRequestsDoNotHideSlowPrimary() {
         String[] operations = new String[60];
         Arrays.fill(operations, "long executed");
         Batch old = new Batch(world.wallMillis(), List.of(bundle(0, operations)));
@@ -218,8 +207,7 @@ class PrimaryPaceTest {
     }
 
     @Test
-    @DisplayName("Nor do requests in the names of clients that the primary has signed itself")
-    void requestsUnderItsOwnKeysAreNothingInFlight() {
+    void forgedRequestsDoNotHideSlowPrimary() {
         List<Registration> clients = new ArrayList<>();
         for (int id = 0; id < 8; id++) {
             clients.add(new Registration(id, signer("client " + id).publicKey(), "", Rights.ALL, true, 1));
@@ -256,7 +244,7 @@ class PrimaryPaceTest {
         for (int i = 1; ticks < 1_000 && world.node(1).report().view() == 0; i++) {
             Signed<Request> request = world.submit(1, i, "op" + i, 1, 2, 3);
             world.deliver();
-            // Something idle is always under way, and decided with the batch that comes 45 ticks late.
+            // A useless batch is always in flight. It commits together with the real batch, which is 45 ticks late.
             seq++;
             order(seq, idle, false);
             world.tick(45);
@@ -282,7 +270,7 @@ class PrimaryPaceTest {
         world.mail.clear();
     }
 
-    /** Requests that wait, at each backup, for 45 ticks in which nothing is in flight. */
+    /** Submits requests that wait on each backup for 45 ticks in which no batch is in flight. */
     private void askSlowly(int requests) {
         for (int i = 0; i < requests; i++) {
             number++;
@@ -293,8 +281,7 @@ class PrimaryPaceTest {
     }
 
     @Test
-    @DisplayName("A primary is judged by a whole period: what was idle before does not count towards it")
-    void anIdlePeriodIsForgotten() {
+    void idleTimeDoesNotCountTowardPeriod() {
         world.tick(999);
         delayProposals(primary -> 45);
         askSlowly(4);
@@ -305,8 +292,7 @@ class PrimaryPaceTest {
     }
 
     @Test
-    @DisplayName("Slow requests that are few and far between are forgotten, and never add up")
-    void fewSlowRequestsAreForgotten() {
+    void occasionalSlowRequestsDoNotAccumulate() {
         delayProposals(primary -> 45);
         for (int i = 0; i < 12; i++) {
             askSlowly(1);
@@ -316,8 +302,7 @@ class PrimaryPaceTest {
     }
 
     @Test
-    @DisplayName("What was sent while the primary was not there did not tell it")
-    void whatHadNoConnectionToGoByTellsNobody() {
+    void requestsForwardedWhileDisconnectedAreNotMeasured() {
         world.link = letter -> letter.to() != 0;
         for (int id = 1; id < 4; id++) {
             world.step(id, new Input.Absent(0));

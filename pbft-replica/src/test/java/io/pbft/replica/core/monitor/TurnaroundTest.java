@@ -19,7 +19,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** A primary that takes much longer to propose than the others to agree is replaced, and no other (rule: turnaround). */
+/** Tests that a primary is replaced only if it takes much longer to propose than agreement takes (rule: turnaround). */
 class TurnaroundTest {
     /** The fairness timeout, in ticks. */
     private static final int PERIOD = 200;
@@ -34,7 +34,7 @@ class TurnaroundTest {
                         : 0;
     }
 
-    /** All that the others send to the replicas from {@code first} on is late. */
+    /** Delays the messages from the lower replicas to replica {@code first} and above. */
     private void moveAway(int first) {
         world.delay =
                 letter -> letter.from().isReplica() && letter.from().index() < first && letter.to() >= first ? 10 : 0;
@@ -54,7 +54,7 @@ class TurnaroundTest {
         world.deliver();
     }
 
-    /** A request to all replicas after each pause. */
+    /** Sends a request to all replicas every {@code pause} ticks. */
     private void ask(int ticks, int pause) {
         for (int passed = 0; passed < ticks; passed += pause) {
             submit();
@@ -72,7 +72,7 @@ class TurnaroundTest {
 
     @ParameterizedTest
     @ValueSource(ints = {4, 10, 22})
-    void aDelayFarBelowTheTimeoutCostsThePrimaryItsOffice(int ticks) {
+    void primaryIsReplacedForDelayFarBelowTimeout(int ticks) {
         delayProposals(ticks, primary -> primary == 0, backup -> true);
         ask(PERIOD, 25);
         assertThat(views()).containsOnly(0L);
@@ -88,14 +88,14 @@ class TurnaroundTest {
     }
 
     @Test
-    void twoTicksAreForgiven() {
+    void delayOfTwoTicksIsTolerated() {
         delayProposals(2, primary -> true, backup -> true);
         ask(3 * PERIOD, 25);
         assertThat(views()).containsOnly(0L);
     }
 
     @Test
-    void whereAgreementIsSlowTooItIsTheNetwork() {
+    void slowNetworkIsNotBlamedOnPrimary() {
         world.delay = letter -> letter.from().isReplica() ? 8 : 0;
         ask(3 * PERIOD, 30);
         assertThat(views()).containsOnly(0L);
@@ -103,7 +103,7 @@ class TurnaroundTest {
 
     @ParameterizedTest
     @CsvSource({"4, 1", "6, 2", "7, 2"})
-    void backupsThatAQuorumCanDoWithoutStayInTheirView(int replicas, int far) {
+    void tooFewComplainingBackupsStayInTheirView(int replicas, int far) {
         world = new CoreWorld(replicas);
         moveAway(replicas - far);
         ask(3 * PERIOD, 25);
@@ -112,7 +112,7 @@ class TurnaroundTest {
 
     @ParameterizedTest
     @CsvSource({"4, 2", "6, 3", "7, 3"})
-    void oneMoreReplacesThePrimary(int replicas, int far) {
+    void complaintsInEveryQuorumReplacePrimary(int replicas, int far) {
         world = new CoreWorld(replicas);
         delayProposals(10, primary -> primary == 0, backup -> backup >= replicas - far);
         ask(3 * PERIOD, 25);
@@ -120,7 +120,7 @@ class TurnaroundTest {
     }
 
     @Test
-    void oneStallIsOneSampleHoweverManyWait() {
+    void oneStallIsOneSampleRegardlessOfQueuedRequests() {
         delayProposals(20, primary -> true, backup -> true);
         for (int i = 0; i < 20; i++) {
             submit();
@@ -131,7 +131,7 @@ class TurnaroundTest {
     }
 
     @Test
-    void aPrimaryWithManyBytesToSendIsBusy() {
+    void primaryThatSendsManyBytesCountsAsBusy() {
         world = new CoreWorld(4, CoreWorld.keeping(64 << 20));
         delayProposals(5, primary -> true, backup -> true);
         Bytes large = Bytes.utf8("x".repeat(200_000));
@@ -144,7 +144,7 @@ class TurnaroundTest {
     }
 
     @Test
-    void theWaitForACheckpointIsNotThePrimarys() {
+    void waitForCheckpointIsNotBlamedOnPrimary() {
         world = new CoreWorld(
                 4,
                 CoreWorld.PARAMETERS.toBuilder()
@@ -160,7 +160,7 @@ class TurnaroundTest {
     }
 
     @Test
-    void complaintsMoveNobodyWhoHasNoneItself() {
+    void backupWithoutOwnComplaintStaysInView() {
         for (int i = 0; i < 30; i++) {
             world.receive(1, 2, complaint(0));
             world.receive(1, 3, complaint(0));
@@ -170,7 +170,7 @@ class TurnaroundTest {
     }
 
     @Test
-    void aComplaintCountsForItsViewAndForAShortTime() {
+    void complaintAppliesOnlyToItsViewAndExpires() {
         world.receive(3, 2, complaint(0));
         moveAway(3);
         ask(2 * PERIOD, 25);
@@ -185,7 +185,7 @@ class TurnaroundTest {
     }
 
     @Test
-    void whoseComplaintsAreLostIsNotLeftAlone() {
+    void replicaThatLeftViewCountsEvenIfItsComplaintsWereLost() {
         world.link = letter -> !(letter.message() instanceof Status status && status.isComplaint() && letter.to() != 3);
         delayProposals(10, primary -> primary == 0, backup -> true);
         ask(3 * PERIOD / 2, 25);
@@ -193,7 +193,7 @@ class TurnaroundTest {
     }
 
     @Test
-    void whereAllPrimariesAreSlowFewViewsEnd() {
+    void viewChangesAreLimitedIfAllPrimariesAreSlow() {
         int remembered = Complaints.REMEMBERED_TIMEOUTS
                 * CoreWorld.PARAMETERS.viewChangeTimeoutMaxMillis()
                 / CoreWorld.PARAMETERS.tickMillis();
@@ -208,7 +208,7 @@ class TurnaroundTest {
     }
 
     @Test
-    void aRequestThatItsClientHasMadeNeedlessIsNotHeldAgainstThePrimary() {
+    void requestSettledByItsClientIsNotBlamedOnPrimary() {
         Bytes op = Bytes.utf8("op");
         delayProposals(1, primary -> true, backup -> true);
         world.link = letter -> letter.from().isClient() || letter.message().type() != MessageType.REQUEST;
@@ -222,7 +222,7 @@ class TurnaroundTest {
     }
 
     @Test
-    void aLiarThatComesBackIntoOfficeIsReplacedAgain() {
+    void slowPrimaryIsReplacedAgainOnItsNextTurn() {
         delayProposals(10, primary -> primary == 0, backup -> backup > 1);
         ask(2 * PERIOD, 25);
         for (int primary = 1; primary < 4; primary++) {
@@ -236,7 +236,7 @@ class TurnaroundTest {
     }
 
     @Test
-    void aJudgementEndsThoughNoOtherFollows() {
+    void slowPrimaryFindingExpiresWithoutNewSamples() {
         moveAway(3);
         ask(PERIOD, 25);
         world.tick(3 * PERIOD);

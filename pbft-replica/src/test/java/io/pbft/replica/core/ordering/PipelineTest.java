@@ -40,7 +40,7 @@ class PipelineTest {
         return pipeline.isWorthABatch(operations, operations, tick);
     }
 
-    /** So many batches one after the other, each of which takes {@code ticks}. */
+    /** Runs batches one at a time, each of which takes {@code ticks}. */
     private void oneByOne(int batches, int ticks) {
         for (int i = 0; i < batches; i++) {
             propose(1);
@@ -49,7 +49,7 @@ class PipelineTest {
         }
     }
 
-    /** Small batches for as long as they are worth it, one operation a tick. */
+    /** Offers one operation per tick and returns the number of batches that were proposed. */
     private int underWayAfter(int ticks) {
         int proposed = 0;
         for (int i = 0; i < ticks; i++) {
@@ -63,7 +63,7 @@ class PipelineTest {
     }
 
     @Test
-    void nobodyWaitsWhenNothingIsUnderWay() {
+    void emptyPipelineProposesImmediately() {
         assertThat(worth(1)).isTrue();
         propose(1);
         assertThat(worth(1)).isFalse();
@@ -72,7 +72,7 @@ class PipelineTest {
     }
 
     @Test
-    void aSecondBatchIsNoSmallOneAndAsLargeAsAllThatIsUnderWay() {
+    void concurrentBatchMustReachMinimumAndMatchOperationsInFlight() {
         propose(1);
         assertThat(worth(Pipeline.WORTH_OPERATIONS - 1)).isFalse();
         assertThat(worth(Pipeline.WORTH_OPERATIONS)).isTrue();
@@ -81,9 +81,9 @@ class PipelineTest {
         assertThat(worth(101)).isTrue();
     }
 
-    /** They lead to a checkpoint that somebody waits for, one behind the other. */
+    /** Null requests can follow each other without a gap on the way to an awaited checkpoint. */
     @Test
-    void nullRequestsHoldNobodyUp() {
+    void nullRequestsDoNotDelayClients() {
         pipeline.proposed(++seq, Batch.NULL, tick);
         pipeline.proposed(++seq, Batch.NULL, tick);
         assertThat(worth(1)).isTrue();
@@ -92,7 +92,7 @@ class PipelineTest {
     }
 
     @Test
-    void whatFillsABatchGoes() {
+    void fullBatchIsProposed() {
         propose(OPERATIONS_MAX);
         propose(OPERATIONS_MAX);
         assertThat(worth(OPERATIONS_MAX)).isTrue();
@@ -100,16 +100,16 @@ class PipelineTest {
     }
 
     @Test
-    void toReplicasThatAreFarAwaySmallBatchesFollowEachOtherAtEvenDistances() {
+    void highLatencySpacesSmallBatchesEvenly() {
         int way = 24;
         oneByOne(1, way);
         assertThat(underWayAfter(way)).isEqualTo(DEPTH);
     }
 
     @Test
-    void replicasThatAreBusyDoNotLookFarAway() {
+    void overloadIsNotMistakenForLatency() {
         oneByOne(1, 0);
-        // As much is under way as the machine takes, and each batch takes as long as all of them.
+        // The replicas are saturated, so each batch takes as long as all overlapping batches together.
         for (int i = 0; i < 100; i++) {
             propose(100);
             propose(200);
@@ -120,27 +120,27 @@ class PipelineTest {
     }
 
     @Test
-    void oneThatWasHeldUpIsNoLongWay() {
+    void singleSlowBatchDoesNotRaiseLatencyEstimate() {
         oneByOne(3, 0);
         oneByOne(1, 100);
         assertThat(underWayAfter(100)).isEqualTo(1);
     }
 
     @Test
-    void whoTookTheOthersToBeFarAwayFindsOutThatTheyAreNot() {
-        // In its first seconds everything takes long.
+    void periodicLoneBatchCorrectsLatencyEstimate() {
+        // Everything is slow in the first seconds after startup.
         oneByOne(1, Pipeline.FAR_TICKS);
         propose(1);
         while (seq <= Pipeline.ALONE_EVERY) {
             tick++;
             assertThat(worth(1)).isTrue();
             propose(1);
-            // From now on each takes a tick; there is always another beside it.
+            // From now on each batch takes one tick and always overlaps with the next.
             pipeline.executed(seq - 1, tick);
         }
         assertThat(underWayAfter(100)).isZero();
         assertThat(worth(OPERATIONS_MAX))
-                .as("there is much to do, but one is let alone")
+                .as("one batch runs alone despite the load")
                 .isFalse();
         pipeline.executed(seq, tick);
         oneByOne(1, 1);
@@ -148,7 +148,7 @@ class PipelineTest {
         assertThat(underWayAfter(100)).isZero();
     }
 
-    /** Full batches for as long as they are worth it. */
+    /** Proposes full batches until the pipeline declines, and returns their number. */
     private int fill() {
         int proposed = 0;
         while (pipeline.isWorthABatch(1, BYTES_MAX, tick)) {
@@ -159,7 +159,7 @@ class PipelineTest {
     }
 
     @Test
-    void bytesUnderWayDoubleWhileTheLinkCarriesThemAndFallWhenItDoesNot() {
+    void bytesInFlightFollowMeasuredThroughput() {
         List<Integer> rounds = new ArrayList<>();
         for (int round = 0; round < 4; round++) {
             rounds.add(fill());
@@ -177,7 +177,7 @@ class PipelineTest {
     }
 
     @Test
-    void aNewViewBeginsWithNothingUnderWay() {
+    void newViewStartsWithEmptyPipeline() {
         propose(500);
         pipeline.clear();
         assertThat(worth(1)).isTrue();

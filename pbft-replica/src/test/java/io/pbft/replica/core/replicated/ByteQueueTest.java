@@ -11,9 +11,9 @@ import org.junit.jupiter.api.Test;
 class ByteQueueTest {
     private final ByteQueue queue = new ByteQueue();
 
-    /** Beside an array that keeps all of it. */
+    /** Compares the queue with an array that retains all bytes. */
     @Test
-    void whatIsReadIsWhatWasAddedThere() {
+    void copyReturnsBytesAddedAtThatPosition() {
         Random random = new Random(1);
         byte[] all = new byte[20 * ByteQueue.CHUNK_BYTES];
         random.nextBytes(all);
@@ -37,7 +37,7 @@ class ByteQueueTest {
     }
 
     @Test
-    void whatGoesMakesRoomForWhatComes() {
+    void releasedChunksAreReused() {
         byte[] more = new byte[3 * ByteQueue.CHUNK_BYTES];
         for (int i = 0; i < 100; i++) {
             queue.add(ByteBuffer.wrap(more));
@@ -49,15 +49,15 @@ class ByteQueueTest {
     }
 
     @Test
-    void whatHasGoneIsNotRead() {
+    void readingReleasedBytesFails() {
         queue.add(ByteBuffer.wrap(new byte[2 * ByteQueue.CHUNK_BYTES]));
         queue.removeBefore(ByteQueue.CHUNK_BYTES);
         assertThatThrownBy(() -> queue.copy(0, 1)).isInstanceOf(InvariantViolation.class);
     }
 
-    /** As a log of large batches does from checkpoint to checkpoint. */
+    /** A log of large batches behaves like this from one checkpoint to the next. */
     @Test
-    void whereMuchComesAndLittleStaysItsRoomIsKeptUntilLessComes() {
+    void spareChunksAreRetainedUntilThroughputDrops() {
         byte[] much = new byte[10 * ByteQueue.CHUNK_BYTES];
         queue.add(ByteBuffer.wrap(new byte[ByteQueue.CHUNK_BYTES]));
         for (int i = 0; i < 3; i++) {

@@ -18,10 +18,9 @@ import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
 import java.util.TreeMap;
-import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 
-/** Exactly-once execution by sessions and windows. */
+/** Tests exactly-once execution with sessions and windows. */
 class ClientTableTest {
     private static final long NOW = CoreWorld.START_MILLIS;
     private static final int CLIENTS = 16;
@@ -41,7 +40,7 @@ class ClientTableTest {
         return new Request(client, epoch, lowest, first, -1, payloads);
     }
 
-    /** Executes a request as a batch of its own, and tells which numbers ran, or why not. */
+    /** Executes a request as its own batch, and returns each executed number or the reason for its rejection. */
     private static List<String> run(ClientTable table, long seq, Request request) {
         List<String> ran = new ArrayList<>();
         for (ClientTable.Planned planned : table.admit(seq, NOW, request)) {
@@ -63,8 +62,7 @@ class ClientTableTest {
     }
 
     @Test
-    @DisplayName("Numbers within the window run in any order, each once")
-    void numbersRunInAnyOrderOnce() {
+    void operationsInWindowRunOnceInAnyOrder() {
         long epoch = epoch(0);
         assertThat(run(request(1, epoch, 1, 5, 1))).containsExactly("5");
         assertThat(run(request(1, epoch, 1, 2, 2))).containsExactly("2", "3");
@@ -76,20 +74,18 @@ class ClientTableTest {
     }
 
     @Test
-    @DisplayName("A jump beyond the window is refused and locks nobody out")
-    void aJumpBeyondTheWindowIsRefused() {
+    void numberBeyondWindowIsRejectedWithoutBlockingSession() {
         long epoch = epoch(0);
         int window = CoreWorld.PARAMETERS.sessionWindow();
         assertThat(run(request(1, epoch, 1, window + 1L, 1))).containsExactly((window + 1) + " OUT_OF_WINDOW");
         assertThat(run(request(1, epoch, 1, window, 1))).containsExactly(Integer.toString(window));
         assertThat(run(request(1, epoch, 1, 1, 1))).containsExactly("1");
-        // Once the client has acknowledged what lies below, the window moves.
+        // The window advances once the client acknowledges the lower numbers.
         assertThat(run(request(1, epoch, 2, window + 1L, 1))).containsExactly(Integer.toString(window + 1));
     }
 
     @Test
-    @DisplayName("What the client acknowledged is forgotten, and never runs again")
-    void belowTheLowMarkNothingRunsAgain() {
+    void acknowledgedOperationIsDiscardedAndNeverRunsAgain() {
         long epoch = epoch(0);
         run(request(1, epoch, 1, 1, 3));
         run(request(1, epoch, 4, 4, 1));
@@ -99,13 +95,12 @@ class ClientTableTest {
     }
 
     @Test
-    @DisplayName("Sessions are told apart; the least recently used one goes, and is never served again")
-    void aForgottenSessionIsNeverServedAgain() {
+    void leastRecentlyUsedSessionIsEvictedPermanently() {
         int sessions = CoreWorld.PARAMETERS.sessionsPerClient();
         for (int i = 0; i < sessions; i++) {
             assertThat(run(request(1, epoch(100 - i), 1, 1, 1))).containsExactly("1");
         }
-        // The oldest is used again, so that the second oldest is the one to go.
+        // Use the oldest session again, so that the second oldest is evicted.
         run(request(1, epoch(100), 1, 2, 1));
         assertThat(run(request(1, epoch(0), 1, 1, 1))).containsExactly("1");
         assertThat(table.sessions()).isEqualTo(sessions);
@@ -113,14 +108,12 @@ class ClientTableTest {
         assertThat(table.expired(request(1, epoch(99), 1, 7, 1))).isTrue();
         assertThat(table.settled(request(1, epoch(99), 1, 7, 1))).isTrue();
         assertThat(run(request(1, epoch(100), 1, 1, 3))).containsExactly("3");
-        // Another client's sessions are its own.
+        // Sessions of different clients are independent.
         assertThat(run(request(2, epoch(99), 1, 1, 1))).containsExactly("1");
     }
 
     @Test
-    @DisplayName(
-            "A session from the future is refused: it would push out those that are real; a slow agreed time is none")
-    void aSessionFromTheFutureIsRefused() {
+    void sessionMoreThanTwiceTheSkewAheadIsRejected() {
         long ahead = 2L * CoreWorld.PARAMETERS.clockSkewMillis();
         assertThat(run(request(1, epoch(-ahead - 1), 1, 1, 1))).containsExactly("1 SESSION_IN_FUTURE");
         assertThat(table.sessions()).isZero();
@@ -128,8 +121,7 @@ class ClientTableTest {
     }
 
     @Test
-    @DisplayName("A session older than all that are remembered does not push them out")
-    void anOlderSessionPushesNobodyOut() {
+    void olderSessionCannotEvictNewerOnes() {
         for (int i = 0; i < CoreWorld.PARAMETERS.sessionsPerClient(); i++) {
             run(request(1, epoch(10 - i), 1, 1, 1));
         }
@@ -138,8 +130,7 @@ class ClientTableTest {
     }
 
     @Test
-    @DisplayName("A session that was refused for its age stays refused, whichever of the others rests longest later")
-    void aRefusedSessionNeverRunsLater() {
+    void sessionRejectedAsTooOldStaysRejected() {
         int most = CoreWorld.PARAMETERS.sessionsPerClient();
         run(request(1, epoch(1_000), 1, 1, 1));
         for (int i = 1; i < most; i++) {
@@ -155,7 +146,7 @@ class ClientTableTest {
         assertThat(run(between)).containsExactly("1 SESSION_EXPIRED");
     }
 
-    /** Executes a request whose results have {@code bytes} bytes, where there is room, and tells the outcomes. */
+    /** Executes a request whose results have {@code bytes} bytes if they fit the budget, and returns the outcomes. */
     private List<Outcome> keep(long seq, long millis, Request request, int bytes) {
         List<ClientTable.Planned> planned = table.admit(seq, millis, request);
         ResultBudget.Meter room = table.room(Set.of(request.client())).meter();
@@ -173,23 +164,21 @@ class ClientTableTest {
 
     private static final int MAX = CoreWorld.PARAMETERS.resultBytesMax();
 
-    /** What one client may keep while nobody else keeps anything. */
+    /** The limit for a single client. */
     private static final int ALLOWANCE = MAX / 4;
 
     @Test
-    @DisplayName(
-            "A client that acknowledges nothing keeps a quarter of all results; what finds no room is known as such")
-    void resultsOfOneClientAreBounded() {
+    void oneClientCachesAtMostAQuarterOfTheResultBudget() {
         int bytes = ALLOWANCE / 8;
         assertThat(keep(1, NOW, request(1, epoch(0), 1, 1, 10), bytes))
                 .containsExactly(outcomes(8, Outcome.EXECUTED, 2, Outcome.RESULTS_FULL));
         assertThat(table.resultBytes()).isEqualTo(ALLOWANCE);
-        // What was refused has its answer, and never runs later; small results go on.
+        // A rejected operation has a cached reply and never runs later. Small results still fit.
         assertThat(keep(2, NOW, request(1, epoch(0), 1, 1, 10), bytes)).isEmpty();
         assertThat(table.cached(1, epoch(0), 10).outcome()).isEqualTo(Outcome.RESULTS_FULL);
         assertThat(keep(3, NOW, request(1, epoch(0), 1, 11, 2), ResultBudget.FREE_BYTES))
                 .containsOnly(Outcome.EXECUTED);
-        // Once the client has acknowledged three, there is room for three more.
+        // Acknowledging three results frees capacity for three more.
         assertThat(keep(4, NOW, request(1, epoch(0), 4, 13, 4), bytes))
                 .containsExactly(outcomes(3, Outcome.EXECUTED, 1, Outcome.RESULTS_FULL));
     }
@@ -202,8 +191,7 @@ class ClientTableTest {
     }
 
     @Test
-    @DisplayName("Clients that acknowledge nothing leave everybody a share, and all results within their bound")
-    void everyClientHasItsShare() {
+    void everyClientKeepsItsShareWhenPoolIsFull() {
         for (int client = 1; client < CLIENTS; client++) {
             keep(client, NOW, request(client, epoch(0), 1, 1, 64), MAX / 64);
             keep(client, NOW, request(client, epoch(1), 1, 1, 64), 1 << 10);
@@ -216,8 +204,7 @@ class ClientTableTest {
     }
 
     @Test
-    @DisplayName("The results of a session that ended make room for the next one's, those of a session in use do not")
-    void aSessionThatEndedMakesRoom() {
+    void onlyIdleSessionIsEvictedToFreeResultBudget() {
         int bytes = ALLOWANCE / 4;
         keep(1, NOW, request(1, epoch(9), 1, 1, 4), bytes);
         assertThat(keep(2, NOW + ClientTable.IDLE_MILLIS - 1, request(1, epoch(8), 1, 1, 1), bytes))
@@ -230,8 +217,7 @@ class ClientTableTest {
     }
 
     @Test
-    @DisplayName("A client's share is all for the session in use, whatever others hold and its ended ones left behind")
-    void endedSessionsTakeNothingOfTheShare() {
+    void activeSessionReclaimsShareFromIdleSessions() {
         int share = MAX / 2 / CLIENTS;
         for (int client = 1; client <= 3; client++) {
             keep(client, NOW, request(client, epoch(0), 1, 1, 64), MAX / 64);
@@ -242,13 +228,12 @@ class ClientTableTest {
         assertThat(keep(6, later, request(0, epoch(8), 2, 2, 4), share / 4)).containsOnly(Outcome.EXECUTED);
         assertThat(table.cached(0, epoch(9), 1)).isNull();
         assertThat(run(request(0, epoch(9), 1, 1, 1))).containsExactly("1 SESSION_EXPIRED");
-        // Those who hold the pool are in use, and keep what they have.
+        // The sessions that occupy the pool keep their results.
         assertThat(table.cached(1, epoch(0), 1)).isNotNull();
     }
 
     @Test
-    @DisplayName("A batch is told of its own clients alone, however many keep results")
-    void aBatchIsToldOfItsOwnClients() {
+    void budgetListsOnlyClientsOfTheBatch() {
         for (int client = 1; client < CLIENTS; client++) {
             keep(client, NOW, request(client, epoch(0), 1, 1, 1), 100);
         }
@@ -257,8 +242,7 @@ class ClientTableTest {
     }
 
     @Test
-    @DisplayName("Bounds may be lowered between two runs: what is kept beyond them stays, and lets nothing more in")
-    void whatIsKeptMayExceedLoweredBounds() {
+    void loweredLimitKeepsCachedResultsAndRejectsNewOnes() {
         for (int client = 1; client <= 3; client++) {
             keep(client, NOW, request(client, epoch(0), 1, 1, 1), ALLOWANCE);
         }
@@ -275,8 +259,7 @@ class ClientTableTest {
     }
 
     @Test
-    @DisplayName("A result that is kept without room is noticed")
-    void aResultWithoutRoomIsNoticed() {
+    void resultBeyondBudgetViolatesInvariant() {
         List<ClientTable.Planned> planned = table.admit(1, NOW, request(1, epoch(0), 1, 1, 1));
         Bytes result = Bytes.wrap(new byte[ALLOWANCE + 1]);
         assertThatThrownBy(() -> table.executed(
@@ -286,8 +269,7 @@ class ClientTableTest {
     }
 
     @Test
-    @DisplayName("Results that nobody fetched for a minute go at a checkpoint, where they are in others' way")
-    void whatNobodyFetchesGoesAtACheckpoint() {
+    void checkpointEvictsLongIdleSessionsUnderPressure() {
         for (int client = 1; client <= 3; client++) {
             keep(client, NOW, request(client, epoch(0), 1, 1, 64), MAX / 256);
         }
@@ -300,8 +282,7 @@ class ClientTableTest {
     }
 
     @Test
-    @DisplayName("The sessions of one client together keep two windows of answers")
-    void answersOfOneClientAreBounded() {
+    void clientCachesAtMostTwoWindowsOfReplies() {
         int window = CoreWorld.PARAMETERS.sessionWindow();
         run(request(1, epoch(9), 1, 1, window));
         run(request(1, epoch(8), 1, 1, window));
@@ -309,7 +290,7 @@ class ClientTableTest {
         run(request(1, epoch(9), 1, 1, 1));
         assertThat(run(request(1, epoch(7), 1, 1, window))).hasSize(window);
         assertThat(table.answers()).isEqualTo(2 * window);
-        // The one used longest ago is gone.
+        // The least recently used session was evicted.
         assertThat(table.cached(1, epoch(8), 1)).isNull();
         assertThat(table.cached(1, epoch(9), 1)).isNotNull();
         assertThat(run(request(1, epoch(8), 1, 1, 1))).containsExactly("1 SESSION_EXPIRED");
@@ -333,8 +314,7 @@ class ClientTableTest {
     }
 
     @Test
-    @DisplayName("A table loaded from any checkpoint goes on as the one that lived all along, to the byte")
-    void aLoadedTableIsTheLivedOne() {
+    void tableLoadedFromCheckpointBehavesLikeOriginal() {
         for (int round = 0; round < 60; round++) {
             Random random = new Random(round);
             TreeMap<Bytes, Bytes> stored = new TreeMap<>();

@@ -16,7 +16,7 @@ import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
 
 class EventLogTest {
-    /** Between two checkpoints that every replica takes. */
+    /** The distance between regular checkpoints. */
     private static final int INTERVAL = 4;
 
     private static final int BLOCK = 4;
@@ -64,7 +64,7 @@ class EventLogTest {
     }
 
     @Test
-    void anEventHasItsPlaceInItsBatch() {
+    void eventsAreNumberedWithinTheirBatch() {
         add(log, 2, "a", "b");
         add(log, 5, "c");
         assertThat(all(log))
@@ -74,7 +74,7 @@ class EventLogTest {
     }
 
     @Test
-    void withoutRoomNothingIsKeptNorWritten() {
+    void zeroLimitStoresNothing() {
         EventLog none = kept(0);
         add(none, 1, "a");
         checkpoint(none, 4, state);
@@ -83,7 +83,7 @@ class EventLogTest {
     }
 
     @Test
-    void theOldestGoWhereThereAreTooMany() {
+    void oldestBlocksAreEvictedAtLimit() {
         log = kept(3 * (EventLog.BLOCK_BYTES + 140));
         for (long seq = 1; seq <= 5 * INTERVAL; seq++) {
             if (seq % INTERVAL == 1) {
@@ -98,9 +98,9 @@ class EventLogTest {
         assertThat(all(loaded(state, 1_000, 21))).isEqualTo(all(log));
     }
 
-    /** A service that emits more than it brings does not fill the memory until the next checkpoint. */
+    /** A service that emits large events must not exhaust memory before the next checkpoint. */
     @Test
-    void theOldestGoBetweenCheckpointsToo() {
+    void oldestBlocksAreAlsoEvictedBetweenCheckpoints() {
         log = kept(10_000);
         for (long seq = 1; seq <= 40; seq++) {
             add(log, seq, "x".repeat(4_000));
@@ -111,7 +111,7 @@ class EventLogTest {
     }
 
     @Test
-    void theLastBlockStaysHoweverLarge() {
+    void newestBlockIsRetainedRegardlessOfSize() {
         log = kept(100);
         add(log, 1, "a");
         add(log, 5, "x".repeat(100_000), "y".repeat(200_000));
@@ -122,7 +122,7 @@ class EventLogTest {
     }
 
     @Test
-    void keepingThemBeginsAndEndsWithTheTerms() {
+    void retentionFollowsExecutionParameters() {
         log = new EventLog(BLOCK);
         add(log, 1, "before");
         log.under(10_000, 3);
@@ -137,9 +137,9 @@ class EventLogTest {
         assertThat(log.isKept()).isFalse();
     }
 
-    /** A replica that fell behind takes over the state of the others, whatever it had. */
+    /** A lagging replica installs its peers' state, regardless of its own events. */
     @Test
-    void anotherStateReplacesAllOfThem() {
+    void loadReplacesAllEvents() {
         add(log, 1, "a", "b");
         add(log, 6, "c");
         checkpoint(log, 8, state);
@@ -157,9 +157,9 @@ class EventLogTest {
         assertThat(after).isEqualTo(state);
     }
 
-    /** Whoever started again, or took checkpoints that others did not, writes the same, byte for byte. */
+    /** Restarts and extra checkpoints must not change a single stored byte. */
     @Test
-    void whatIsWrittenFollowsFromTheOrderAlone() {
+    void storedEntriesDependOnlyOnOperationOrder() {
         for (int seed = 0; seed < 200; seed++) {
             Random random = new Random(seed);
             int bytesMax = 500 + random.nextInt(4_000);

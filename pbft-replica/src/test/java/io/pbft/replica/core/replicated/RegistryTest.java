@@ -47,12 +47,12 @@ import java.util.TreeMap;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
-/** Clients that come, go and get other keys while the cluster runs: the state says who they are. */
+/** Tests adding clients, revoking them and rotating their keys through the replicated registry of a running cluster. */
 class RegistryTest {
     private static final int ADMIN = Administrators.FIRST_ID;
     private static final long HOUR = 3_600_000;
 
-    /** Client 0 and 1, and two administrators, of whom one signs. */
+    /** The cluster has clients 0 and 1 and two administrators. A change needs one signature. */
     private final CoreWorld world = new CoreWorld(4, CoreWorld.oneByOne(), founders());
 
     private long asked;
@@ -90,7 +90,7 @@ class RegistryTest {
         world.deliver();
     }
 
-    /** Client {@code client} asks under a key; the operation is named after both. */
+    /** Sends a request signed with {@code key}. The operation consists of the key's name and the request number. */
     private void ask(int client, String key, long number) {
         send(request(client, key, number, Bytes.utf8(key + " " + number)), world.all());
     }
@@ -108,7 +108,7 @@ class RegistryTest {
         return make(next, world.wallMillis + HOUR, "key " + ADMIN).verdict();
     }
 
-    /** What all replicas that are up answered, the same each. */
+    /** Returns the result of an operation and asserts that all replies agree on it. */
     private Bytes answer(int client, long number) {
         List<Bytes> answers = world.nodes.stream()
                 .flatMap(node -> node.effects(Effect.Reply.class).stream())
@@ -130,7 +130,7 @@ class RegistryTest {
     }
 
     @Test
-    void aNewClientIsServedAtOnceAndARevokedOneNoMore() {
+    void newClientIsServedUntilRevoked() {
         ask(2, "new", 1);
         assertThat(make(registration(2, key(world, "new"), 0))).isEqualTo(Verdict.DONE);
         ask(2, "new", 1);
@@ -145,22 +145,22 @@ class RegistryTest {
     }
 
     @Test
-    void aKeyThatWasReplacedDoesNothingNorDoesAnyOther() {
+    void replacedKeyIsRejected() {
         ask(0, "key 0", 1);
         assertThat(make(registration(0, key(world, "next"), GenesisRegistry.FIRST_NUMBER)))
                 .isEqualTo(Verdict.DONE);
         ask(0, "key 0", 2);
-        // What was executed under the key from before stays executed.
+        // An operation that was executed under the old key is not executed again.
         ask(0, "next", 1);
         ask(0, "next", 2);
         allExecuted("key 0 1", "next 2");
     }
 
     @Test
-    void whoeverIsRevokedReadsNothingAndNothingIsKeptForIt() {
+    void revokedClientCannotReadAndLosesItsSessions() {
         ask(1, "key 1", 1);
         ask(0, "key 0", 1);
-        // The reads come while this replica has promised COMMIT for the change, and has not executed it.
+        // The reads arrive after replica 3 has promised a COMMIT for the change, but before it has executed the change.
         world.link = letter -> letter.to() != 3
                 || !(letter.message() instanceof Signed<?> signed && signed.statement() instanceof Commit);
         assertThat(make(new Registration(1, key(world, "key 1"), "", Rights.ALL, false, GenesisRegistry.FIRST_NUMBER)))
@@ -185,7 +185,7 @@ class RegistryTest {
     }
 
     @Test
-    void whoeverIsRevokedFollowsNoMore() {
+    void revokedClientsSubscriptionIsRejected() {
         Follow question = new Follow(1, 1, Bytes.EMPTY, Bytes.EMPTY, Place.NOW, 2, false, true);
         for (int client = 0; client < 2; client++) {
             world.step(0, new Input.Received(world.verified(NodeId.client(client), question)));
@@ -203,7 +203,7 @@ class RegistryTest {
         world.step(replica, new Input.Received(world.verified(NodeId.client(client), read)));
     }
 
-    /** Whether an entry of the state is a session's, or an answer in one, of this client. */
+    /** Returns whether a state key belongs to a session or a cached reply of this client. */
     private static boolean isAnswer(Bytes entry, int client) {
         ByteBuffer key = entry.asReadOnlyBuffer();
         byte kind = key.get();
@@ -211,10 +211,10 @@ class RegistryTest {
     }
 
     @Test
-    void aLyingPrimaryGetsNothingDoneInTheNameOfAClient() {
+    void byzantinePrimaryCannotForgeRequests() {
         Signed<Request> real = request(0, "key 0", 1, Bytes.utf8("real"));
         Signed<Request> forged = request(0, "mine", 1, Bytes.utf8("forged"));
-        // It is known to the backups when the primary orders its twin under a key of its own.
+        // The backups have the real request when the primary orders a forgery with the same number under its own key.
         world.link = letter -> letter.to() != 0 || letter.from().isReplica();
         world.crash(0);
         send(real, 1, 2, 3);
@@ -225,7 +225,7 @@ class RegistryTest {
         world.deliver();
         assertThat(world.node(1).report().lastExecuted()).isEqualTo(1);
         assertThat(world.node(1).executed).isEmpty();
-        // The number is not used up, and what waits is not forgotten: the next primary orders it.
+        // The request number is still free and the real request is still queued, so the next primary orders it.
         world.tick(world.ticks(5_000));
         for (int backup = 1; backup < 4; backup++) {
             assertThat(world.node(backup).executed).containsExactly("real");
@@ -233,13 +233,13 @@ class RegistryTest {
     }
 
     @Test
-    void whatWasVerifiedBeforeAChangeIsNotProposedAfterIt() {
+    void requestVerifiedBeforeKeyChangeIsNotProposed() {
         Signed<Request> request = request(0, "key 0", 1, Bytes.utf8("early"));
         CoreWorld.Letter letter = new CoreWorld.Letter(NodeId.client(0), 0, request);
         Accepted early = (Accepted) world.verdict(letter, world.node(0).served);
         make(registration(0, key(world, "next"), GenesisRegistry.FIRST_NUMBER));
-        // It waited between the verifier and the core. Under the new key the backups would refuse it, and the primary
-        // for it.
+        // The request was delayed between the verifier and the core. If the primary proposed it under the new key, the
+        // backups would reject the proposal and suspect the primary.
         world.step(0, new Input.Received(early.message()));
         world.deliver();
         allExecuted();
@@ -247,11 +247,11 @@ class RegistryTest {
     }
 
     @Test
-    void whatALiarProposedIsNotProposedAgainByTheNextPrimary() {
+    void forgedRequestIsNotRequeuedInNextView() {
         world.crash(0);
         Signed<Request> forged = request(0, "mine", 1, Bytes.utf8("forged"));
         Batch batch = new Batch(world.wallMillis, List.of(forged), List.of(key(world, "mine")));
-        // It prepares nowhere, so the next view drops it; what was dropped otherwise waits once more.
+        // The batch never prepares, so the next view drops it. A genuine request would be requeued at that point.
         world.receive(1, 0, world.proposal(0, 1, batch));
         send(request(1, "key 1", 1, Bytes.utf8("real")), 1, 2, 3);
         world.tick(world.ticks(5_000));
@@ -262,8 +262,8 @@ class RegistryTest {
     }
 
     @Test
-    void aBackupThatIsBehindTakesPartForAClientThatItDoesNotKnowYet() {
-        // Replica 3 hears of no COMMIT: it executes nothing, but agrees to what comes.
+    void laggingBackupVotesForRequestOfUnknownClient() {
+        // Replica 3 receives no COMMITs, so it executes nothing but keeps voting.
         world.link = letter -> letter.to() != 3
                 || !(letter.message() instanceof Signed<?> signed && signed.statement() instanceof Commit);
         world.crash(2);
@@ -276,7 +276,7 @@ class RegistryTest {
     }
 
     @Test
-    void whatIsRegisteredOutlivesARestartAndComesWithTheState() {
+    void registrationsSurviveRestartAndStateTransfer() {
         world.crash(3);
         make(registration(2, key(world, "new"), 0));
         ask(2, "new", 1);
@@ -303,7 +303,7 @@ class RegistryTest {
     }
 
     @Test
-    void aChangedFounderIsNotMistakenForItsForgottenSessions() {
+    void storedInitialRegistrationDoesNotCollideWithSessionEntries() {
         assertThat(make(registration(1, key(world, "other"), GenesisRegistry.FIRST_NUMBER)))
                 .isEqualTo(Verdict.DONE);
         for (long session = 0; session <= 2L * world.parameters.sessionsPerClient(); session++) {
@@ -335,11 +335,11 @@ class RegistryTest {
     }
 
     @Test
-    void everyConfigurationCanBeSeenAsItWas() {
+    void pastConfigurationsCanBeListed() {
         make(registration(2, key(world, "new"), 0));
         make(registration(0, key(world, "next"), 1));
         make(new Registration(0, key(world, "next"), "", Rights.ALL, false, 3));
-        // A state that was loaded tells the same.
+        // A registry loaded from a checkpoint must give the same answers.
         for (int number = 1; number <= 12; number++) {
             ask(1, "key 1", number);
         }
@@ -367,7 +367,7 @@ class RegistryTest {
     }
 
     @Test
-    void whoFillsWhatAllShareKeepsNoAdministratorFromLookingThatUp() {
+    void listingRespectsPageSizeAndReturnsAtLeastOneEntry() {
         Registry registry = registry(founders());
         AdminResult.Page page = (AdminResult.Page) AdminResult.decode(
                 registry.execute(1, Administrators.FIRST_ID, new AdminOperation.Registered(0).encode(), 1, 100)
@@ -382,12 +382,12 @@ class RegistryTest {
     }
 
     @Test
-    void whatVersionOneOrderedStaysAndAdministratorsComeAfterANumber() {
+    void batchesCarryKeysOnlyAfterActivation() {
         GenesisRegistry later = founders().after(10);
         assertThat(later.keys().of(1)).containsExactly(key(world, "key 1"));
         assertThat(later.keys().of(2)).isEmpty();
         assertThat(later.keys().of(ADMIN))
-                .as("one of them asks that they may begin")
+                .as("an administrator must be able to request activation")
                 .containsExactly(key(world, "key " + ADMIN));
         Registry registry = registry(later);
         Signed<Request> request = request(0, "key 0", 1, Bytes.utf8("op"));
@@ -397,7 +397,7 @@ class RegistryTest {
         assertThat(named.keys()).containsExactly(key(world, "key 0"));
         assertThat(registry.admits(10, old, 0)).isTrue();
         assertThat(registry.admits(11, named, 0)).isTrue();
-        // A lying primary orders each where the other belongs.
+        // A Byzantine primary uses each batch format on the wrong side of the activation point.
         assertThat(registry.admits(10, named, 0)).isFalse();
         assertThat(registry.admits(11, old, 0)).isFalse();
         assertThat(registry.awaited(9)).isEqualTo(10);
@@ -410,7 +410,7 @@ class RegistryTest {
     }
 
     @Test
-    void sinceWhenThereAreAdministratorsIsPartOfTheState() {
+    void activationPointIsPartOfReplicatedState() {
         Registry registry = registry(founders().after(GenesisRegistry.NOT_YET));
         int window = ProtocolParameters.DEFAULT.window();
         assertThat(registry.awaited(40)).isZero();
@@ -438,7 +438,7 @@ class RegistryTest {
         restarted.load(entries);
         assertThat(restarted.awaited(50)).isEqualTo(41 + window);
         restarted.load(List.of());
-        assertThat(restarted.awaited(50)).as("a state from before").isZero();
+        assertThat(restarted.awaited(50)).as("a state from before Begin").isZero();
     }
 
     private static Bytes cancellation(long untilMillis, Signer signer) {
@@ -476,7 +476,7 @@ class RegistryTest {
     }
 
     @Test
-    void aChangeThatMayNotBeDoesNothing() {
+    void invalidChangesAreRejected() {
         Registration next = registration(2, key(world, "new"), 0);
         assertThat(make(next, world.wallMillis + HOUR, "key 0").verdict()).isEqualTo(Verdict.NOT_APPROVED);
         assertThat(make(next, world.wallMillis - HOUR, "key " + ADMIN).verdict())
@@ -488,16 +488,16 @@ class RegistryTest {
         assertThat(make(next)).isEqualTo(Verdict.DONE);
         assertThat(make(next)).as("a copy of a change").isEqualTo(Verdict.OUTDATED);
         assertThat(make(new Registration(0, key(world, "key 1"), "", Rights.ALL, false, 1)))
-                .as("revoked under another's key")
+                .as("revocation with a different client's key")
                 .isEqualTo(Verdict.NOT_POSSIBLE);
         assertThat(make(new Registration(0, key(world, "key 0"), "", Rights.ALL, false, 1)))
                 .isEqualTo(Verdict.DONE);
         assertThat(make(registration(0, key(world, "key 0"), 3)))
-                .as("a number is not used again")
+                .as("a revoked ID is never reused")
                 .isEqualTo(Verdict.OUTDATED);
     }
 
-    /** So that the proposals here are what a primary signs. */
+    /** The primary's signature must cover the keys that a proposal carries. */
     @Test
     void theKeysAreCoveredByTheDigest() {
         Signed<Request> request = request(0, "key 0", 1, Bytes.utf8("op"));

@@ -16,11 +16,11 @@ import java.util.List;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 
-/** Clocks that are wrong, and clocks that are set right, do not end the service (rule: agreed time). */
+/** Tests that incorrect clocks and clock corrections do not stop the service (rule: agreed time). */
 class ClocksTest {
     private static final long HOUR = 3_600_000;
 
-    /** Ticks with a clock for each replica, {@code ahead} of the right one. */
+    /** Ticks each replica with its own clock offset from {@code ahead}. */
     private static void tick(CoreWorld world, int times, long... ahead) {
         for (int i = 0; i < times; i++) {
             world.wallMillis += world.parameters.tickMillis();
@@ -33,7 +33,7 @@ class ClocksTest {
         }
     }
 
-    /** Until each clock was told of often enough to be believed. */
+    /** Returns the ticks needed for enough readings of every clock. */
     private static int rounds(CoreWorld world) {
         return 6 * world.ticks(world.parameters.statusIntervalMillis());
     }
@@ -53,8 +53,7 @@ class ClocksTest {
     }
 
     @Test
-    @DisplayName("All clocks were an hour ahead and are set right: the agreed time stands still, and operations go on")
-    void clocksThatAreSetBackStopNothing() {
+    void agreedTimePausesAndServiceContinuesAfterClocksAreSetBack() {
         CoreWorld world = new CoreWorld(4);
         world.submit(0, 1, "before", world.all());
         world.tick(2);
@@ -67,9 +66,7 @@ class ClocksTest {
     }
 
     @Test
-    @DisplayName(
-            "A primary whose clock is wrong proposes a time that the others bear out, and all say whose clock it is")
-    void aPrimaryWithAWrongClockIsNamedAndServes() {
+    void primaryWithIncorrectClockIsReportedAndProposesCorrectTime() {
         for (long off : new long[] {HOUR, -HOUR}) {
             CoreWorld world = new CoreWorld(4);
             tick(world, rounds(world), off, 0, 0, 0);
@@ -86,13 +83,12 @@ class ClocksTest {
                             "the clock of replica 0 is 3600.0 s " + (off > 0 ? "ahead of" : "behind") + " the others'");
 
             tick(world, rounds(world), 0, 0, 0, 0);
-            assertThat(world.node(1).report().concerns()).as("set right").isEmpty();
+            assertThat(world.node(1).report().concerns()).as("after the correction").isEmpty();
         }
     }
 
     @Test
-    @DisplayName("One replica is dead and the clock of another is wrong: it votes all the same")
-    void aWrongClockCostsNoVote() {
+    void backupWithIncorrectClockStillVotes() {
         CoreWorld world = new CoreWorld(4);
         tick(world, rounds(world), 0, 0, HOUR, 0);
         world.crash(3);
@@ -102,9 +98,7 @@ class ClocksTest {
     }
 
     @Test
-    @DisplayName(
-            "Two clocks of four are set right before the others: nobody can tell which are right, and service goes on")
-    void halfOfTheClocksAreWrong() {
+    void serviceContinuesIfHalfOfTheClocksAreIncorrect() {
         CoreWorld world = new CoreWorld(4);
         tick(world, rounds(world), HOUR, HOUR, 0, 0);
         world.submit(0, 1, "op", world.all());
@@ -113,8 +107,7 @@ class ClocksTest {
     }
 
     @Test
-    @DisplayName("What one replica says of its clock moves nobody's time")
-    void aLiarMovesNoTime() {
+    void singleFalseClockReportDoesNotAffectTime() {
         CoreWorld world = new CoreWorld(4);
         Clocks clocks = clocks(world, 0, 0, HOUR);
         long skew = world.parameters.clockSkewMillis();
@@ -125,7 +118,7 @@ class ClocksTest {
         assertThat(clocks.vouchFor(CoreWorld.START_MILLIS - skew - 1)).isFalse();
     }
 
-    /** Those of replica 0, which was told what the clocks of the others say. */
+    /** Returns the clocks of replica 0 after it has received one reading from each peer. */
     private static Clocks clocks(CoreWorld world, long... ahead) {
         ReplicaState state = new ReplicaState(world.config(0), Recovered.nothing());
         state.wallMillis = CoreWorld.START_MILLIS;
@@ -140,9 +133,7 @@ class ClocksTest {
     }
 
     @Test
-    @DisplayName(
-            "The agreed time is held back no longer than the skew allows, and one that stands still is vouched for")
-    void standingStillIsVouchedFor() {
+    void unchangedAgreedTimeIsAcceptedUnlessTooFarBehind() {
         CoreWorld world = new CoreWorld(4);
         long skew = world.parameters.clockSkewMillis();
         ReplicaState state = new ReplicaState(world.config(0), Recovered.nothing());
@@ -158,8 +149,7 @@ class ClocksTest {
     }
 
     @Test
-    @DisplayName("Who awaits a checkpoint says so and what its clock says, in turn, and others keep both in mind")
-    void clocksAreToldWhileSomethingIsAwaited() {
+    void statusAlternatesBetweenClockAndAwaitedCheckpoint() {
         CoreWorld world = new CoreWorld(4);
         int interval = world.parameters.statusIntervalMillis() / world.parameters.tickMillis();
         ReplicaState waiting = new ReplicaState(world.config(0), Recovered.nothing());
@@ -188,13 +178,13 @@ class ClocksTest {
         }
         assertThat(awaited.subList(0, 6)).containsOnly(8L);
         assertThat(awaited.subList(8, 12))
-                .as("once it says no more than its clock")
+                .as("once it reports only its clock")
                 .containsOnly(0L);
     }
 
     @Test
-    @DisplayName("A replica of version 1 reads a clock as a checkpoint that is out of reach, and orders nothing for it")
-    void aClockOrdersNoNullRequests() {
+    @DisplayName("Version 1 reads a clock as an unreachable checkpoint and orders no null requests for it")
+    void clockReadAsCheckpointTriggersNoNullRequests() {
         CoreWorld world = new CoreWorld(4);
         ReplicaState state = new ReplicaState(world.config(0), Recovered.nothing());
         state.wallMillis = CoreWorld.START_MILLIS;
@@ -205,7 +195,7 @@ class ClocksTest {
         assertThat(padding.isDue(1)).isTrue();
         padding.awaits(1, clocks.toSay(0));
         assertThat(padding.isDue(1)).isFalse();
-        // It is a message like any other for it, too.
+        // The STATUS is also a valid message.
         world.verified(io.pbft.protocol.NodeId.replica(1), new Status(0, false, 0, 0, true, clocks.toSay(0)));
     }
 }

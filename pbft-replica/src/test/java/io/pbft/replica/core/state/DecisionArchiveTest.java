@@ -23,7 +23,7 @@ class DecisionArchiveTest {
     private final DecisionArchive archive = new DecisionArchive();
 
     @Test
-    void whatIsKeptComesBackAsItWas() {
+    void retainedDecisionsAreReturnedUnchanged() {
         for (long seq = 1; seq <= 9; seq++) {
             archive.add(decision(seq, 10));
         }
@@ -40,7 +40,7 @@ class DecisionArchiveTest {
     }
 
     @Test
-    void theOldestGoWhereBatchesAreLarge() {
+    void oldestDecisionsAreDroppedAtSizeLimit() {
         int bytes = 250_000;
         for (long seq = 1; seq <= 90; seq++) {
             archive.add(decision(seq, bytes));
@@ -52,11 +52,11 @@ class DecisionArchiveTest {
     }
 
     /**
-     * The next view may propose them again. A replica that is a little behind needs those before them, however much the others
-     * have executed since the checkpoint.
+     * The next view may re-propose the decisions above the checkpoint. A slightly lagging replica needs those below it,
+     * regardless of how much its peers have executed since.
      */
     @Test
-    void whatIsAboveTheStableCheckpointStaysAndTakesNoRoomFromWhatIsBelow() {
+    void decisionsAboveStableCheckpointDoNotCountTowardLimit() {
         for (long seq = 1; seq <= 90; seq++) {
             archive.add(decision(seq, 250_000));
             archive.dropUpTo(0, 5);
@@ -66,7 +66,7 @@ class DecisionArchiveTest {
     }
 
     @Test
-    void namesThoseThatItHas() {
+    void forgetHeldRemovesArchivedDigests() {
         archive.add(decision(1, 1));
         archive.add(decision(2, 1));
         archive.dropUpTo(1, 1);
@@ -77,7 +77,7 @@ class DecisionArchiveTest {
     }
 
     @Test
-    void theyMayComeInAnyOrder() {
+    void decisionsMayBeAddedInAnyOrder() {
         for (long seq : new long[] {5, 7, 2, 6, 3}) {
             archive.add(decision(seq, 20_000));
         }
@@ -88,7 +88,7 @@ class DecisionArchiveTest {
     }
 
     @Test
-    void aNumberIsDecidedOnce() {
+    void secondDecisionForSequenceNumberViolatesInvariant() {
         archive.add(decision(2, 1));
         assertThatThrownBy(() -> archive.add(decision(2, 1))).isInstanceOf(InvariantViolation.class);
     }

@@ -13,7 +13,7 @@ import io.pbft.replica.core.RestartTest;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** The way out where more than f replicas have another state than the others: see {@link DivergenceRecovery}. */
+/** Tests {@link DivergenceRecovery}, which applies if more than f replicas have a different state than the rest. */
 class DivergenceRecoveryTest {
     private final CoreWorld world = new CoreWorld(4);
     private int operations;
@@ -30,7 +30,7 @@ class DivergenceRecoveryTest {
         world.tick(count * world.ticks(world.parameters.statusIntervalMillis()));
     }
 
-    /** Started again, one after the other, with a version of the application. */
+    /** Restarts replicas one at a time with the given application version. */
     private void run(String version, int... replicas) {
         for (int id : replicas) {
             world.crash(id);
@@ -40,7 +40,7 @@ class DivergenceRecoveryTest {
         }
     }
 
-    /** The last stable checkpoint is the one at 4, and the window is full. */
+    /** Causes a divergence that leaves checkpoint 4 as the last stable one and fills the window. */
     private void split() {
         order(4);
         run(" of another version", 2, 3);
@@ -71,15 +71,15 @@ class DivergenceRecoveryTest {
     }
 
     @Test
-    void onceAllRunOneVersionTheServiceGoesOn() {
+    void serviceResumesOnceAllReplicasRunSameVersion() {
         split();
         run("", 2, 3);
         serviceGoesOn();
     }
 
-    /** There are few numbers to find out at whether all agree, and nobody knows how long the operator will take. */
+    /** Only a few sequence numbers are available for extra checkpoints, and the operator may take arbitrarily long. */
     @Test
-    void neitherTimeNorRestartsUseUpTheNumbers() {
+    void waitingAndRestartsDoNotConsumeReservedInterval() {
         split();
         for (int i = 0; i < 3 * world.parameters.checkpointInterval(); i++) {
             run(" of another version", 2 + i % 2);
@@ -92,7 +92,7 @@ class DivergenceRecoveryTest {
     }
 
     @Test
-    void noPrimaryUsesThemUp() {
+    void primaryCannotConsumeReservedInterval() {
         split();
         long free = 4L + world.parameters.window() - 1;
         int refused = 0;
@@ -109,7 +109,7 @@ class DivergenceRecoveryTest {
         assertThat(refused).isPositive();
     }
 
-    /** Once all run one version: f replicas are gone, and nobody is restarted any more. */
+    /** Asserts that the replicas agree again without further restarts, although replica {@code gone} is down. */
     private void agreesWithout(int gone) {
         world.submit(1, 1, "next", world.all());
         waitIntervals(100);
@@ -122,7 +122,7 @@ class DivergenceRecoveryTest {
         });
     }
 
-    /** Replicas 1 and 2 have another state than 0 up to the end of the usual window, and 3 is gone; nothing waits. */
+    /** Makes replicas 1 and 2 diverge from replica 0 up to the last interval of the window, and crashes replica 3. */
     private void splitWithoutThree() {
         order(4);
         run(" of another version", 1, 2);
@@ -131,9 +131,9 @@ class DivergenceRecoveryTest {
         world.crash(3);
     }
 
-    /** It knows nothing of the others' CHECKPOINTs but what they say again. */
+    /** After its restart, the replica knows only the CHECKPOINTs that its peers resend. */
     @Test
-    void whoDiesDuringATryFindsOutAllTheSame() {
+    void replicaThatCrashesDuringExtraCheckpointRecovers() {
         splitWithoutThree();
         world.node(2).promisesToLive = 2;
         run("", 1);
@@ -144,9 +144,9 @@ class DivergenceRecoveryTest {
         agreesWithout(3);
     }
 
-    /** The store has gone back, and the process that wanted it is gone: what it vouched for last it does not try again. */
+    /** The store has rolled back, but the process crashed. The new process cannot sign its last checkpoint again. */
     @Test
-    void whoDiesOnTheWayBackSaysWhatItHasAllTheSame() {
+    void replicaThatCrashesDuringRollbackSignsItsNewState() {
         splitWithoutThree();
         run("", 1);
         waitIntervals(10);
@@ -157,7 +157,7 @@ class DivergenceRecoveryTest {
         world.crash(2);
         world.holdSnapshots = false;
         world.node(2).snapshots.tailMap(4L, false).clear();
-        // What replica 1 says arrives late.
+        // The messages from replica 1 arrive late.
         world.link = letter -> letter.to() != 2 || !letter.from().equals(NodeId.replica(1));
         run("", 2);
         assertThat(world.node(2).report().lastExecuted()).isEqualTo(13);
@@ -166,7 +166,7 @@ class DivergenceRecoveryTest {
     }
 
     @Test
-    void noLiarUsesThemUp() {
+    void byzantineReplicaCannotConsumeReservedInterval() {
         split();
         for (int i = 0; i < 300; i++) {
             for (int to = 0; to < 3; to++) {
@@ -184,9 +184,9 @@ class DivergenceRecoveryTest {
         agreesWithout(3);
     }
 
-    /** It is faster than the CHECKPOINTs that tell of the split. */
+    /** The primary fills the window before the CHECKPOINTs reveal the divergence. */
     @Test
-    void noPrimaryUsesThemUpBeforeTheSplitIsKnown() {
+    void primaryCannotConsumeReservedIntervalBeforeDivergenceIsKnown() {
         order(4);
         run(" of another version", 2, 3);
         world.crash(0);

@@ -16,15 +16,14 @@ import io.pbft.replica.core.Promise;
 import io.pbft.replica.core.execution.Execution;
 import io.pbft.replica.core.monitor.PrimaryWatch;
 import java.util.List;
-import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 
-/** The log is bounded in bytes too: a window of large batches is more than a replica's memory. */
+/** Tests the byte limit of the log, which is needed because a window of large batches would not fit into memory. */
 class LogSizeTest {
     private static final int INTERVAL = 200;
     private static final ProtocolParameters PARAMETERS = parameters(8, 2 * INTERVAL);
 
-    /** A request with one of these takes as much of the log as the largest operation. */
+    /** An operation whose request counts as exactly the maximum operation size in the log. */
     private static final String LARGE = "x".repeat(Limits.OPERATION_BYTES_MAX - LogSize.REQUEST_BYTES);
 
     private static final int FILL_THE_LOG = (int) (Limits.LOG_BYTES_MAX / Limits.OPERATION_BYTES_MAX);
@@ -55,7 +54,7 @@ class LogSizeTest {
     }
 
     @Test
-    void thePrimaryOrdersNullRequestsUpToTheCheckpointThatEmptiesItsLog() {
+    void primaryPadsFullLogToNextCheckpoint() {
         submit(1, FILL_THE_LOG - 1);
         world.tick(1);
         assertThat(proposed()).hasSize(FILL_THE_LOG - 1).doesNotContain(Batch.NULL);
@@ -72,7 +71,7 @@ class LogSizeTest {
         assertThat(world.node(3).report().stableCheckpoint()).isEqualTo(INTERVAL);
     }
 
-    /** The checkpoint is slow to become durable: nothing is ordered beyond it meanwhile, not even null requests. */
+    /** While the checkpoint is not durable, nothing is ordered above it, not even null requests. */
     @Test
     void aFullLogWaitsForItsCheckpoint() {
         world.nodes.forEach(node -> node.store = false);
@@ -87,7 +86,7 @@ class LogSizeTest {
     }
 
     @Test
-    void thePrimaryIsNotBlamedForACheckpointThatTakesLongButThatEnds() {
+    void slowCheckpointExtendsRequestTimeoutByBoundedTime() {
         int timeout = world.ticks(PARAMETERS.requestTimeoutMillis());
         world.nodes.forEach(node -> node.store = false);
         submit(1, FILL_THE_LOG);
@@ -99,7 +98,7 @@ class LogSizeTest {
     }
 
     @Test
-    void aBackupAcceptsNoMoreThanTwiceAsMuchInAView() {
+    void backupAcceptsAtMostTwiceTheLimitPerView() {
         world.link = letter -> letter.from().isClient();
         Batch large = world.batch(LARGE, LARGE, LARGE, LARGE);
         int most = 2 * FILL_THE_LOG / 4;
@@ -108,11 +107,11 @@ class LogSizeTest {
         }
         assertThat(world.node(3).promises(Promise.AgreeTo.class)).hasSize(most);
         assertThat(world.node(3).report().ignored()).containsEntry("PRE-PREPARE beyond what the log may hold", 10L);
-        // What makes room is accepted.
+        // A null request is still accepted, because it helps to free the log.
         world.receive(3, 0, world.proposal(0, most + 11, Batch.NULL));
         assertThat(world.node(3).promises(Promise.AgreeTo.class)).hasSize(most + 1);
 
-        // The next primary is not made to pay for the liar before it.
+        // The batches of the Byzantine primary do not count against the next primary.
         List<Signed<ViewChange>> proof = List.of(
                 world.viewChange(0, 1, CheckpointCertificate.GENESIS),
                 world.viewChange(1, 1, CheckpointCertificate.GENESIS),
@@ -124,7 +123,7 @@ class LogSizeTest {
         assertThat(world.node(3).promises(Promise.AgreeTo.class)).hasSize(most + 3);
     }
 
-    /** A request takes memory though its operation is empty. */
+    /** A request uses memory even if its operation is empty. */
     @Test
     void emptyOperationsFillTheLogToo() {
         Batch empty = world.batch("", "", "");
@@ -132,9 +131,9 @@ class LogSizeTest {
         assertThat(LogSize.bytes(Batch.NULL)).isZero();
     }
 
-    /** On a slow network they take longer than a request timeout, and nobody is to blame. */
+    /** On a slow network, the null requests take longer than a request timeout even with a correct primary. */
     @Test
-    void nullRequestsThatMakeRoomAreProgress() {
+    void nullRequestsThatFreeLogCountAsProgressForLimitedTime() {
         world.link = letter -> letter.from().isClient();
         Batch large = world.batch(LARGE, LARGE, LARGE, LARGE);
         int full = FILL_THE_LOG / 4;
@@ -150,15 +149,14 @@ class LogSizeTest {
             world.tick(timeout / 2);
             assertThat(world.node(3).report().view()).isZero();
         }
-        // It has had its time.
+        // The allowance for null requests is now used up.
         world.receive(3, 0, world.decision(0, ++seq, Batch.NULL));
         world.tick(timeout / 2);
         assertThat(world.node(3).report().view()).isEqualTo(1);
     }
 
     @Test
-    @DisplayName("A request between null requests that make room gives its primary no more time")
-    void aRequestBetweenNullRequestsGivesNoMoreTime() {
+    void requestBetweenNullRequestsGivesPrimaryNoExtraTime() {
         world.link = letter -> letter.from().isClient();
         Batch large = world.batch(LARGE, LARGE, LARGE, LARGE);
         int seq = FILL_THE_LOG / 4;
@@ -184,8 +182,7 @@ class LogSizeTest {
     }
 
     @Test
-    @DisplayName("What an earlier view left gives no room any more once it is gone")
-    void whatIsGoneGivesNoRoom() {
+    void releasedBatchesOfEarlierViewDoNotRaiseLimit() {
         world.link = letter -> letter.from().isClient();
         Batch large = world.batch(LARGE, LARGE, LARGE, LARGE);
         int most = 2 * FILL_THE_LOG / 4;
@@ -201,9 +198,7 @@ class LogSizeTest {
     }
 
     @Test
-    @DisplayName(
-            "What was only proposed is gone with its view: it takes no room from a later primary, nor after a restart")
-    void whatWasOnlyProposedGoesWithItsView() {
+    void unpreparedProposalsAreReleasedWithTheirView() {
         world.link = letter -> letter.from().isClient();
         Batch large = world.batch(LARGE, LARGE, LARGE, LARGE);
         int most = 2 * FILL_THE_LOG / 4;
@@ -225,8 +220,7 @@ class LogSizeTest {
     }
 
     @Test
-    @DisplayName("After a restart, too, the next primary is not accused of what the liar before it did")
-    void whatTheJournalHoldsCountsAgainstNobody() {
+    void recoveredBatchesDoNotCountAgainstNextPrimary() {
         world.link = letter -> letter.from().isClient();
         Batch large = world.batch(LARGE, LARGE, LARGE, LARGE);
         int most = 2 * FILL_THE_LOG / 4;
@@ -244,11 +238,10 @@ class LogSizeTest {
     }
 
     @Test
-    @DisplayName("What is proposed and not durable yet counts too, however deep the pipeline")
-    void whatIsOnTheWayCounts() {
+    void proposalsThatAreNotYetDurableCountTowardLimit() {
         CoreWorld deep = new CoreWorld(4, parameters(2 * INTERVAL, 2 * INTERVAL));
         CoreWorld.Node primary = deep.node(0);
-        // No more is ever on the way than was executed of late.
+        // Build up throughput first, because the bytes in flight are limited to the bytes executed recently.
         int before = 3 * FILL_THE_LOG / 4;
         for (int number = 1; number <= before; number++) {
             deep.submit(7, number, LARGE, 0);
@@ -279,8 +272,7 @@ class LogSizeTest {
     }
 
     @Test
-    @DisplayName("Where a checkpoint is under way that makes room, no null requests are ordered beyond it")
-    void aLogThatFillsUpBeyondACheckpointWaitsForIt() {
+    void noNullRequestsAreOrderedWhileCheckpointIsPending() {
         CoreWorld wide = new CoreWorld(4, parameters(8, 3 * INTERVAL));
         wide.nodes.forEach(node -> node.store = false);
         for (int number = 1; number <= INTERVAL + 20; number++) {

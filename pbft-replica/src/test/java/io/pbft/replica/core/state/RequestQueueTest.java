@@ -11,10 +11,9 @@ import io.pbft.replica.core.CoreWorld;
 import io.pbft.replica.core.replicated.ClientTable;
 import java.util.Collections;
 import java.util.List;
-import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 
-/** Quotas, turns and patience of the queue. */
+/** Tests the queue's quotas, round-robin scheduling and starvation detection. */
 class RequestQueueTest {
     private static final int MANY = 10_000;
 
@@ -39,8 +38,7 @@ class RequestQueueTest {
     }
 
     @Test
-    @DisplayName("Clients take turns, each in the order of its requests' arrival")
-    void clientsTakeTurns() {
+    void clientsAreServedRoundRobinInArrivalOrder() {
         for (int i = 1; i <= 3; i++) {
             queue.offer(request(1, i), 0);
         }
@@ -54,8 +52,7 @@ class RequestQueueTest {
     }
 
     @Test
-    @DisplayName("What replicas pass on of a client's is not counted as brought by it")
-    void whatAClientBroughtIsCounted() {
+    void forwardedRequestsDoNotCountAsDirectRequests() {
         queue.offer(request(1, 1), 0);
         queue.offer(request(1, 2), 0);
         queue.offer(request(1, 3), 2, 0);
@@ -67,8 +64,7 @@ class RequestQueueTest {
     }
 
     @Test
-    @DisplayName("A greedy client meets its own quota and takes nobody else's place")
-    void aQuotaIsAClientsOwn() {
+    void fullQuotaOfOneClientDoesNotAffectAnother() {
         int taken = 0;
         for (int i = 1; i <= MANY; i++) {
             taken += queue.offer(request(1, i), 0) == RequestQueue.Offer.TAKEN ? 1 : 0;
@@ -80,8 +76,7 @@ class RequestQueueTest {
     }
 
     @Test
-    @DisplayName("While others want to be served, a client has few requests under way, and those beyond fill no batch")
-    void aGreedyClientHasNoMoreUnderWayThanOthersNeed() {
+    void requestsInFlightAreLimitedWhileOtherClientsAreActive() {
         int most = RequestQueue.UNDER_WAY_MAX;
         for (int i = 1; i <= 3 * most; i++) {
             queue.offer(request(1, i), 0);
@@ -97,7 +92,7 @@ class RequestQueueTest {
         assertThat(take(MANY)).containsExactly("1/" + (most + 1));
         queue.viewBegins(2);
         assertThat(queue.ready().operations()).isEqualTo(most);
-        // Whoever came a moment ago comes again.
+        // A client that recently sent a request still counts as active.
         queue.offer(request(1, MANY), RequestQueue.ACTIVE_TICKS - 1);
         assertThat(take(MANY)).hasSize(most);
         queue.offer(request(1, MANY + 1), RequestQueue.ACTIVE_TICKS);
@@ -105,8 +100,7 @@ class RequestQueueTest {
     }
 
     @Test
-    @DisplayName("A client that is alone fills batches as it likes")
-    void aClientThatIsAloneMeetsNoLimit() {
+    void soleClientHasNoInFlightLimit() {
         for (int i = 1; i <= 1_000; i++) {
             queue.offer(request(1, i), 0);
         }
@@ -115,8 +109,7 @@ class RequestQueueTest {
     }
 
     @Test
-    @DisplayName("A client's bytes are bounded too, and given back when its requests are executed")
-    void bytesAreBoundedAndGivenBack() {
+    void bytesPerClientAreLimitedAndReleasedOnExecution() {
         List<Bytes> large = Collections.nCopies(4, Bytes.copyOf(new byte[256 << 10]));
         int taken = 0;
         Request last = null;
@@ -134,8 +127,7 @@ class RequestQueueTest {
     }
 
     @Test
-    @DisplayName("A request larger than a batch goes alone")
-    void aLargeRequestGoesAlone() {
+    void oversizedRequestGetsItsOwnBatch() {
         queue.offer(world.request(1, 1, "a", "b", "c", "d"), 0);
         queue.offer(request(2, 1), 0);
         assertThat(take(2)).containsExactly("1/1");
@@ -143,8 +135,7 @@ class RequestQueueTest {
     }
 
     @Test
-    @DisplayName("What was settled under another key is passed over and forgotten")
-    void whatIsSettledIsNotProposed() {
+    void settledRequestIsDroppedInsteadOfProposed() {
         queue.offer(request(1, 2), 0);
         queue.offer(request(2, 1), 0);
         execute(world.request(1, 1, "one", "two").statement());
@@ -156,8 +147,7 @@ class RequestQueueTest {
     }
 
     @Test
-    @DisplayName("A new view proposes everything anew but what it carries over")
-    void aNewViewProposesAnew() {
+    void newViewProposesAllRequestsThatAreNotCarriedOver() {
         queue.offer(request(1, 1), 0);
         queue.offer(request(2, 1), 0);
         assertThat(take(10)).hasSize(2);
@@ -168,8 +158,7 @@ class RequestQueueTest {
     }
 
     @Test
-    @DisplayName("Passed over: waits for long, unserved, while something that came later was executed")
-    void whoIsPassedOver() {
+    void clientIsStarvedIfLaterRequestExecutesDuringLongWait() {
         queue.offer(request(1, 1), 0);
         assertThat(queue.passedOver(1_000, 10, table))
                 .as("nothing else is executed either")
@@ -185,16 +174,14 @@ class RequestQueueTest {
     }
 
     @Test
-    @DisplayName("Passed over by what never came here: the only client that is known must not be left out")
-    void whatNeverCameHereCountsAsLater() {
+    void executedRequestThatWasNeverQueuedCountsAsLater() {
         queue.offer(request(1, 1), 0);
         queue.executed(request(2, 1).statement(), 5);
         assertThat(queue.passedOver(10, 10, table)).isTrue();
     }
 
     @Test
-    @DisplayName("A client that is served, or settled under another key, is not passed over")
-    void theServedAndTheSettledAreNotPassedOver() {
+    void servedOrSettledClientIsNotStarved() {
         queue.offer(request(1, 1), 0);
         queue.offer(request(1, 2), 0);
         queue.executed(request(2, 1).statement(), 1);
@@ -207,8 +194,7 @@ class RequestQueueTest {
     }
 
     @Test
-    @DisplayName("Overdue: the first of each client, while no proposal carries it")
-    void overdueRequests() {
+    void overdueReturnsFirstUnproposedRequestOfEachClient() {
         queue.offer(request(1, 1), 0);
         queue.offer(request(1, 2), 0);
         queue.offer(request(2, 1), 3);
@@ -220,8 +206,7 @@ class RequestQueueTest {
     }
 
     @Test
-    @DisplayName("Those who fill all there is give way to who has less, and a refusal leaves nothing behind")
-    void theGreediestGiveWay() {
+    void fullQueueEvictsLargestClients() {
         String large = "x".repeat(Limits.OPERATION_BYTES_MAX);
         long each = RequestQueue.CLIENT_BYTES_MAX / Limits.OPERATION_BYTES_MAX - 1;
         int greedy = (int) (RequestQueue.BYTES_MAX / RequestQueue.CLIENT_BYTES_MAX) + 1;
@@ -232,10 +217,11 @@ class RequestQueueTest {
                 taken += queue.offer(world.request(client, i, large), 0) == RequestQueue.Offer.TAKEN ? 1 : 0;
             }
         }
-        // The last one finds no room, and is given its share of all by the others.
+        // The queue is full when the last client starts, so its share comes from evicting the earlier clients'
+        // requests.
         long share = RequestQueue.BYTES_MAX / greedy / Limits.OPERATION_BYTES_MAX;
         assertThat((long) taken).isBetween(share - 1, share + 1);
-        // What is proposed cannot give way.
+        // Proposed requests cannot be evicted.
         int waits = queue.size();
         queue.all().forEach(request -> queue.proposed(request.statement()));
         Signed<Request> late = world.request(greedy, 1, large);
@@ -248,9 +234,7 @@ class RequestQueueTest {
     }
 
     @Test
-    @DisplayName(
-            "A client that fills its quota takes no room from what other replicas pass on of it, and they share it")
-    void whatReplicasPassOnHasItsShare() {
+    void forwardedRequestsGetFairShareOfClientQuota() {
         int max = RequestQueue.CLIENT_REQUESTS_MAX;
         for (int i = 1; i <= max; i++) {
             assertThat(queue.offer(request(1, i), 0)).isEqualTo(RequestQueue.Offer.TAKEN);
@@ -261,7 +245,7 @@ class RequestQueueTest {
             RequestQueue.Offer fair = i <= max / 2 ? RequestQueue.Offer.TAKEN : RequestQueue.Offer.REFUSED;
             assertThat(queue.offer(request(1, passedOn), 2, 0)).as("%d", i).isEqualTo(fair);
         }
-        // The newest of those who have most give way, whoever that is.
+        // The newest requests of the source with the most requests are evicted, whichever source that is.
         assertThat(queue.size()).isEqualTo(max);
         assertThat(queue.offer(request(1, max), 0)).isEqualTo(RequestQueue.Offer.REFUSED);
         assertThat(queue.offer(request(1, 5L * max), 3, 0)).isEqualTo(RequestQueue.Offer.TAKEN);

@@ -20,9 +20,9 @@ class SlotTest {
     private final LogSize logSize = new LogSize();
     private final Slot slot = new Slot(1, logSize, new DecisionArchive());
 
-    /** As an object it would live too long for the collector's nursery, and not long enough for the rest. */
+    /** The batch's objects would outlive the young generation and then die soon after their promotion. */
     @Test
-    void whatWasExecutedIsThereWithoutBeingKeptAsAnObject() {
+    void archivedBatchIsReadableWithoutRetainingItsObjects() {
         Request request = new Request(1, 1, 1, 1, 0, List.of(Bytes.utf8("operation")));
         Batch batch = new Batch(1, List.of(new Signed<>(request, NONE)));
         Signed<PrePrepare> prePrepare = new Signed<>(new PrePrepare(0, 1, batch.digest(), 0), NONE);
@@ -36,10 +36,10 @@ class SlotTest {
 
         assertThat(slot.batch(batch.digest())).isEqualTo(batch).isNotSameAs(batch);
         assertThat(slot.proposal(prePrepare)).isEqualTo(new Proposal(prePrepare, batch));
-        // A view that proposes it again brings it once more.
+        // A new view that re-proposes the batch supplies it again.
         slot.accept(new Proposal(prePrepare, batch));
         assertThat(slot.batch(batch.digest())).isNotSameAs(batch);
-        // It counts in the log once, until the window moves past it.
+        // The batch counts once toward the log size until the window moves past it.
         assertThat(logSize.isFull(room)).isTrue();
         assertThat(logSize.isFull(room - 1)).isFalse();
         slot.leavesLog();
