@@ -21,9 +21,10 @@ import java.util.Set;
  * A statement that binds the replica once it is sent. The driver signs it and journals it with the evidence that
  * justifies it. The driver then sends it to all peers and delivers it back to the core as {@link Input.Received}.
  *
- * <p>A promise is normally sent only after it is durable, so the replica cannot forget a vote that any quorum has
- * counted. The exceptions are PRE-PREPAREs and PREPAREs that a durable {@link Reservation} covers. Promises are
- * journaled, sent and delivered back in the order in which the core made them.
+ * <p>Promises are journaled in the order in which the core made them. A promise is normally sent and delivered back
+ * only after it is durable, so the replica cannot forget a vote that any quorum has counted. The exceptions are PRE-
+ * PREPAREs and PREPAREs that a durable {@link Reservation} covers. They are sent immediately and may overtake earlier
+ * promises that are still waiting for the disk.
  */
 public sealed interface Promise {
     /**
