@@ -1,4 +1,4 @@
-/** Replicas, and what a service that they run is written against. */
+/** The replica server and the API for writing replicated state machines. */
 @SuppressWarnings("module") // The targets of qualified exports are built later.
 module io.pbft.replica {
     requires transitive io.pbft.checkpoint;
@@ -18,7 +18,7 @@ module io.pbft.replica {
     exports io.pbft.replica.kv;
     exports io.pbft.replica.server;
     exports io.pbft.replica.service;
-    // What a Corruption stands between.
+    // Corruption exposes these types.
     exports io.pbft.replica.core;
     exports io.pbft.replica.core.engine to
             io.pbft.benchmarks,

@@ -11,61 +11,62 @@ import io.pbft.replica.core.Effect;
 import java.util.List;
 import java.util.Map;
 
-/** What a {@link ReplicaDriver} tells its owner. The driver's thread calls it, and it must not throw. */
+/** Receives events from a {@link ReplicaDriver}. Methods run on the driver's thread and must not throw. */
 public interface DriverListener {
     void note(Effect.Note note);
 
-    /** Two statements of one replica that no correct replica signs both. May come more than once for the same two. */
+    /** Reports two conflicting statements signed by the same replica. A pair may be reported more than once. */
     void accuse(Signed<?> first, Signed<?> second);
 
-    /** A client signed two requests for one number, which no correct client does. May come for each such request. */
+    /**
+     * Reports that a client signed two different requests with the same number. May be called for each such request.
+     */
     default void contradicts(int client) {}
 
     /**
-     * A batch comes to another stage: whoever has a clock can tell what takes long. It may skip stages, and come to
-     * {@link Stage#PREPARE} again in a new view. One that this replica had no vote in begins at {@link Stage#EXECUTE}.
-     * {@link Stage#COMMIT} may come late, when the votes of the others were enough.
+     * Reports that a batch entered a stage, so that the listener can measure latency. A batch may skip stages, or
+     * re-enter {@link Stage#PREPARE} in a new view. A batch that this replica did not vote on starts at {@link
+     * Stage#EXECUTE}. {@link Stage#COMMIT} may be reported late if the peers' votes already formed a quorum.
      */
     default void enters(long seq, Stage stage) {}
 
     /**
-     * Replies have left: those to a batch, or to a client that asked again for what was executed long ago. On the thread of
-     * {@link ReplicaDriver.Seams#replies}.
+     * Reports that replies were sent, either for a batch or for a retransmitted request that was executed earlier. Runs
+     * on the {@link ReplicaDriver.Seams#replies} executor.
      */
     default void answered(long seq, int operations) {}
 
     /**
-     * An outline of {@code from} is a proposal again. The owner verifies it as it would if {@code from} had sent it so, and hands
-     * it to the driver if it holds.
+     * Delivers a proposal that was reconstructed from an outline sent by {@code from}. The listener must verify it as
+     * if {@code from} had sent it in full, and pass it to the driver if it is valid.
      */
     default void completes(NodeId from, Proposal proposal) {
-        throw new IllegalStateException("nobody verifies what outlines stand for");
+        throw new IllegalStateException("this listener cannot verify reconstructed proposals");
     }
 
     /** Reports an exception that the application's state machine threw. */
     default void failed(OperationFailure failure) {}
 
-    /** A checkpoint is stable, and its state is durable here. */
+    /** Reports that a checkpoint is stable and that its state is durable on this replica. */
     default void stable(CheckpointCertificate checkpoint) {}
 
     /**
-     * Who is served from now on, by which keys: only where the replicated state says it.
-     *
-     * @param successions how the administrators came to their keys, where they have others than at first
+     * Reports the current client keys. Called only if the replicated state defines the set of clients.
+     * @param successions the key rotations of administrators whose keys have changed
      */
     default void serves(Map<Integer, PublicKey> clients, List<Succession> successions) {}
 
     /**
-     * This era is over, and this driver does nothing more. Whoever owns it makes the link durable, and then starts the
-     * replica anew, in the next era.
+     * Reports that the era has ended and the driver has stopped. The listener must persist the link and then restart
+     * the replica in the next era.
      */
     default void crosses(Link link) {
-        throw new IllegalStateException("nobody goes on in the next era");
+        throw new IllegalStateException("this listener does not support era changes");
     }
 
     /**
-     * The driver stopped for good: the disk failed, or because of an internal error. Called once; nothing leaves this
-     * replica any more.
+     * Reports that the driver halted because of a disk failure or an internal error. Called once. The replica sends no
+     * further messages.
      */
     void halted(Throwable cause);
 }

@@ -1,16 +1,17 @@
 package io.pbft.replica;
 
-/** What clients are told of an exception of the application. */
+/** Converts an application exception into the error text that clients receive. */
 public final class FailureText {
-    /** The text is cut to this many characters. */
+    /** The maximum length of the text, in code points. */
     static final int CHARS_MAX = 500;
 
     private FailureText() {}
 
     /**
-     * The text of a failure, equal on all replicas. The platform words its own exceptions differently from version to version,
-     * and leaves the words out altogether once the code is compiled hot: so the message of an exception counts only when the
-     * application chose its class, or when it is one of the two that applications throw with words of their own.
+     * Returns an error text that is identical on all replicas. The messages of JDK exceptions vary between Java
+     * versions, and the JIT compiler may omit them in hot code. The message is therefore used only for the
+     * application's own exception classes, {@link IllegalArgumentException} and {@link IllegalStateException}. Other
+     * exceptions are described by their class name.
      */
     public static String describe(Exception e) {
         Class<?> kind = e.getClass();

@@ -1,11 +1,11 @@
 package io.pbft.replica;
 
 /**
- * How much of a machine a replica may take while it fetches a state. It is of no use to clients until it has one, and those
- * that serve them may need the same processors.
+ * Throttles a state transfer. A replica cannot serve clients until it has the state, and it may share CPUs with
+ * replicas that do.
  */
 public interface FetchPace {
-    /** All that there is, at any time. */
+    /** No throttling. */
     FetchPace FULL = new FetchPace() {
         @Override
         public int requestsPerSource(boolean urgent) {
@@ -14,26 +14,26 @@ public interface FetchPace {
 
         @Override
         public void await() {
-            // It may go on.
+            // Never blocks.
         }
     };
 
     /**
-     * How many requests may be under way to one source; 0: none for now. On the driver's thread.
+     * Returns how many requests may be in flight to one source, or 0 to pause. Called on the driver's thread.
      *
-     * @param urgent whether only haste helps, since what is fetched changes as fast as it comes
+     * @param urgent whether the transfer must run at full speed, because the state changes as fast as it is fetched
      */
     int requestsPerSource(boolean urgent);
 
     /**
-     * Told from time to time while a state is installed, when nothing is asked for. On the driver's thread.
+     * Called periodically on the driver's thread while a state is being installed and no requests are sent.
      *
-     * @param urgent as above: {@link #await} waits for nobody then
+     * @param urgent as for {@link #requestsPerSource}; if true, {@link #await} does not block
      */
     default void installs(boolean urgent) {
         requestsPerSource(urgent);
     }
 
-    /** Returns once the thread that installs a state may go on: called on it between small pieces of work. */
+    /** Blocks until the installing thread may continue. That thread calls it between small units of work. */
     void await();
 }

@@ -5,40 +5,44 @@ import io.pbft.crypto.Digest;
 import io.pbft.protocol.Rights;
 
 /**
- * One operation of a client. Replicas make them; a test of a state machine makes its own:
+ * A client operation and its execution context. Replicas create operations, and state machine tests can create their
+ * own:
  *
  * <pre>{@code
- *   machine.apply(Operation.of(payload).withClient(3), state);
+ * machine.apply(Operation.of(payload).withClient(3), state);
  * }</pre>
  *
- * <p>Immutable; the {@code with} methods return changed copies.
+ * <p>Immutable; the {@code with} methods return modified copies.
  *
- * @param client who asked: its place in the configuration, proven by its signature
- * @param seq the sequence number of the batch it is in; for a query, the last one executed
- * @param timeMillis the agreed time, milliseconds since 1970: never goes back, equal on all replicas
- * @param seed 32 bytes that nobody could foresee when the operation was sent and that are equal on all replicas
- * @param rights what administrators granted the client, equal on all replicas; what it means is for the application
+ * @param client the ID of the client, authenticated by its signature
+ * @param seq the sequence number of the batch; for a query, the last executed sequence number
+ * @param timeMillis the agreed time in milliseconds since 1970, which never decreases and is identical on all replicas
+ * @param seed 32 bytes that are identical on all replicas and were unpredictable when the operation was sent
+ * @param rights the permissions that administrators granted the client. They are identical on all replicas, and the
+ *     application decides how to enforce them
  */
 public record Operation(Bytes payload, int client, long seq, long timeMillis, Digest seed, Rights rights) {
-    /** Of a client that may do everything. */
+    /** Creates an operation of a client that has all permissions. */
     public Operation(Bytes payload, int client, long seq, long timeMillis, Digest seed) {
         this(payload, client, seq, timeMillis, seed, Rights.ALL);
     }
 
-    /** The first operation of the first client, which may do everything, in 1970. */
+    /** Returns an operation of client 0, with all permissions, sequence number 1 and time 0. */
     public static Operation of(Bytes payload) {
         return new Operation(payload, 0, 1, 0, Digest.ZERO);
     }
 
-    /** Its own copy where it came with much else: whoever keeps it keeps nothing else in memory. */
+    /**
+     * Returns the payload. It is copied if it shares a larger buffer, so that retaining it does not retain the batch.
+     */
     @Override
     public Bytes payload() {
         return payload.compact();
     }
 
     /**
-     * The payload where it stands in memory, which it shares with all that came in the same batch: without a copy, for those who
-     * keep nothing of it beyond the call. What they put into the state, emit or answer counts as not kept.
+     * Returns the payload without copying it. It shares memory with the whole batch, so do not retain it after the
+     * call. Writing it to the state, emitting it or returning it as a result is safe.
      */
     public Bytes payloadView() {
         return payload;

@@ -20,10 +20,10 @@ import java.util.function.Consumer;
 import java.util.function.Supplier;
 
 /**
- * Runs operations on the state machine. An operation that fails leaves no trace in the state, and its answer is the same on
- * every replica. An {@link Error} is not caught here: it halts the replica, since no one can say what it left behind.
+ * Runs operations on the state machine. A failed operation is rolled back and has the same result on every replica. An
+ * {@link Error} is not caught: it halts the replica, because its effects are unknown.
  *
- * <p>NOT thread-safe: the driver's thread calls it.
+ * <p>Not thread-safe; used only on the driver's thread.
  */
 final class OperationRunner {
     private static final Input.Result NO_ROOM = new Input.Result(Outcome.RESULTS_FULL, Bytes.EMPTY);
@@ -46,7 +46,7 @@ final class OperationRunner {
         this.store = store;
     }
 
-    /** Runs the operations of one sequence number, in order. */
+    /** Runs the operations of a batch in order. */
     List<Input.Result> run(Effect.Execute batch) {
         seq = batch.seq();
         List<Input.Result> results = new ArrayList<>(batch.calls().size());
@@ -125,7 +125,7 @@ final class OperationRunner {
         return ended(view, result);
     }
 
-    /** What an operation that failed has changed and emitted is undone. */
+    /** Ends the view. The writes and events of a failed operation are discarded. */
     private static Input.Result ended(OperationView view, Input.Result result) {
         boolean keep = result.outcome() == Outcome.EXECUTED;
         view.end(keep);
@@ -134,7 +134,7 @@ final class OperationRunner {
                 : result;
     }
 
-    /** Answers a query on the state as it is now. */
+    /** Runs a query against the current state. */
     Input.Result query(Effect.Query query) {
         seq = query.seq();
         Operation operation = new Operation(
@@ -149,13 +149,13 @@ final class OperationRunner {
     private Input.Result outcome(OperationFailure.Kind kind, int client, Supplier<Bytes> application) {
         try {
             Bytes result = OperationView.requireResultWithinLimit(application.get());
-            // It is kept until the client has it, which may be long after the batch has gone.
+            // Copy the result, because it is retained until the client acknowledges it and may outlive the batch.
             return new Input.Result(Outcome.EXECUTED, result.compact());
         } catch (Releases.MissingReleaseError e) {
-            // No answer, as other replicas have another one: this one halts, and its operator reads what it lacks.
+            // Replicas that have the version produce a different result, so this replica must halt instead of replying.
             throw new ConfigException("this build", "", String.valueOf(e.getMessage()));
         } catch (Exception e) {
-            // A storage failure is not the application's. It halts the replica when the view ends.
+            // A storage failure is not an application error. It halts the replica when the view ends.
             if (!(e instanceof StorageFailure)) {
                 failures.accept(new OperationFailure(kind, seq, client, e));
             }

@@ -12,14 +12,14 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The state as one operation sees it, one at a time. It enforces the limits of keys and values, sees to it that a failing
- * operation leaves nothing behind, and cannot be used once the operation has ended.
+ * The state as seen by a single operation. Enforces the size limits of keys and values, rolls back a failed operation,
+ * and rejects any use after the operation has ended.
  *
- * <p>It also tells two kinds of failure apart. What the application does wrong is an answer, equal on all replicas. What the
- * store itself throws is this replica's own trouble: it is remembered here, so that an application that catches everything
- * cannot turn a broken disk into a result.
+ * <p>The view distinguishes two kinds of failure. An application error is a result that is identical on all replicas. A
+ * store failure is local to this replica. The view records it, so that an application that catches all exceptions
+ * cannot turn a disk failure into a result.
  *
- * <p>NOT thread-safe. Not part of the API; it is public so that the testing module can enforce the same limits.
+ * <p>Not thread-safe. Not part of the API; it is public so that the testing module can enforce the same limits.
  */
 public final class OperationView implements State {
     private final StateStore store;
@@ -31,7 +31,7 @@ public final class OperationView implements State {
     private @Nullable RuntimeException storeFailure;
     private boolean ended;
 
-    /** What the operations of a batch may still emit: replicas hold it in memory, whatever an application makes of a request. */
+    /** The remaining event budget of a batch. It bounds the memory that events use, regardless of the application. */
     public static final class EventRoom {
         private int left = Limits.EMITTED_BYTES_MAX;
 
@@ -69,7 +69,7 @@ public final class OperationView implements State {
         if (from.size() <= Limits.KEY_BYTES_MAX) {
             return ask(() -> state.scan(prefix, from, limit));
         }
-        // No key is as long as "from", so that its beginning is the only key that the store may find too much.
+        // "from" is longer than any key, so scan from its longest valid prefix. Only that prefix can be an extra match.
         Bytes beginning = from.slice(0, Limits.KEY_BYTES_MAX);
         int oneMore = limit == Integer.MAX_VALUE ? limit : limit + 1;
         return ask(() -> state.scan(prefix, beginning, oneMore)).stream()
@@ -121,15 +121,15 @@ public final class OperationView implements State {
         events.add(new Input.Event(key, body));
     }
 
-    /** What was emitted, in order. */
+    /** Returns the emitted events in order. */
     public List<Input.Event> events() {
         return events;
     }
 
     /**
-     * The operation is over. With {@code keep} its writes stay, otherwise they are taken back.
+     * Ends the operation. Its writes are kept if {@code keep} is true, and rolled back otherwise.
      *
-     * @throws RuntimeException what the store threw during the operation, whatever became of it since
+     * @throws RuntimeException if the store failed during the operation, even if the application caught the exception
      */
     public void end(boolean keep) {
         ended = true;

@@ -7,15 +7,15 @@ import io.pbft.protocol.message.Proposal;
 import java.util.Map;
 
 /**
- * Where messages leave. No method blocks or throws for what the network does: a message that cannot be sent now is
- * dropped, and the protocol resends what is needed.
+ * Sends a replica's messages. Methods never block or throw because of the network. A message that cannot be sent
+ * immediately is dropped, and the protocol retransmits it if necessary.
  *
- * <p>The driver's thread calls it, and so does the executor that the driver was given for replies.
+ * <p>Called from the driver's thread and from the driver's reply executor.
  */
 public interface Outbox {
     void send(NodeId to, Message message);
 
-    /** To all other replicas. */
+    /** Sends a message to all other replicas. */
     void broadcast(Message message);
 
     /** Broadcasts {@code proposal}; a backup that has an entry in {@code outlines} may be sent that instead. */

@@ -18,10 +18,10 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Turns a promise into what is sent and what must be durable before. It says, for each kind of promise, which evidence goes
- * with it: what a replica would need to justify it, or to stand by it, after losing its memory.
+ * Converts a promise into a signed message and its journal entries. The entries include the evidence that the replica
+ * needs to justify and honor the promise after a restart.
  *
- * <p>Stateless and thread-safe: the journal's thread calls it.
+ * <p>Stateless and thread-safe. Called on the journal's thread, and on the driver's thread for reserved votes.
  */
 final class PromiseSealer {
     private final int self;
@@ -33,9 +33,9 @@ final class PromiseSealer {
     }
 
     /**
-     * A promise, signed.
+     * A signed promise.
      *
-     * @param message what leaves, and comes back to the core, once the entries are durable; empty: nothing does
+     * @param message the message to send and to feed back to the core once the entries are durable, if there is one
      */
     record Sealed(Optional<Verified<?>> message, List<JournalEntry> entries) {
         Sealed {
@@ -43,7 +43,7 @@ final class PromiseSealer {
         }
     }
 
-    /** Signs {@code promise} and writes down what it rests on. */
+    /** Signs {@code promise} and creates the journal entries for it and its evidence. */
     Sealed seal(Promise promise) {
         if (promise instanceof Promise.Propose p) {
             Verified<Proposal> proposal = sealer.propose(p.prePrepare(), p.batch());
@@ -76,10 +76,10 @@ final class PromiseSealer {
         if (promise instanceof Promise.EnterView p) {
             return new Sealed(Optional.empty(), List.of(newView(p.newView())));
         }
-        throw new IllegalStateException("a promise that nobody seals: " + promise);
+        throw new IllegalStateException("unknown promise type: " + promise);
     }
 
-    /** The entry that keeps a stable checkpoint's proof. */
+    /** Returns the journal entry for the certificate of a stable checkpoint. */
     static JournalEntry stable(CheckpointCertificate certificate) {
         return new JournalEntry(Kind.STABLE, 0, 0, Bytes.wrap(Codec.encode(certificate)));
     }

@@ -7,7 +7,7 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Measures how much state a query reads, so that a query with a short result cannot scan the state for free. NOT
+ * Measures how much state a query reads, so that a query with a short result cannot scan the state for free. Not
  * thread-safe.
  */
 final class QueryMeter implements StateMachine {

@@ -11,36 +11,36 @@ import java.util.TreeMap;
 import java.util.function.ToIntFunction;
 
 /**
- * Bounds what clients read outside of the order between two ticks, in bytes of results, with equal parts for all that are
- * busy. To read, hash, encrypt and send a large result takes a replica as long as to order many operations: without a bound one
- * client that does nothing but read leaves the others half of what they had.
+ * Limits the result bytes of unordered reads per tick, and shares the budget equally among active clients. Reading,
+ * hashing, encrypting and sending a large result costs as much as ordering many operations. Without a limit, a single
+ * client that only reads can halve the throughput of all other clients.
  *
- * <p>A read for which there is no room waits for the next tick, and is answered from the state of that moment; but only as long
- * as its client waits for it, too. What waits longer, or exceeds the room for it, is dropped: its client has it ordered. NOT
- * thread-safe.
+ * <p>A read that exceeds the budget is queued for a later tick and runs against the state at that time. It is dropped
+ * if the queue is full or if it waits longer than its client would. The client then submits it as an ordered operation.
+ * Not thread-safe.
  */
 final class ReadRoom {
-    /** Of all clients together. The last result may exceed it; then there is less room the next time. */
+    /** The budget per tick for all clients. The last result may overdraw it, which reduces the next tick's budget. */
     static final long BYTES_MAX = 2L << 20;
 
-    /** Of one client, however many are busy. */
+    /** The minimum budget per client, regardless of the number of active clients. */
     static final long PART_MIN = 128L << 10;
 
-    /** What a result takes besides its bytes: to find it, and to send it. */
+    /** The fixed charge for looking up and sending a result, in addition to its size. */
     static final int READ_BYTES = 1 << 10;
 
-    /** What waits of one client, in bytes of operations, with {@link #READ_BYTES} for each. */
+    /** The queue limit per client. Each read counts as the size of its operation plus {@link #READ_BYTES}. */
     static final long WAITING_BYTES_MAX = 4L << 20;
 
     static final long ALL_WAITING_BYTES_MAX = 32L << 20;
 
-    /** So many reads cost a replica about as much to take in as one request with its signature. */
+    /** The number of reads that cost about as much to receive as one signed request. */
     static final int READS_PER_REQUEST = 16;
 
-    /** Over how many ticks it is averaged who is busy. */
+    /** The number of ticks over which the count of active clients is averaged. */
     private static final int SMOOTHING = 16;
 
-    /** @param since the tick in which it came */
+    /** A queued read and the tick in which it arrived. */
     private record Waiting(Effect.Query query, long since) {
         int bytes() {
             return READ_BYTES + query.operation().size();
@@ -51,14 +51,14 @@ final class ReadRoom {
         final ArrayDeque<Waiting> waiting = new ArrayDeque<>();
         long waitingBytes;
 
-        /** What it has read, less its part for each tick since. */
+        /** The bytes charged to this client, reduced by its share on every tick. */
         long taken;
 
-        /** Its reads that were dropped, and are not forgotten yet. */
+        /** The number of recently dropped reads. */
         int dropped;
     }
 
-    /** Of clients that have read something lately. */
+    /** The clients that have read recently. */
     private final TreeMap<Integer, Lane> lanes = new TreeMap<>();
 
     private final long bytesMax;
@@ -68,28 +68,28 @@ final class ReadRoom {
     private long waitingBytes;
     private long tick;
 
-    /** The client with which the next turn begins. */
+    /** The client at which the next round-robin pass starts. */
     private int first;
 
     private final Set<Integer> served = new HashSet<>();
 
-    /** The last one in there: it often comes again at once. */
+    /** The client most recently added to {@link #served}. Consecutive calls often name the same client. */
     private int lastServed = -1;
 
-    /** How many were served between the last two ticks. */
+    /** The number of clients served in the previous tick. */
     private int servedBefore;
 
-    /** {@value #SMOOTHING} times the mean number of clients that are served between two ticks. */
+    /** The moving average of clients served per tick, multiplied by {@value #SMOOTHING}. */
     private long busy;
 
-    /** Clients wait for a quarter of the request timeout before they have a read ordered: half of that is for the way. */
+    /** Clients order a read after a quarter of the request timeout. Half of that time is left for the network. */
     ReadRoom(ProtocolParameters parameters, long bytesMax) {
         this.bytesMax = bytesMax;
         this.partMin = Math.min(PART_MIN, bytesMax);
         this.patienceTicks = Math.max(1, parameters.requestTimeoutMillis() / 8 / parameters.tickMillis());
     }
 
-    /** {@code client} is served, whatever it asked for: the room is for it, too. */
+    /** Counts {@code client} as active, whether it reads or writes. */
     void serves(int client) {
         if (client != lastServed) {
             served.add(client);
@@ -97,7 +97,7 @@ final class ReadRoom {
         }
     }
 
-    /** Whether {@code query} is to be answered now. Otherwise it waits here, or is dropped. */
+    /** Returns whether {@code query} may run now. If not, it is queued or dropped. */
     boolean admits(Effect.Query query) {
         serves(query.client());
         Lane lane = lanes.computeIfAbsent(query.client(), client -> new Lane());
@@ -117,8 +117,9 @@ final class ReadRoom {
     }
 
     /**
-     * What {@code client} has asked for in vain, counted in requests. With each tick half as many reads are forgotten as its part
-     * has room for: a replica that is slower than a quorum drops some of a correct client's all the time.
+     * Returns the client's recently dropped reads as an equivalent number of requests. The count decays on every tick
+     * by half the reads that fit into the client's share, because a replica that is slower than the quorum regularly
+     * drops reads of correct clients.
      */
     int inVain(int client) {
         Lane lane = lanes.get(client);
@@ -134,7 +135,7 @@ final class ReadRoom {
         return Math.max(partMin, bytesMax / clients);
     }
 
-    /** Client {@code client} was answered with {@code bytes}. */
+    /** Charges a read of {@code bytes} to the client. */
     void take(int client, int bytes) {
         take(lanes.computeIfAbsent(client, other -> new Lane()), bytes);
     }
@@ -145,9 +146,9 @@ final class ReadRoom {
     }
 
     /**
-     * Makes room, and has what waits answered as far as it goes.
+     * Refills the budget and runs as many queued reads as it allows.
      *
-     * @param answer returns how many bytes the result had
+     * @param answer runs a query and returns its cost in bytes
      */
     void tick(ToIntFunction<Effect.Query> answer) {
         tick++;
@@ -188,7 +189,7 @@ final class ReadRoom {
         return next.query();
     }
 
-    /** Nothing that waits is answered any more. */
+    /** Drops all queued reads. */
     void drop() {
         lanes.clear();
         waitingBytes = 0;

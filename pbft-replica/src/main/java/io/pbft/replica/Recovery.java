@@ -32,12 +32,12 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads what a replica promised before it stopped. A disk is trusted as little as a peer: every entry is decoded, must
- * be in its own place, and every signature and certificate in it is verified again. An entry that fails is damage.
- * Damaged promises must never be taken for promises that were not made, so the replica does not start. A state that
- * stands before the stable checkpoint is no such damage: the core fetches what is missing.
+ * Restores a replica's promises from its journal. The disk is not trusted: every entry is decoded and checked against
+ * its key, and all signatures and certificates are verified again. If an entry fails these checks, the replica does not
+ * start, because it must never treat a corrupt promise as one that it did not make. A state that is older than the
+ * stable checkpoint is not corruption; the core fetches the missing state.
  *
- * <p>NOT thread-safe; used once.
+ * <p>Not thread-safe. Each instance is used once.
  */
 public final class Recovery {
     private final NodeId self;
@@ -65,11 +65,11 @@ public final class Recovery {
     }
 
     /**
-     * What is durable, verified. Entries that a stable checkpoint has made superfluous are left out.
+     * Loads and verifies the journal, skipping entries that the stable checkpoint has made obsolete.
      *
-     * @param place where the journal is, for the message of a failure
-     * @param rejoining handed on: see {@link Recovered}
-     * @throws StorageFailure when something in the journal is not what this replica can have written
+     * @param place the location of the journal, for error messages
+     * @param rejoining passed through to {@link Recovered}
+     * @throws StorageFailure if the journal contains an entry that this replica cannot have written
      */
     public static Recovered recover(
             Config config, Journal journal, StateStore store, Verifier verifier, String place, boolean rejoining) {
@@ -100,8 +100,8 @@ public final class Recovery {
     }
 
     /**
-     * The same where a replica goes on in a new era, with the state that this begins with, in the process that has come to its
-     * border: nothing that it has written down before binds it there.
+     * Returns the starting point for a running replica that has reached an era boundary. It consists of the new era's
+     * initial state and no promises, because earlier journal entries are not binding in the new era.
      */
     public static Recovered atBorder(Config config, StateStore store, boolean rejoining) {
         CheckpointCertificate base = config.era().base();
@@ -123,7 +123,9 @@ public final class Recovery {
                 store.holds(base.seq()));
     }
 
-    /** What belongs to an earlier era binds nobody any more, and is signed under another name. */
+    /**
+     * Entries from earlier eras are skipped, because they are no longer binding and were signed for a different era.
+     */
     private boolean isNeeded(JournalEntry entry) {
         return switch (entry.kind()) {
             case STABLE -> false;

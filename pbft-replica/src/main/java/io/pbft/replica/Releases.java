@@ -13,24 +13,24 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A service with several versions of itself, one of which is in force in the whole cluster. A new version is installed on all
- * machines first, beside the one before. Then an administrator activates it, at one place in the order of operations: all
- * replicas change over there, and migrate the state.
+ * A service with several versions, one of which is active in the whole cluster. To upgrade, first install a build that
+ * contains both the old and the new version on all replicas. Then have an administrator activate the new version.
+ * Activation is an ordered operation, so all replicas migrate the state and switch at the same point.
  *
  * <pre>{@code
- *   StateMachine bank = Releases.of("bank", 1, new Bank())
- *           .with(2, new BankWithInterest(), state -> state.put(RATE, ZERO));
+ * StateMachine bank = Releases.of("bank", 1, new Bank())
+ *         .with(2, new BankWithInterest(), state -> state.put(RATE, ZERO));
  * }</pre>
  *
- * <p>A {@code Releases} may wrap layers or be wrapped in them, and each named service may have its own. A migration sees
- * the same keys as the state machines that the {@code Releases} contains. If these are
- * {@link io.pbft.replica.service.Services}, use {@link io.pbft.replica.service.Services#migration} to migrate one of them.
+ * <p>A {@code Releases} may wrap layers or be wrapped in them, and each named service may have its own. A migration
+ * sees the same keys as the state machines that the {@code Releases} contains. If these are {@link
+ * io.pbft.replica.service.Services}, use {@link io.pbft.replica.service.Services#migration} to migrate one of them.
  *
  * <p>A service with an empty state starts at the earliest version in the build. Existing state that was written without
  * versions counts as version 1. A build may drop a version once no replica can need it. A replica whose build lacks the
  * active version halts and reports the missing version.
  *
- * <p>The version in force is a part of the state, under a key that the state machines do not see.
+ * <p>The active version is stored in the replicated state, under a key that is hidden from the state machines.
  */
 public final class Releases implements StateMachine {
     private static final Bytes IN_FORCE = VersionedService.ACTIVE_VERSION_KEY;
@@ -40,10 +40,10 @@ public final class Releases implements StateMachine {
     private final String name;
     private final TreeMap<Integer, Release> releases;
 
-    /** @param migration makes the state that this version needs of that of the version before */
+    /** A version and the migration that converts the previous version's state for it. */
     private record Release(StateMachine machine, Consumer<State> migration) {}
 
-    /** This build lacks a version that is in force. It is an error of this replica alone, so it halts. */
+    /** Thrown if this build lacks the active version. The failure is local to this replica, so the replica halts. */
     public static final class MissingReleaseError extends Error {
         private static final long serialVersionUID = 1;
 
@@ -58,10 +58,10 @@ public final class Releases implements StateMachine {
     }
 
     /**
-     * The earliest version that this build has.
+     * Creates a versioned service with the earliest version that this build contains.
      *
-     * @param name of the service: replicas with services of different names do not work together
-     * @param version 1 or more
+     * @param name the service name, which must be the same on all replicas
+     * @param version 1 or greater
      */
     public static Releases of(String name, int version, StateMachine machine) {
         if (name.isEmpty() || !name.matches("[a-z0-9-]{1,32}")) {
@@ -77,11 +77,11 @@ public final class Releases implements StateMachine {
     }
 
     /**
-     * The same with the next version.
+     * Returns a copy with the next version added.
      *
-     * @param version one more than the latest so far
-     * @param migration runs once, when this version is activated, on the state that the version before left. What it throws
-     *     undoes it, on all replicas, and the version before stays in force
+     * @param version the latest version so far, plus one
+     * @param migration runs once on the previous version's state when this version is activated. If it throws, all
+     *     replicas roll it back and the previous version stays active
      */
     public Releases with(int version, StateMachine machine, Consumer<State> migration) {
         if (version != releases.lastKey() + 1) {
@@ -97,7 +97,7 @@ public final class Releases implements StateMachine {
         return name;
     }
 
-    /** What this build can run. */
+    /** Returns the versions that this build contains. */
     public SortedSet<Integer> versions() {
         return new TreeSet<>(releases.keySet());
     }
@@ -166,7 +166,7 @@ public final class Releases implements StateMachine {
         return to;
     }
 
-    /** The state without the entry that says which version is in force. */
+    /** A view of the state that hides the key of the active version. */
     private record Own(StateView view, @Nullable State writable) implements State {
         @Override
         public Optional<Bytes> get(Bytes key) {

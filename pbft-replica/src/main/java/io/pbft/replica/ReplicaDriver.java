@@ -42,35 +42,34 @@ import java.util.concurrent.Executor;
 import java.util.function.Supplier;
 
 /**
- * Carries out the effects of a replica's core. It is the only class between the protocol and the world, and the same
- * one in a server and in a simulation. It has no thread, no clock and no randomness of its own.
+ * Executes the effects of a replica's core. The driver is the only connection between the protocol and its environment,
+ * and servers and the simulator use the same class. It has no threads, clock or randomness of its own.
  *
- * <p><b>Order.</b> The core takes one input at a time. Its effects are carried out one after the other, and only when none is
- * left does the core see the next input. What an effect gives rise to at once (an execution, say) becomes an input behind those
- * that wait, so nothing here recurses, however long a chain of causes is:
+ * <p><b>Ordering.</b> The core processes one input at a time, and all effects of an input are executed in order before
+ * the next input. If an effect produces an input immediately, such as an execution result, that input is queued. Long
+ * chains of events therefore never recurse:
  *
  * <pre>
- *   handle(input) -> inputs -> core.step -> effects -> carried out -> inputs (Executed, one's own promise, ...) -> ...
+ * handle(input) -> inputs -> core.step -> effects -> executed -> inputs (Executed, own promise, ...) -> ...
  * </pre>
  *
- * <p><b>Promises.</b> A promise goes to the journal, which signs it, makes it durable with its evidence, and then calls
- * back: only then is it sent, and only then does the core learn that it was made. Nothing else in this class sends what
- * the core binds itself to, so that none can leave before it is durable (persist before send). PRE-PREPAREs and
- * PREPAREs do not wait for the disk where a durable {@link Reservation} covers them: after a crash they are not
- * repeated, and no others are given in their place.
+ * <p><b>Promises.</b> A promise is signed and written to the journal with its evidence. Only when the journal reports
+ * it durable does the driver send it and feed it back to the core (persist before send). There is no other path for
+ * sending promises. PRE-PREPAREs and PREPAREs that a durable {@link Reservation} covers do not wait for the disk. After
+ * a crash, the replica neither repeats those votes nor casts different ones in their place.
  *
- * <p><b>The end.</b> A failing disk, a broken invariant of the core or an {@link Error} of the state machine halts the driver:
- * from then on it takes nothing and sends nothing. There is no way back but a new start from what is durable. The same is true
- * where an era ends: the replica starts anew in the next.
+ * <p><b>Halting.</b> A disk failure, a violated core invariant or an {@link Error} in the state machine halts the
+ * driver. A halted driver ignores all input and sends nothing, and the replica must restart from its durable state. The
+ * driver also stops at the end of an era, and the replica starts a new driver for the next era.
  *
- * <p>NOT thread-safe: one thread calls {@link #handle}, and the callbacks of the journal and of the state store come on it.
+ * <p>Not thread-safe. {@link #handle} and the callbacks of the journal and the state store must run on the same thread.
  */
 public final class ReplicaDriver {
     /**
-     * What the driver works with. A server and a simulation differ here and nowhere else.
+     * The driver's dependencies, which are the only difference between a server and a simulation.
      *
-     * @param sealer signs; used on the journal's thread and on that of {@code replies}
-     * @param replies where replies are signed and sent; their order means nothing. {@code Runnable::run} does it at once
+     * @param sealer signs messages; also used on the journal's thread and by {@code replies}
+     * @param replies signs and sends replies, in any order. {@code Runnable::run} does so on the driver's thread
      */
     public record Seams(
             Sealer sealer,
@@ -81,7 +80,7 @@ public final class ReplicaDriver {
             DriverListener listener,
             Executor replies) {}
 
-    /** What all clients together may read outside of the order between two ticks, in bytes of results. */
+    /** The limit on result bytes of unordered reads per tick, for all clients together. */
     public static final long READ_BYTES_MAX = ReadRoom.BYTES_MAX;
 
     private final Core core;
@@ -99,7 +98,7 @@ public final class ReplicaDriver {
     private final SpentVotes spentVotes;
     private final ReservedVotes reserved;
 
-    /** What the state is that of, once anything was executed or read. */
+    /** The sequence number of the current state. It is set by the first execution or query. */
     private long executedSeq;
 
     private long executedMillis;
@@ -109,23 +108,25 @@ public final class ReplicaDriver {
     private final Effects emitted = new Effects();
     private boolean running;
 
-    /** Read by the replies' executor too. */
+    /** Volatile because the reply executor also reads it. */
     private volatile boolean halted;
 
-    /** One that fetches a state, when it has to, as fast as it can. */
+    /** Creates a driver that runs state transfers at full speed. */
     public ReplicaDriver(Config config, Core core, Reservation found, Seams seams) {
         this(config, core, found, seams, FetchPace.FULL);
     }
 
     /**
-     * @param found what the journal says that an earlier process had reserved
-     * @param pace at which it fetches a state
+     * Creates a driver with the default read budget.
+     *
+     * @param found the reservation that an earlier process left in the journal
+     * @param pace throttles state transfers
      */
     public ReplicaDriver(Config config, Core core, Reservation found, Seams seams, FetchPace pace) {
         this(config, core, found, seams, pace, READ_BYTES_MAX);
     }
 
-    /** @param readBytes see {@link #READ_BYTES_MAX} */
+    /** Creates a driver with a read budget of {@code readBytes}; see {@link #READ_BYTES_MAX}. */
     public ReplicaDriver(Config config, Core core, Reservation found, Seams seams, FetchPace pace, long readBytes) {
         this.core = core;
         this.seams = seams;
@@ -157,7 +158,7 @@ public final class ReplicaDriver {
                 config.self(), config.era().members(), tickMillis, seams.store(), seams.outbox(), notes);
     }
 
-    /** Takes an input and carries out all that follows from it at once. Does nothing once halted. */
+    /** Processes an input and all of its immediate consequences. Does nothing if the driver has halted. */
     public void handle(Input input) {
         if (halted) {
             return;
@@ -176,7 +177,7 @@ public final class ReplicaDriver {
         }
     }
 
-    /** Stops for good; on the thread that calls {@link #handle}. The first cause counts. */
+    /** Halts the driver permanently. Only the first cause is reported. Must be called on the driver's thread. */
     public void halt(Throwable cause) {
         inputs.clear();
         pending.clear();
@@ -187,12 +188,12 @@ public final class ReplicaDriver {
         }
     }
 
-    /** Any thread may ask. */
+    /** Returns whether the driver has halted. Thread-safe. */
     public boolean halted() {
         return halted;
     }
 
-    /** What need not be verified, nor handed to {@link #handle}. Any thread may ask. */
+    /** Returns the filter for messages that need not be verified or passed to {@link #handle}. Thread-safe. */
     public SpentVotes spentVotes() {
         return spentVotes;
     }
@@ -201,17 +202,17 @@ public final class ReplicaDriver {
         return core.report();
     }
 
-    /** See {@link Core#waiting}. On the thread that calls {@link #handle}, or after its end. */
+    /** See {@link Core#waiting}. Must be called on the driver's thread, or after that thread has ended. */
     public List<Signed<Request>> waiting() {
         return core.waiting();
     }
 
-    /** See {@link Core#waitingOf}; reads that were dropped count too. On the thread that calls {@link #handle}. */
+    /** Returns {@link Core#waitingOf} plus a charge for dropped reads. Must be called on the driver's thread. */
     public int waitingOf(int client) {
         return core.waitingOf(client) + readRoom.inVain(client);
     }
 
-    /** How far a state transfer is; nothing when there is none. On the thread that calls {@link #handle}. */
+    /** Returns the progress of the current state transfer, if any. Must be called on the driver's thread. */
     public Optional<TransferReport> transfer() {
         return stateSync.report();
     }
@@ -234,9 +235,9 @@ public final class ReplicaDriver {
         }
     }
 
-    /** Ends, and leaves the rest to the one that begins in the next era. */
+    /** Stops this driver at the era boundary. The next era's driver takes over. */
     private void cross(Link link) {
-        // Where it cannot be written down this ends as any other failure of the disk.
+        // If the listener cannot persist the link, it throws and the driver halts, as after any disk failure.
         seams.listener().crosses(link);
         inputs.clear();
         pending.clear();
@@ -244,7 +245,10 @@ public final class ReplicaDriver {
         halted = true;
     }
 
-    /** State transfer is between the stores of replicas: the core asks for it and learns its end, its messages are not for it. */
+    /**
+     * Handles state transfer messages, which bypass the core. The core only starts a transfer and receives its result.
+     * Returns whether the input was consumed.
+     */
     private boolean forStateSync(Input input) {
         if (input instanceof Input.Tick) {
             readRoom.tick(this::answerLate);
@@ -313,7 +317,7 @@ public final class ReplicaDriver {
         } else if (effect instanceof Effect.Cross e) {
             cross(e.link());
         } else {
-            throw new IllegalStateException("an effect that nobody carries out: " + effect);
+            throw new IllegalStateException("unknown effect type: " + effect);
         }
     }
 
@@ -357,8 +361,9 @@ public final class ReplicaDriver {
     }
 
     /**
-     * The process ends in order: nothing leaves from here on, and what the journal holds once it is closed is all that this
-     * process promised. So what it reserved need not hold for the next.
+     * Releases this process's reservation during a graceful shutdown. No further messages may be sent after this call.
+     * The closed journal then contains every promise of this process, so the next process does not need the
+     * reservation.
      */
     public void rest() {
         if (!halted) {
@@ -368,8 +373,8 @@ public final class ReplicaDriver {
     }
 
     /**
-     * A promise on its way through the journal, whose thread signs it before the driver's thread sends it. One that need not
-     * wait for the disk is signed where it is sent.
+     * A promise that is being journaled. The journal's thread signs it, and the driver's thread then sends it. A
+     * promise that does not wait for the disk is signed on the driver's thread.
      */
     private final class Bound implements Supplier<List<JournalEntry>>, Runnable {
         private final Promise promise;
@@ -450,7 +455,7 @@ public final class ReplicaDriver {
         }
     }
 
-    /** The state has gone on since, and its client may have other rights: the answer is what one that came now would get. */
+    /** Runs a queued query against the current state, with the client's current permissions. */
     private int answerLate(Effect.Query query) {
         return core.mayRead(query.client())
                 .map(rights -> answer(new Effect.Query(
@@ -483,7 +488,7 @@ public final class ReplicaDriver {
     }
 
     private void truncate(CheckpointCertificate stable) {
-        // The proof goes first, so that what it makes superfluous is never gone before it is there.
+        // Journal the certificate first, so that it is durable before the entries that it supersedes are deleted.
         keepProof(stable);
         seams.journal().truncate(stable.seq());
         stateServer.release(stable);

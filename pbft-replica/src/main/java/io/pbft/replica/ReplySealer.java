@@ -19,11 +19,11 @@ import java.util.TreeMap;
 import java.util.function.BiConsumer;
 
 /**
- * Makes the replies to a batch: one Merkle tree over all answers, one signature for its root, and for each client the leaves
- * that are its own, each with its path. Stateless and thread-safe.
+ * Creates the replies to a batch. It builds one Merkle tree over all results and signs only the root. Each client
+ * receives its own leaves with their Merkle paths. Stateless and thread-safe.
  */
 public final class ReplySealer {
-    /** Results and leaves in one message: a client whose share is larger gets several messages, under the same signature. */
+    /** The limit on result bytes per message. Larger replies are split into messages that share one signature. */
     static final int REPLY_BYTES_MAX = 1 << 20;
 
     static final int REPLY_ITEMS_MAX = 1_024;
@@ -36,7 +36,7 @@ public final class ReplySealer {
         this.sealer = sealer;
     }
 
-    /** Signs, and hands each client's messages to {@code out}, in ascending order of clients. */
+    /** Signs the replies and passes them to {@code out}, in ascending order of client ID. */
     public void seal(Effect.Reply replies, BiConsumer<NodeId, Reply> out) {
         List<Effect.UnsignedReply> answers = replies.answers();
         if (answers.isEmpty()) {
@@ -46,7 +46,7 @@ public final class ReplySealer {
         List<Digest> hashes = new ArrayList<>(answers.size());
         for (int i = 0; i < answers.size(); i++) {
             Bytes result = answers.get(i).result();
-            // Writes mostly have one and the same result.
+            // Consecutive writes usually have the same result, so reuse its digest.
             boolean again = i > 0 && result.equals(answers.get(i - 1).result());
             ReplyLeaf leaf = leaf(answers.get(i), again ? leaves.get(i - 1).result() : Digest.of(result));
             leaves.add(leaf);
@@ -83,7 +83,7 @@ public final class ReplySealer {
                 result);
     }
 
-    /** One client's share, in messages of bounded size. */
+    /** Splits one client's replies into messages of bounded size. */
     private static final class Parts {
         private final Signed<ReplyRoot> root;
         private final NodeId client;

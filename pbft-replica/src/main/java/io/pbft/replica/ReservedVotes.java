@@ -7,24 +7,24 @@ import io.pbft.replica.core.Reservation;
 import java.util.Optional;
 
 /**
- * Keeps a {@link Reservation} ahead of what a replica votes for, so that its PRE-PREPAREs and PREPAREs need not wait for the
- * disk: of the three synchronous writes in a row that a batch would take, one is left, that of the COMMIT, with the prepared
- * certificate and the batch.
+ * Maintains a {@link Reservation} ahead of the replica's votes, so that PRE-PREPAREs and PREPAREs need not wait for the
+ * disk. This reduces the three sequential fsyncs per batch to one, which writes the COMMIT, the prepared certificate
+ * and the batch.
  *
- * <p>A reservation is written with a promise that waits for the disk anyway: the first vote in a view, and then a COMMIT now and
- * then. NOT thread-safe.
+ * <p>A reservation is written together with a promise that needs an fsync anyway: the first vote in a view, and an
+ * occasional COMMIT after that. Not thread-safe.
  */
 final class ReservedVotes {
     /**
-     * How many numbers beyond a vote are reserved with it. Where the primary proposes one after the other, a replica has no
-     * vote in as many after a crash, until the view changes.
+     * The count of sequence numbers reserved beyond a vote. If the primary proposes consecutively, a crashed replica
+     * abstains from up to this many sequence numbers, unless the view changes.
      */
     static final int AHEAD = 32;
 
-    /** With fewer ahead, a new reservation is made. */
+    /** The reservation is extended when fewer than this many sequence numbers remain. */
     private static final int AHEAD_MIN = 24;
 
-    /** That of an earlier process: it holds on in its view, whatever else is reserved there. */
+    /** The reservation of an earlier process. It remains binding in its view, so new reservations must include it. */
     private final Reservation found;
 
     private Reservation durable = Reservation.NONE;
@@ -34,12 +34,12 @@ final class ReservedVotes {
         this.found = found;
     }
 
-    /** Whether {@code vote} may leave, and be forgotten. */
+    /** Returns whether {@code vote} may be sent before it is durable. */
     boolean cover(Vote vote) {
         return durable.covers(vote.view(), vote.seq());
     }
 
-    /** What is to become durable with {@code vote}; empty: enough is reserved. */
+    /** Returns the reservation to journal with {@code vote}, or empty if enough is already reserved. */
     Optional<Reservation> with(Vote vote) {
         if (asked.covers(vote.view(), vote.seq() + AHEAD_MIN)) {
             return Optional.empty();
@@ -54,8 +54,8 @@ final class ReservedVotes {
     }
 
     /**
-     * What holds for the next process when this one ends in order, with all its votes on the disk: the reservation that it found.
-     * Empty: it has made no other.
+     * Returns the reservation to leave behind after a graceful shutdown, when all votes are durable. This is the
+     * reservation found at startup. Returns empty if this process has not replaced it.
      */
     Optional<Reservation> atRest() {
         return asked.equals(Reservation.NONE) ? Optional.empty() : Optional.of(found);

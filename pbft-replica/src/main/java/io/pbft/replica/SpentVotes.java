@@ -11,31 +11,30 @@ import java.util.concurrent.atomic.AtomicReferenceArray;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The votes that a replica does not need any more: PREPAREs for what is prepared here, COMMITs for what is executed
- * here, of the same view and for the same digest. A quorum is enough, and n - 1 others vote: with n = 4, two of the
- * seven signatures that a batch brings need not be verified.
+ * Identifies votes that the replica no longer needs, so that their signatures need not be verified. These are PREPAREs
+ * for a locally prepared batch and COMMITs for a locally executed batch, with the same view and digest. All n - 1 peers
+ * vote but a quorum suffices, so with n = 4 this saves two of the seven verifications per batch.
  *
- * <p>Nor does it need votes for numbers that lie behind its window or far beyond it. One that may not vote, and fetches the
- * state of a checkpoint that the others have left behind, needs neither votes nor batches: what they do now lies before the
- * state that it will go on from.
+ * <p>Votes below the window or far above it are also unnecessary. A rejoining replica whose state transfer target is
+ * already outdated needs neither votes nor batches, because they precede the state from which it will continue.
  *
- * <p>The core would do nothing with these votes. Within the window one for <em>another</em> digest is never spent: it may be
- * evidence against its signer (see {@code Agreement}). What is lost is the proof against one that voted for two batches
- * where its vote for the right one came too late to be needed: evidence of such votes is what a replica happens to hold, no
- * promise.
+ * <p>The core would ignore all of these votes. Within the window, a vote for a <em>different</em> digest is never
+ * filtered, because it may be evidence against its signer (see {@code Agreement}). Equivocation goes undetected if the
+ * vote for the correct batch arrives after it is needed. This is acceptable, because evidence collection is best
+ * effort.
  *
- * <p>Thread-safe: the driver's thread writes, those that verify read, and what they read late costs a signature.
+ * <p>Thread-safe. The driver's thread writes and the verifier threads read. A stale read only costs a verification.
  */
 public final class SpentVotes {
-    /** By sequence number, modulo the window: in a full window each has a place of its own. */
+    /** Indexed by sequence number modulo the window size, so entries within one window never collide. */
     private final AtomicReferenceArray<@Nullable Standing> standings;
 
-    /** The last stable checkpoint: nothing up to it is voted for any more. */
+    /** The last stable checkpoint. Votes at or below it are obsolete. */
     private volatile long low;
 
     private volatile boolean farBehind;
 
-    /** The view in which {@code seq} prepared here last, and whether it has been executed. */
+    /** The latest view in which {@code seq} prepared locally, and whether it has been executed. */
     private record Standing(long seq, long view, Digest digest, boolean executed) {}
 
     SpentVotes(int window) {
@@ -46,7 +45,7 @@ public final class SpentVotes {
         low = Math.max(low, seq);
     }
 
-    /** Whether nothing that is agreed on now will be executed here. */
+    /** Sets whether the replica is so far behind that it will not execute the batches currently being ordered. */
     void farBehind(boolean now) {
         farBehind = now;
     }
@@ -65,7 +64,7 @@ public final class SpentVotes {
         }
     }
 
-    /** Whether {@code message} is a vote that changes nothing here, whoever signed it or did not. */
+    /** Returns whether {@code message} can be discarded, regardless of whether its signature is valid. */
     public boolean has(Message message) {
         if (message instanceof Proposal) {
             return farBehind;
@@ -73,7 +72,7 @@ public final class SpentVotes {
         if (!(message instanceof Signed<?> signed) || !(signed.statement() instanceof Vote vote)) {
             return false;
         }
-        // The others' windows may move earlier, where this replica's own thread is held up.
+        // Allow several windows, because the peers' windows may advance while this replica's thread is delayed.
         if (farBehind || vote.seq() <= low || vote.seq() > low + 4L * standings.length()) {
             return true;
         }

@@ -1,20 +1,20 @@
 package io.pbft.replica;
 
-/** What an operation waits for at a replica, from its request's arrival to its reply, in this order. Some may be skipped. */
+/** The stages of an operation on a replica, in order from request to reply. Stages may be skipped. */
 public enum Stage {
     /**
-     * The primary has its request, and no batch does: the ones under way come first. {@link DriverListener#enters} does not tell
-     * of this one.
+     * The primary has received the request, but earlier batches are still in flight and it is not yet in a batch.
+     * {@link DriverListener#enters} does not report this stage.
      */
     QUEUE,
-    /** The batch is proposed, or this replica agrees to it: the PREPAREs of others are missing. */
+    /** This replica has proposed or accepted the batch and is waiting for PREPAREs from its peers. */
     PREPARE,
-    /** Enough of them are there: this replica's COMMIT is signed and becomes durable. */
+    /** The batch is prepared, and this replica is signing and journaling its COMMIT. */
     JOURNAL,
-    /** The COMMIT has left: those of others are missing, or the batches before this one are not executed. */
+    /** The COMMIT was sent. The replica is waiting for its peers' COMMITs or for earlier batches to execute. */
     COMMIT,
-    /** The state machine runs. */
+    /** The state machine is executing the batch. */
     EXECUTE,
-    /** The replies are signed, and handed to the network. */
+    /** The replies are being signed and passed to the network. */
     REPLY
 }

@@ -6,16 +6,17 @@ import io.pbft.crypto.Bytes;
 import java.util.List;
 
 /**
- * The application: what is replicated. Every replica runs the same operations in the same order on the same state, so both
- * methods must depend on nothing but their arguments: no clock but {@link Operation#timeMillis()}, no randomness but
- * {@link Operation#seed()}, no thread, no field that survives the call, no iteration over a hash table.
+ * The replicated application. Every replica runs the same operations in the same order on the same state, so {@link
+ * #apply} and {@link #query} must be deterministic and depend only on their arguments. Use {@link
+ * Operation#timeMillis()} instead of a clock and {@link Operation#seed()} for randomness. Do not use threads, keep
+ * state in fields, or depend on the iteration order of a hash table.
  *
- * <p>An exception is an answer too: the operation's changes are undone and the client gets outcome FAILED with the
- * exception's message, the same on every replica, so it must depend on nothing else either. Of the exceptions that the Java
- * platform throws, only the class name is told (except {@link IllegalArgumentException} and {@link IllegalStateException}):
- * their messages differ between versions. An {@link Error} halts the replica.
+ * <p>If a method throws an exception, the operation is rolled back and the client receives the outcome FAILED with the
+ * exception's message. That message must therefore be deterministic too. For JDK exceptions other than {@link
+ * IllegalArgumentException} and {@link IllegalStateException}, the client receives only the class name, because their
+ * messages differ between Java versions. An {@link Error} halts the replica.
  *
- * <p>One thread calls it.
+ * <p>The replica calls the state machine from one thread at a time.
  */
 public interface StateMachine {
     /**
@@ -25,7 +26,7 @@ public interface StateMachine {
      */
     Bytes apply(Operation operation, State state);
 
-    /** Answers a read that changes nothing. {@link Operation#seed()} is zero: reads are not ordered. */
+    /** Runs a read-only query. {@link Operation#seed()} is zero, because queries are not ordered. */
     Bytes query(Operation operation, StateView state);
 
     /**

@@ -4,16 +4,16 @@ import java.util.List;
 import java.util.stream.Collectors;
 
 /**
- * How far a state transfer is: a value for observers.
+ * The progress of a state transfer.
  *
- * @param seq the checkpoint whose state is fetched
- * @param phase "FETCHING", or "INSTALLING" once all is here
- * @param bytesReceived of the state tree's nodes
- * @param bytesExpected what will have been received in the end: an estimate, which grows while little is known
- * @param entriesMissing entries of the state below nodes that are not here yet
- * @param entries of the whole state; 0 while that is not known
- * @param sources the other replicas, in order
- * @param secondsLeft until this phase ends, if it goes on as until now; 0 while that is not known
+ * @param seq the checkpoint being fetched
+ * @param phase "FETCHING", or "INSTALLING" once all nodes have arrived
+ * @param bytesReceived the size of the state tree nodes received so far
+ * @param bytesExpected the estimated total size, which may grow early in the transfer
+ * @param entriesMissing the number of state entries under nodes that have not arrived
+ * @param entries the number of entries in the whole state, or 0 if unknown
+ * @param sources the other replicas, in order of ID
+ * @param secondsLeft the estimated time until this phase ends, or 0 if unknown
  */
 public record TransferReport(
         long seq,
@@ -25,10 +25,11 @@ public record TransferReport(
         List<Source> sources,
         long secondsLeft) {
     /**
-     * One that is asked, or is not asked.
+     * A peer from which the state is fetched.
      *
-     * @param state "ASKED"; "SLOW" or "LACKS_IT": asked again after a while; "BANNED": it sent what was not certified
-     * @param bytesReceived from it, in this transfer
+     * @param state "ASKED" if it is in use, "SLOW" or "LACKS_IT" if it will be retried later, or "BANNED" if it sent an
+     *     invalid node
+     * @param bytesReceived the bytes received from this peer during the transfer
      */
     public record Source(int replica, String state, long bytesReceived) {
         private String toWords() {
@@ -41,7 +42,7 @@ public record TransferReport(
         sources = List.copyOf(sources);
     }
 
-    /** One of which nobody knows how long it takes. */
+    /** Creates a report without a time estimate. */
     public TransferReport(
             long seq,
             String phase,
@@ -53,12 +54,12 @@ public record TransferReport(
         this(seq, phase, bytesReceived, bytesExpected, entriesMissing, entries, sources, 0);
     }
 
-    /** For people, behind a comma: ", some 40 s left"; nothing while that is not known. */
+    /** Returns the time estimate as a suffix such as ", about 40 s left", or an empty string if it is unknown. */
     public String timeInWords() {
-        return secondsLeft == 0 ? "" : ", some " + secondsLeft + " s left";
+        return secondsLeft == 0 ? "" : ", about " + secondsLeft + " s left";
     }
 
-    /** The sources for people: "replica 1 (asked, 40.0 MB), replica 2 (lacks it, 0.0 MB)". */
+    /** Formats the sources, for example as "replica 1 (asked, 40.0 MB), replica 2 (lacks it, 0.0 MB)". */
     public String sourcesInWords() {
         return sources.stream().map(Source::toWords).collect(Collectors.joining(", "));
     }

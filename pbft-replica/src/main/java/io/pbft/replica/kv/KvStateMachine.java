@@ -14,11 +14,11 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * The key-value service. A key of the service is a key of the state. What is not one of its operations, and an increment of
- * what is no number, fail with a text that says so and change nothing. Each change emits a {@link KvEvent}.
+ * The built-in key-value service. Its keys map directly to keys of the state, and every change emits a {@link KvEvent}.
+ * A malformed operation or an increment of a non-numeric value fails with an error and changes nothing.
  */
 public final class KvStateMachine implements StateMachine {
-    /** Entries that a scan reads at a time: it may have to stop for their bytes long before its limit. */
+    /** The number of entries read at a time, because a scan may reach the result size limit before its entry limit. */
     private static final int SCAN_CHUNK = 16;
 
     private static final int NUMBER_DIGITS_MAX = 20;
@@ -84,7 +84,7 @@ public final class KvStateMachine implements StateMachine {
     }
 
     private static void set(Bytes key, Bytes value, State state) {
-        // The event ends with a copy of the value, so the state need not make another.
+        // The event ends with a copy of the value. Share it with the state to avoid a second copy.
         Bytes event = KvEvent.body(Optional.of(value));
         state.put(key, event.view(event.size() - value.size(), event.size()));
         state.emit(key, event);
@@ -94,7 +94,7 @@ public final class KvStateMachine implements StateMachine {
         long before = state.get(increment.key()).map(KvStateMachine::number).orElse(0L);
         long by = increment.by();
         long sum = before + by;
-        // An overflow has a sign that neither of its two parts has.
+        // The addition overflowed if the sign of the sum differs from the signs of both operands.
         if (((before ^ sum) & (by ^ sum)) < 0) {
             throw new IllegalStateException(before + " + " + by + " leaves the range of a 64-bit number");
         }
@@ -123,7 +123,7 @@ public final class KvStateMachine implements StateMachine {
         int bytesLeft = Limits.RESULT_BYTES_MAX - KvResult.Entries.HEADER_BYTES;
         Optional<Bytes> after = scan.after();
         while (true) {
-            // One entry beyond the limit shows whether there are more.
+            // Read one entry beyond the limit to detect whether there are more.
             int wanted = Math.min(SCAN_CHUNK - 1, scan.limit() - found.size()) + 1;
             List<StateView.Entry> chunk =
                     state.scan(scan.prefix(), after.map(KvStateMachine::next).orElse(Bytes.EMPTY), wanted);
@@ -142,7 +142,7 @@ public final class KvStateMachine implements StateMachine {
         }
     }
 
-    /** The key right behind {@code key}: nothing sorts between them. */
+    /** Returns the immediate successor of {@code key} in sort order. */
     private static Bytes next(Bytes key) {
         return key.concat(Bytes.wrap(new byte[1]));
     }

@@ -7,35 +7,35 @@ import io.pbft.replica.core.Core;
 import io.pbft.replica.core.Recovered;
 
 /**
- * Makes a replica Byzantine, to test a cluster: everything that the core receives and sends passes through it. A server
- * has none unless its starter asks for one.
+ * Makes a replica Byzantine for testing, by intercepting everything that its core receives and sends. A server uses one
+ * only if it is set in the {@link ServerOptions}.
  *
- * <p>The types in between are the core's own, and what is in them may change. {@code io.pbft.testing.Lies} makes one of each kind
- * without naming them.
+ * <p>The intercepted types are internal to the core and may change. {@code io.pbft.testing.Lies} provides ready-made
+ * implementations, so that tests need not depend on those types.
  */
 @FunctionalInterface
 public interface Corruption {
     /**
-     * What a corruption stands between.
+     * The components that a corruption wraps.
      *
-     * @param core called by the core's thread
-     * @param outbox called by the core's thread and by the one that signs replies
+     * @param core called on the core's thread
+     * @param outbox called on the core's thread and on the thread that signs replies
      */
     record Parts(Core core, Outbox outbox) {}
 
-    /** Wraps {@code honest}; once, before the replica starts. {@code sealer} signs with this replica's own key. */
+    /** Wraps {@code honest}. Called once, before the replica starts. {@code sealer} signs with the replica's key. */
     Parts corrupt(Config config, Sealer sealer, Parts honest);
 
     /**
-     * The same, for one that wants to know where the replica begins.
+     * Wraps {@code honest}, for implementations that need the replica's initial state.
      *
-     * @param found what is on its disk
+     * @param found the state recovered from disk
      */
     default Parts corrupt(Config config, Sealer sealer, Recovered found, Parts honest) {
         return corrupt(config, sealer, honest);
     }
 
-    /** Whether the replica may lie. One that only watches leaves it correct. */
+    /** Returns whether the replica may misbehave. An implementation that only observes returns false. */
     default boolean lies() {
         return true;
     }

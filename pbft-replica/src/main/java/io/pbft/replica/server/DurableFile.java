@@ -11,8 +11,8 @@ import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 
 /**
- * Small files that say something, some by being there alone. What the methods do is durable on return, also on a thread that is
- * interrupted: whoever embeds a replica may do that, and it says nothing about the disk.
+ * Writes and deletes small metadata and marker files. Changes are durable when a method returns, even if the thread is
+ * interrupted. An embedding application may interrupt threads, and that must not be mistaken for a disk failure.
  */
 public final class DurableFile {
     private interface Work {
@@ -21,7 +21,7 @@ public final class DurableFile {
 
     private DurableFile() {}
 
-    /** A channel is closed when its thread is interrupted: then the work, which may be done twice, is done from the beginning. */
+    /** Runs {@code work}, which must be idempotent, and restarts it if an interrupt closes its channel. */
     private static void toItsEnd(Path file, String what, Work work) {
         boolean interrupted = Thread.interrupted();
         try {
@@ -46,9 +46,9 @@ public final class DurableFile {
     }
 
     /**
-     * Makes its folder, too, where that is missing.
+     * Creates a marker file, and its directory if necessary.
      *
-     * @throws StorageFailure when it cannot be made durable
+     * @throws StorageFailure if the file cannot be written
      */
     public static void make(Path file) {
         toItsEnd(file, "written", () -> {
@@ -65,9 +65,9 @@ public final class DurableFile {
     }
 
     /**
-     * Replaces what {@code file} holds, at once: whoever reads it finds the former content or this one.
+     * Replaces the content of {@code file} atomically.
      *
-     * @throws StorageFailure when it cannot be made durable
+     * @throws StorageFailure if the file cannot be written
      */
     public static void write(Path file, byte[] content) {
         toItsEnd(file, "written", () -> {
@@ -76,7 +76,7 @@ public final class DurableFile {
         });
     }
 
-    /** The same for two files of one folder. A crash may leave either as it was. */
+    /** Replaces two files in the same directory. After a crash, either file may still have its old content. */
     static void write(Path file, byte[] content, Path other, byte[] otherContent) {
         toItsEnd(file, "written", () -> {
             replace(file, content);
@@ -98,7 +98,11 @@ public final class DurableFile {
         Files.move(next, file, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
     }
 
-    /** @throws StorageFailure when it cannot be deleted */
+    /**
+     * Deletes the file if it exists.
+     *
+     * @throws StorageFailure if the file cannot be deleted
+     */
     public static void delete(Path file) {
         boolean[] deleted = new boolean[1];
         toItsEnd(file, "removed", () -> {

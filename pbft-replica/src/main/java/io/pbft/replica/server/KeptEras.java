@@ -17,12 +17,12 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * The eras that a replica has come through, in its folder: how each led to the next, and the configuration of the
- * newest. Once that is written the replica belongs to that era, whatever {@code cluster.json} says: it never goes back.
+ * Internal: stores a replica's era transition proofs and the configuration of its newest era. Once that configuration
+ * is written, the replica never returns to an earlier era, regardless of {@code cluster.json}.
  *
  * <pre>
- *   era-N              the {@link Link} from era N - 1 to era N, as it travels
- *   cluster.era.json   the configuration of the newest era
+ * era-N              the {@link Link} from era N - 1 to era N, in wire format
+ * cluster.era.json   the configuration of the newest era
  * </pre>
  */
 public final class KeptEras {
@@ -32,7 +32,10 @@ public final class KeptEras {
         this.folder = folder;
     }
 
-    /** Of {@code file} and what is kept the one of the later era. Clients and administrators are those of {@code file}. */
+    /**
+     * Returns {@code file} or the stored configuration, whichever has the later era. Clients and administrators always
+     * come from {@code file}.
+     */
     public ClusterConfig newest(ClusterConfig file) {
         if (!Files.exists(folder.eraCluster())) {
             return file;
@@ -49,7 +52,9 @@ public final class KeptEras {
                         kept.era());
     }
 
-    /** What the era of {@code cluster} began with, as far as it is known here; otherwise {@code cluster} has it. */
+    /**
+     * Returns the configuration with which the era of {@code cluster} started, or {@code cluster} if it is not stored.
+     */
     public ClusterConfig begun(ClusterConfig cluster) {
         if (!Files.exists(folder.eraCluster())) {
             return cluster;
@@ -58,9 +63,9 @@ public final class KeptEras {
         return kept.era().equals(cluster.era()) ? kept : cluster;
     }
 
-    /** From the return on this replica belongs to the era that {@code link} leads to. */
+    /** Durably moves this replica to the era that {@code link} leads to. */
     public void keep(Link link, ClusterConfig next) {
-        // Others have the link too: what a crash may take from here is missed by nobody.
+        // Peers also store the link, so it is harmless if a crash loses only that file.
         DurableFile.write(
                 folder.link(next.era().number()),
                 Codec.encode(link),
@@ -69,9 +74,9 @@ public final class KeptEras {
     }
 
     /**
-     * All links that are here, in ascending order.
+     * Returns all stored links in ascending order.
      *
-     * @throws StorageFailure when one cannot be read
+     * @throws StorageFailure if a link cannot be read
      */
     public List<Link> links(long newest) {
         List<Link> links = new ArrayList<>();
@@ -81,7 +86,7 @@ public final class KeptEras {
         return links;
     }
 
-    /** Those behind {@code era} up to the first that is missing, each read when it is asked for. */
+    /** Lazily reads the links after {@code era}, up to the first missing one. */
     public Iterable<Link> linksBehind(long era, long newest) {
         return () -> Stream.iterate(era + 1, number -> number <= newest, number -> number + 1)
                 .map(this::link)
@@ -105,7 +110,7 @@ public final class KeptEras {
         }
     }
 
-    /** The cluster in {@code era}, or as near to it as the links that follow after {@code earlier} lead here. */
+    /** Applies the stored links to {@code earlier} until it reaches {@code era} or a link is missing. */
     ClusterConfig inEra(ClusterConfig earlier, long era) {
         ClusterConfig found = earlier;
         while (found.era().number() < era) {

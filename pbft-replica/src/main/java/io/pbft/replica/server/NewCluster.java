@@ -21,17 +21,17 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Makes a cluster's directory from Java, as {@code pbft init} does: {@code cluster.json}, and a folder with a new key for each
- * replica, each client and an administrator, who can change the cluster while it runs.
+ * Creates a cluster directory, like {@code pbft init}. The directory contains {@code cluster.json} and a subdirectory
+ * with a new key for each replica, each client and one administrator, who can reconfigure the running cluster.
  *
  * <pre>{@code
- *   ClusterConfig cluster = NewCluster.local(4).withClients(2).in(directory);
+ * ClusterConfig cluster = NewCluster.local(4).withClients(2).in(directory);
  * }</pre>
  *
- * <p>Immutable; the {@code with} methods return changed copies.
+ * <p>Immutable; the {@code with} methods return modified copies.
  */
 public final class NewCluster {
-    /** A host name or address, a colon, a port. */
+    /** Matches {@code host:port}. */
     private static final String ADDRESS = ".+:\\d{1,5}";
 
     private final List<String> addresses;
@@ -45,10 +45,10 @@ public final class NewCluster {
     }
 
     /**
-     * A cluster on this machine, on ports that are free now, with one client.
+     * Describes a cluster with one client on this machine, using ports that are currently free.
      *
-     * @param replicas 4 bear one that is faulty, 7 two
-     * @throws ConfigException when there are not so many free ports
+     * @param replicas the number of replicas; 4 tolerate one fault, and 7 tolerate two
+     * @throws ConfigException if there are not enough free ports
      */
     public static NewCluster local(int replicas) {
         return at(FreePorts.on("127.0.0.1", replicas).stream()
@@ -58,10 +58,10 @@ public final class NewCluster {
     }
 
     /**
-     * A cluster of a replica at each address, with one client.
+     * Describes a cluster with one replica per address and one client.
      *
-     * @param addresses such as {@code a.example:7000}
-     * @throws ConfigException when one of them is no address
+     * @param addresses addresses such as {@code a.example:7000}
+     * @throws ConfigException if an address is invalid
      */
     public static NewCluster at(List<String> addresses) {
         for (int i = 0; i < addresses.size(); i++) {
@@ -75,20 +75,21 @@ public final class NewCluster {
         return new NewCluster(addresses, 1, ProtocolParameters.NEW_CLUSTER);
     }
 
-    /** The same with so many clients, each with a key of its own. */
+    /** Returns a copy with {@code count} clients, each with its own key. */
     public NewCluster withClients(int count) {
         return new NewCluster(addresses, count, parameters);
     }
 
-    /** The same with other parameters than {@link ProtocolParameters#NEW_CLUSTER}. */
+    /** Returns a copy with the given parameters instead of {@link ProtocolParameters#NEW_CLUSTER}. */
     public NewCluster withParameters(ProtocolParameters other) {
         return new NewCluster(addresses, clients, other);
     }
 
     /**
-     * Makes it in a directory, which may be there already. Nothing is ever overwritten.
+     * Creates the cluster in a directory, which may already exist. Existing files are never overwritten.
      *
-     * @throws ConfigException when there can be no such cluster, when one is there, or when the directory cannot be written
+     * @throws ConfigException if the configuration is invalid, or if the directory already contains a cluster or is not
+     *     writable
      */
     public ClusterConfig in(Path directory) {
         Path file = directory.resolve("cluster.json");
@@ -121,14 +122,14 @@ public final class NewCluster {
         return config;
     }
 
-    /** Makes a folder for its owner alone, and the key in it. */
+    /** Creates a directory that only its owner can access, and writes the key into it. */
     private static void writeKey(Path folder, Bytes key) throws IOException {
         Files.createDirectory(
                 folder, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
         KeyFiles.writePrivate(folder.resolve("key.pem"), key);
     }
 
-    /** @param privateKeys of the replicas, then of the clients, then of the administrator */
+    /** {@code privateKeys} lists the keys of the replicas, then the clients, then the administrator. */
     private ClusterConfig config(List<Bytes> privateKeys, SecureRandom random) {
         Ed25519 scheme = new Ed25519();
         List<PublicKey> known =

@@ -11,32 +11,32 @@ import java.nio.file.Path;
 import java.util.Optional;
 
 /**
- * A replica's own folder, {@code replica-I} beside {@code cluster.json}, and what lies in it.
+ * A replica's data directory, which is {@code replica-I} next to {@code cluster.json}.
  *
  * <pre>
- *   key.pem       the private key, mode 0600
- *   never-started there from the making of the folder until the first start
- *   joins         of one that is to join: its host and port, until it is a member
- *   ready         beside it, once it has said that it has the state
- *   journal/      what it promised
- *   journal.mark  which journal that is, and up to where it is there at least
- *   state/        the replicated state with its checkpoints
- *   state.damaged there when the state was found damaged, until it is put aside
- *   *.aside       what was damaged and taken out of use
- *   rejoining     there, and in journal/ as well, from a start with --rejoin until it may vote again
- *   terms         what it executes under
- *   cluster.last.json  the cluster.json that all replicas knew last
- *   cluster.first.json  the one that the cluster was made with, where the state says who the clients are
- *   cluster.era.json  the configuration of the newest era, once members or parameters have changed
- *   era-N         how the era before led to era N, for replicas that were away
- *   key.next.pem  the private key that it has from the next era on
- *   service       the name and versions of the service that it runs, where that says so
- *   evidence/     proofs that another replica lied
- *   admin.json    while it runs: {"pid", "port"} of its loopback endpoint
+ * key.pem             the private key, mode 0600
+ * never-started       marker that exists from the creation of the directory until the first start
+ * joins               the host and port of a joining replica, until it is a member
+ * ready               marker that a joining replica has reported that it has the state
+ * journal/            the write-ahead log of the replica's promises
+ * journal.mark        the identity of the journal and a lower bound for its length
+ * state/              the replicated state and its checkpoints
+ * state.damaged       marker that the state is corrupt and not yet quarantined
+ * *.aside             quarantined data
+ * rejoining           marker, duplicated in journal/, from a start with --rejoin until the replica may vote
+ * terms               the execution parameters
+ * cluster.last.json   the last cluster.json that all replicas agreed on
+ * cluster.first.json  the initial configuration, if the replicated state defines the clients
+ * cluster.era.json    the configuration of the newest era, after a reconfiguration
+ * era-N               the transition proof for era N, served to replicas that were offline
+ * key.next.pem        the private key for the next era
+ * service             the name and versions of the service, if it is versioned
+ * evidence/           proofs that other replicas misbehaved
+ * admin.json          the process ID and loopback admin port, while the replica runs
  * </pre>
  */
 public record ReplicaFolder(Path path) {
-    /** The folder of replica {@code id} of the cluster in {@code directory}. */
+    /** Returns the data directory of replica {@code id} of the cluster in {@code directory}. */
     public static ReplicaFolder of(Path directory, int id) {
         return new ReplicaFolder(directory.resolve("replica-" + id));
     }
@@ -57,51 +57,54 @@ public record ReplicaFolder(Path path) {
         return path.resolve("rejoining");
     }
 
-    /** What it executes under: {@link io.pbft.replica.server.config.TermsFile}. */
+    /** Returns the file that stores the execution parameters. */
     public Path terms() {
         return path.resolve("terms");
     }
 
-    /** The {@code cluster.json} that all replicas knew last. */
+    /** Returns the copy of the last {@code cluster.json} that all replicas agreed on. */
     public Path lastCluster() {
         return path.resolve("cluster.last.json");
     }
 
-    /** The {@code cluster.json} that the cluster was made with, where the replicated state says who the clients are. */
+    /**
+     * Returns the copy of the initial {@code cluster.json}, which is kept if the replicated state defines the clients.
+     */
     public Path firstCluster() {
         return path.resolve("cluster.first.json");
     }
 
-    /** The configuration of the newest era, once there was more than one: {@link KeptEras}. */
+    /** Internal: returns the file with the configuration of the newest era; see {@link KeptEras}. */
     public Path eraCluster() {
         return path.resolve("cluster.era.json");
     }
 
-    /** Of a {@code cluster.json} and what this replica has come to since, the one of the later era. */
+    /** Returns {@code file} or the configuration stored in this directory, whichever has the later era. */
     public ClusterConfig newest(ClusterConfig file) {
         return new KeptEras(this).newest(file);
     }
 
     /**
-     * The cluster as it was in {@code era}, or as near to it as the links in this folder lead from {@code earlier}.
+     * Returns the configuration of {@code era}, derived from {@code earlier} and the transition proofs in this
+     * directory. If a proof is missing, returns the latest configuration that can be derived.
      *
-     * @throws io.pbft.checkpoint.StorageFailure when one cannot be read
+     * @throws io.pbft.checkpoint.StorageFailure if a proof cannot be read
      */
     public ClusterConfig inEra(ClusterConfig earlier, long era) {
         return new KeptEras(this).inEra(earlier, era);
     }
 
-    /** How the era before led to this one. */
+    /** Returns the file with the transition proof that leads to {@code era}. */
     Path link(long era) {
         return path.resolve("era-" + era);
     }
 
-    /** The private key that this replica has from the next era on. */
+    /** Returns the file with the replica's private key for the next era. */
     public Path nextKey() {
         return path.resolve("key.next.pem");
     }
 
-    /** Which service ran there last: {@link io.pbft.replica.server.config.KeptService}. */
+    /** Internal: returns the file that records which service last ran in this directory. */
     public Path service() {
         return path.resolve("service");
     }
@@ -115,40 +118,41 @@ public record ReplicaFolder(Path path) {
     }
 
     /**
-     * Says that the replica of this folder never ran, so that it may begin with nothing. For whoever makes the folder,
-     * with a new key, for a new cluster: what says so of a replica that ran makes it forget what it promised.
+     * Marks the replica as never started, which allows it to start with an empty journal. Call this only when you
+     * create the directory with a new key for a new cluster. Marking a replica that has already run allows it to forget
+     * its votes, which is unsafe.
      *
-     * @throws io.pbft.checkpoint.StorageFailure when it cannot be written
+     * @throws io.pbft.checkpoint.StorageFailure if the marker cannot be written
      */
     public void markNew() {
         DurableFile.make(neverStarted());
     }
 
     /**
-     * Remembers who the clients and administrators are that the cluster begins with. For whoever makes the folder of a
-     * cluster with administrators: {@code cluster.json} may have changed when this replica starts first.
+     * Stores the initial clients and administrators. Call this when you create the directory for a cluster with
+     * administrators, because {@code cluster.json} may change before the replica first starts.
      *
-     * @throws io.pbft.checkpoint.StorageFailure when it cannot be written
+     * @throws io.pbft.checkpoint.StorageFailure if the file cannot be written
      */
     public void keepFirstCluster(ClusterConfig cluster) {
         DurableFile.write(firstCluster(), cluster.toJson().getBytes(StandardCharsets.UTF_8));
     }
 
     /**
-     * Says that the replica of this folder is no member yet, and where the others will find it. For whoever makes the folder of a
-     * replica that administrators add.
+     * Marks the replica as not yet a member and stores its address. Call this when you create the directory for a
+     * replica that administrators will add.
      *
-     * @param address its host and port, such as {@code 10.0.0.5:7000}
-     * @throws io.pbft.checkpoint.StorageFailure when it cannot be written
+     * @param address the host and port, such as {@code 10.0.0.5:7000}
+     * @throws io.pbft.checkpoint.StorageFailure if the file cannot be written
      */
     public void markJoining(String address) {
         DurableFile.write(joins(), (address + "\n").getBytes(StandardCharsets.UTF_8));
     }
 
     /**
-     * Where the others will find it, of one that is to join.
+     * Returns the address of a joining replica, or empty if the replica is not joining.
      *
-     * @throws ConfigException when that cannot be read
+     * @throws ConfigException if the address cannot be read
      */
     public Optional<InetSocketAddress> joinsAt() {
         if (!Files.exists(joins())) {
@@ -162,37 +166,42 @@ public record ReplicaFolder(Path path) {
         }
     }
 
-    /** It says, or has said, that it has the state: from then on it may become a member. */
+    /** Internal: records that the joining replica reports having the state, after which it may become a member. */
     public void setReady() {
         DurableFile.make(ready());
     }
 
     /**
-     * Whether it became a member without ever having been ready, as far as is known here. Nobody does: so this folder is a
-     * copy from before, and the replica may have voted with another one.
+     * Internal: returns whether the replica is marked as joining but not as ready. A replica cannot become a member
+     * without being ready. If it is a member nevertheless, this directory is a stale copy, and the replica may already
+     * have voted from a different one.
      */
     public boolean hasForgottenToJoin() {
         return Files.exists(joins()) && !Files.exists(ready());
     }
 
-    /** It is a member now, or is not to be one after all. */
+    /** Removes the joining markers, because the replica has become a member or will no longer join. */
     public void setJoined() {
         DurableFile.delete(joins());
         DurableFile.delete(ready());
     }
 
+    /** Internal: returns whether the replica has never started. */
     public boolean isNew() {
         return Files.exists(neverStarted());
     }
 
+    /** Internal: records that the replica has started. */
     public void setStarted() {
         DurableFile.delete(neverStarted());
     }
 
+    /** Internal: returns whether the state is marked as corrupt. */
     public boolean isStateDamaged() {
         return Files.exists(stateDamaged());
     }
 
+    /** Internal: sets or clears the marker for a corrupt state. */
     public void setStateDamaged(boolean damaged) {
         if (damaged) {
             DurableFile.make(stateDamaged());
@@ -217,7 +226,11 @@ public record ReplicaFolder(Path path) {
         return path.resolve("state.damaged");
     }
 
-    /** @throws ConfigException when it is not a folder */
+    /**
+     * Internal: checks that the directory exists.
+     *
+     * @throws ConfigException if the path is not a directory
+     */
     public void requireFolder() {
         if (!Files.isDirectory(path)) {
             throw new ConfigException(
@@ -229,7 +242,7 @@ public record ReplicaFolder(Path path) {
         }
     }
 
-    /** Makes a folder where there is none. */
+    /** Internal: creates a directory if it does not exist. */
     public static Path made(Path folder) {
         try {
             return Files.createDirectories(folder);

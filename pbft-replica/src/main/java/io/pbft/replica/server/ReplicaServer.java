@@ -23,13 +23,13 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A replica as it runs in a process: disk, network and threads around a driver and its core.
+ * Runs a replica in this process, with its storage, network connections and threads.
  *
- * <p>It halts when its disk fails or on an internal error: it then sends nothing more, gives the reason in one line of
- * the log and in {@link #status}, and calls {@link ServerOptions#onHalt}. It does not exit the process.
+ * <p>The replica halts after a disk failure or an internal error. It then stops sending, reports the cause in one log
+ * line and in {@link #status}, and calls {@link ServerOptions#onHalt}. It does not exit the process.
  *
- * <p>Where members or parameters of the cluster change, it closes all of that in order and opens it again as the next era
- * wants it, from what is on its disk. Its connections stay, and what waits in them.
+ * <p>After a reconfiguration, the server shuts down its components gracefully and restarts them for the new era.
+ * Connections stay open, and queued messages are preserved.
  *
  * <p>Thread-safe.
  */
@@ -51,18 +51,18 @@ public final class ReplicaServer implements AutoCloseable {
     private volatile EraServer running;
     private final ProtocolUpgradeWatcher preparation;
 
-    /** There in all eras, at one port. */
+    /** Stays open on the same port across eras. */
     private final AdminEndpoint admin;
 
-    /** Starts a replica with {@link ServerOptions#DEFAULT}: see the other method of this name. */
+    /** Starts replica {@code id} of the cluster in {@code directory} with {@link ServerOptions#DEFAULT}. */
     public static ReplicaServer fromDirectory(Path directory, int id, StateMachine stateMachine) {
         return fromDirectory(directory, id, stateMachine, ServerOptions.DEFAULT);
     }
 
     /**
-     * Starts replica {@code id} of the cluster in {@code directory}, with {@code cluster.json} and its own folder there.
+     * Starts replica {@code id} from a directory that contains {@code cluster.json} and the replica's data directory.
      *
-     * @throws ConfigException and the others as {@link #start} does
+     * @throws ConfigException if the configuration is invalid; see {@link #start} for further exceptions
      */
     public static ReplicaServer fromDirectory(
             Path directory, int id, StateMachine stateMachine, ServerOptions options) {
@@ -71,13 +71,13 @@ public final class ReplicaServer implements AutoCloseable {
     }
 
     /**
-     * Starts replica {@code id}, which serves once this returns.
+     * Starts replica {@code id}. The replica is listening when this method returns.
      *
-     * @param folder the replica's own folder, with its key: {@link ReplicaFolder}
-     * @throws ConfigException when there is no such replica, or its folder or key is not as it must be
-     * @throws KeyFiles.KeyFileException when its key cannot be read or trusted
-     * @throws StorageFailure when its disk does not hold what it must
-     * @throws io.pbft.transport.TransportException when it cannot listen
+     * @param folder the replica's data directory, which contains its key; see {@link ReplicaFolder}
+     * @throws ConfigException if the replica is not in the configuration, or its directory or key is invalid
+     * @throws KeyFiles.KeyFileException if the key file is unreadable or insecure
+     * @throws StorageFailure if stored data is missing or corrupt
+     * @throws io.pbft.transport.TransportException if the replica cannot listen on its address
      */
     public static ReplicaServer start(
             ClusterConfig config, int id, Path folder, StateMachine stateMachine, ServerOptions options) {
@@ -151,7 +151,7 @@ public final class ReplicaServer implements AutoCloseable {
         return running.cluster();
     }
 
-    /** The era is over. Whoever says so is a thread of the server that is to be closed. */
+    /** Switches eras on a new thread, because the caller is a thread of the server that must be closed. */
     private void crosses(ClusterConfig next) {
         Thread thread = new Thread(() -> goOn(next), "pbft-replica-" + id + "-era");
         thread.setDaemon(true);
@@ -172,7 +172,7 @@ public final class ReplicaServer implements AutoCloseable {
                     next.era().number(),
                     String.valueOf(cause.getMessage()),
                     cause);
-            // Not under the lock: whoever ends the process here waits for this server to close.
+            // Call outside the lock, because a handler that exits the process waits for this server to close.
             onHalt().accept(cause);
         }
     }
@@ -183,13 +183,13 @@ public final class ReplicaServer implements AutoCloseable {
         }
     }
 
-    /** Ends one era, and begins the next. */
+    /** Ends the current era and starts the next. */
     @GuardedBy("lifecycle")
     private EraServer following(EraServer before, ClusterConfig next) {
         InetSocketAddress listening = before.listenAddress();
         boolean stays =
                 ReplicaIdentity.address(before.cluster(), id, folder).equals(ReplicaIdentity.address(next, id, folder));
-        // One that was prepared for administrators starts anew in the same era, and takes nothing along.
+        // A protocol upgrade for administrators restarts in the same era and hands nothing over.
         boolean endsEra = next.era().number() > before.cluster().era().number();
         @Nullable EraHandoff crossing = null;
         if (stays && endsEra) {
@@ -197,7 +197,7 @@ public final class ReplicaServer implements AutoCloseable {
         } else {
             before.close();
         }
-        // What was asked for once is done, and where a port was chosen the others have learnt it.
+        // The rejoin option applies only to the first start. Keep the bound port, because peers already use it.
         options = options.withRejoin(false);
         try {
             EraServer after = open(next, stays ? options.withListen(listening) : options, crossing);
@@ -216,22 +216,22 @@ public final class ReplicaServer implements AutoCloseable {
         }
     }
 
-    /** What this replica does now, at most some hundred milliseconds old. */
+    /** Returns the replica's status, which may be a few hundred milliseconds old. */
     public ReplicaStatus status() {
         return running.status();
     }
 
-    /** Where the loopback endpoint listens: see {@link AdminEndpoint}. */
+    /** Returns the port of the loopback admin endpoint; see {@link AdminEndpoint}. */
     public int adminPort() {
         return admin.port();
     }
 
-    /** Where other nodes connect. */
+    /** Returns the address on which the replica accepts connections from replicas and clients. */
     public InetSocketAddress listenAddress() {
         return running.listenAddress();
     }
 
-    /** Stops serving and closes what is open, in order; what was promised is on disk. May be called twice. */
+    /** Shuts the replica down gracefully. All its promises are durable when this method returns. Idempotent. */
     @Override
     public void close() {
         admin.close();

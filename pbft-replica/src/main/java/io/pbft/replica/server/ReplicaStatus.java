@@ -13,23 +13,23 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The status of a replica: {@code GET /status} of {@link io.pbft.replica.server.admin.AdminEndpoint}. Nothing in it is secret.
+ * The status of a replica, as returned by {@code GET /status} on the admin endpoint. It contains no secrets.
  *
- * @param role "primary" or "backup", as of its view
- * @param state "NORMAL", "VIEW_CHANGE", "REJOINING", "JOINING", or "HALTED"
- * @param stateRoot hexadecimal
- * @param logSlots sequence numbers of the window about which it holds something
- * @param queued requests that wait
- * @param connectedReplicas other replicas that it has a connection to now
- * @param ignored messages that were valid and changed nothing, by reason
- * @param refused messages that were not believed or found no room, by sender and reason
- * @param events how often the core noted what
- * @param disk what looking through the disk has found
- * @param transfer the state transfer under way, or null
- * @param otherConfigurations for each replica that runs with another {@code cluster.json}, what is different there
- * @param halted why it halted, or null
- * @param concerns what costs the cluster a vote, or will, as this replica knows
- * @param era the number of the era that {@code view} is in: it grows when members or parameters of the cluster change
+ * @param role "primary" or "backup" in the replica's current view
+ * @param state "NORMAL", "VIEW_CHANGE", "REJOINING", "JOINING", "REMOVED" or "HALTED"
+ * @param stateRoot the root digest of the state, in hexadecimal
+ * @param logSlots the count of sequence numbers in the window for which the replica has messages
+ * @param queued the number of pending requests
+ * @param connectedReplicas the peers that are currently connected
+ * @param ignored counts of valid messages that had no effect, by reason
+ * @param refused counts of messages rejected as invalid or for lack of capacity, by sender and reason
+ * @param events counts of core events, by type
+ * @param disk the results of disk scrubbing
+ * @param transfer the state transfer in progress, or null
+ * @param otherConfigurations the differences for each peer that runs with a different {@code cluster.json}
+ * @param halted the reason why the replica halted, or null
+ * @param concerns the problems known to this replica that cost the cluster a vote, or soon will
+ * @param era the era of {@code view}, which increases with every reconfiguration
  */
 @JsonIgnoreProperties(ignoreUnknown = true)
 public record ReplicaStatus(
@@ -61,7 +61,7 @@ public record ReplicaStatus(
 
     private static final DiskStatus UNSEEN = new DiskStatus(0, 0, 0, List.of());
 
-    /** What was read may lack a part: a replica of an earlier build says nothing of it, and a test of what it does not need. */
+    /** Replaces missing fields with defaults, because older builds and tests omit some of them. */
     public ReplicaStatus {
         role = Objects.requireNonNullElse(role, "");
         state = Objects.requireNonNullElse(state, "");
@@ -72,16 +72,16 @@ public record ReplicaStatus(
         events = Objects.requireNonNullElse(events, Map.of());
         disk = Objects.requireNonNullElse(disk, UNSEEN);
         otherConfigurations = Objects.requireNonNullElse(otherConfigurations, Map.of());
-        // One of a later build may have concerns of a kind that nobody knows here.
+        // A newer build may report kinds of concern that this build does not know.
         concerns = Objects.requireNonNullElse(concerns, List.<Concern>of()).stream()
                 .filter(concern -> concern.kind() != null)
                 .toList();
     }
 
     /**
-     * Reads what {@code GET /status} answered. Parts that are missing are 0 or empty, and unknown ones are passed over.
+     * Parses a response of {@code GET /status}. Missing fields become 0 or empty, and unknown fields are ignored.
      *
-     * @throws IllegalArgumentException when it is no status
+     * @throws IllegalArgumentException if the text is not a valid status
      */
     public static ReplicaStatus parse(String json) {
         try {
@@ -95,7 +95,7 @@ public record ReplicaStatus(
         }
     }
 
-    /** Of a replica of a cluster that has not changed. */
+    /** Creates a status in era 0. */
     public ReplicaStatus(
             int id,
             long pid,
@@ -145,7 +145,7 @@ public record ReplicaStatus(
                 0);
     }
 
-    /** Of a replica that knows of no other configuration, and is concerned about nothing. */
+    /** Creates a status in era 0 without configuration differences or concerns. */
     public ReplicaStatus(
             int id,
             long pid,

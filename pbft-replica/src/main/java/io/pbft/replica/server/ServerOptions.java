@@ -8,18 +8,19 @@ import java.util.function.Consumer;
 /**
  * Options for one run of a replica.
  *
- * @param rejoin its disk or journal was lost: it votes only beyond what it could have voted for before
- * @param verifierThreads threads that check signatures; 0: the network's one thread does, and everything else as well: it
- *     runs the core, signs, and waits for the journal. On a small machine a hand-over from thread to thread costs more than it
- *     gains
- * @param scrub how long a scan of the whole disk takes, again and again; zero: it does not scan
- * @param onHalt told once, on a thread of its own, when the replica has stopped for good; usually ends the process
- * @param listen where it listens; empty: at the address by which the others know it. Behind NAT or in a container these are
- *     two things
- * @param admin where it also answers HTTP for operators, besides the loopback port that {@code admin.json} names
- * @param ownProcess whether nothing else runs in this JVM: where this replica fetches a state while others need the
- *     processors, the JVM's compilers give way to them from then on
- * @param corruption what makes the replica Byzantine, in a trial; empty for every other
+ * @param rejoin whether the replica lost its disk or journal. It then votes only on sequence numbers that it cannot
+ *     have voted on before
+ * @param verifierThreads the number of threads that verify signatures. With 0, the network thread verifies, runs the
+ *     core, signs and waits for the journal. This is faster on small machines, because it avoids handoffs between
+ *     threads
+ * @param scrub the duration of one pass of the continuous disk scan, or zero to disable scanning
+ * @param onHalt called once, on a separate thread, if the replica halts; typically exits the process
+ * @param listen the address to bind, if it differs from the address in the configuration, as it does behind NAT or in a
+ *     container
+ * @param admin an address for the HTTP admin endpoint, in addition to the loopback port in {@code admin.json}
+ * @param ownProcess whether the replica has the JVM to itself. If so, and a state transfer competes with other
+ *     processes for CPU, the JIT compiler threads yield to those processes from then on
+ * @param corruption makes the replica Byzantine for a test; otherwise empty
  */
 public record ServerOptions(
         boolean rejoin,
@@ -30,12 +31,12 @@ public record ServerOptions(
         Optional<InetSocketAddress> listen,
         Optional<InetSocketAddress> admin,
         boolean ownProcess) {
-    /** Disks damage little in a day, and a day is long enough to scan a large state without getting in the way. */
+    /** The default scan duration. Little corruption accumulates in a day, and even a large scan causes little load. */
     public static final Duration SCRUB = Duration.ofDays(1);
 
     private static final int VERIFIER_THREADS_MAX = 64;
 
-    /** No threads of their own for signatures on a machine with up to two processors, two on a larger one. */
+    /** The defaults, with no verifier threads on a machine with up to two CPUs and two on a larger machine. */
     public static final ServerOptions DEFAULT = new ServerOptions(
             false, Runtime.getRuntime().availableProcessors() > 2 ? 2 : 0, SCRUB, cause -> {}, Optional.empty());
 
@@ -49,7 +50,7 @@ public record ServerOptions(
         }
     }
 
-    /** With the addresses of the cluster's configuration, and loopback alone for operators. */
+    /** Creates options that listen on the configured address and serve the admin endpoint only on loopback. */
     public ServerOptions(
             boolean rejoin,
             int verifierThreads,
@@ -59,7 +60,7 @@ public record ServerOptions(
         this(rejoin, verifierThreads, scrub, onHalt, corruption, Optional.empty(), Optional.empty(), false);
     }
 
-    /** Whether one thread does what does not have to be done beside it. */
+    /** Internal: returns whether the network thread also runs the core and verifies signatures. */
     public boolean oneThread() {
         return verifierThreads == 0;
     }
@@ -84,19 +85,19 @@ public record ServerOptions(
         return new ServerOptions(rejoin, verifierThreads, scrub, onHalt, Optional.of(other), listen, admin, ownProcess);
     }
 
-    /** Listening elsewhere than where the others look for it: see {@link #listen()}. */
+    /** Returns a copy that binds the given address; see {@link #listen()}. */
     public ServerOptions withListen(InetSocketAddress other) {
         return new ServerOptions(
                 rejoin, verifierThreads, scrub, onHalt, corruption, Optional.of(other), admin, ownProcess);
     }
 
-    /** Answering operators there too: see {@link #admin()}. */
+    /** Returns a copy that also serves the admin endpoint on the given address; see {@link #admin()}. */
     public ServerOptions withAdmin(InetSocketAddress other) {
         return new ServerOptions(
                 rejoin, verifierThreads, scrub, onHalt, corruption, listen, Optional.of(other), ownProcess);
     }
 
-    /** In a JVM of its own, or not: see {@link #ownProcess()}. */
+    /** Returns a copy with the given value of {@link #ownProcess()}. */
     public ServerOptions withOwnProcess(boolean other) {
         return new ServerOptions(rejoin, verifierThreads, scrub, onHalt, corruption, listen, admin, other);
     }

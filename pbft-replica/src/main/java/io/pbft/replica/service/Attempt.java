@@ -10,8 +10,8 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * The state for an operation inside of another one, which may fail without it: what it wrote can be taken back, and what it emits
- * waits until it has succeeded. NOT thread-safe.
+ * The state for a nested operation that can fail independently of the enclosing one. Writes can be rolled back, and
+ * events are buffered until the operation succeeds. Not thread-safe.
  */
 final class Attempt implements State {
     private record Before(Bytes key, Optional<Bytes> value) {}
@@ -29,7 +29,7 @@ final class Attempt implements State {
         this.emittedBytesMax = emittedBytesMax;
     }
 
-    /** Returns the bytes that it emitted. */
+    /** Emits the buffered events and returns their size in bytes. */
     int keep() {
         events.forEach(event -> state.emit(event.key(), event.body()));
         return emittedBytes;

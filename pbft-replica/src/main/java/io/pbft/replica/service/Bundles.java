@@ -13,11 +13,11 @@ import java.util.List;
 import java.util.function.Function;
 
 /**
- * A layer that executes several operations as one: all of them, or none. Questions that are asked together are answered from one
- * state. What is no {@link Bundle} goes through as it is.
+ * A layer that executes the operations of a {@link Bundle} atomically. Bundled queries all see the same state. Other
+ * operations pass through unchanged.
  *
  * <pre>{@code
- *   StateMachine machine = Bundles.over(Services.of(new KvStateMachine()).with("bank", new BankLedger()));
+ * StateMachine machine = Bundles.over(Services.of(new KvStateMachine()).with("bank", new BankLedger()));
  * }</pre>
  */
 public final class Bundles implements StateMachine {
@@ -27,7 +27,7 @@ public final class Bundles implements StateMachine {
         this.inner = inner;
     }
 
-    /** @param inner gets one operation after the other */
+    /** Wraps {@code inner}, which receives the operations of a bundle one at a time. */
     public static Bundles over(StateMachine inner) {
         return new Bundles(inner);
     }
@@ -52,7 +52,7 @@ public final class Bundles implements StateMachine {
             return run.apply(operation);
         }
         List<Bytes> results = new ArrayList<>();
-        // Counted as they come: all of them would be in memory before the whole is found too long.
+        // Check the size after each result, so that an oversized bundle fails before all results are in memory.
         long left = Limits.RESULT_BYTES_MAX;
         for (Bytes part : Bundle.operations(operation.payloadView())) {
             Bytes result = run.apply(operation.withPayload(part));

@@ -11,13 +11,13 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A layer that holds clients to the rights that administrators granted them ({@code pbft client add --read-only --prefix P}),
- * whatever the service behind it is. A client that may only read is answered by {@link StateMachine#query} alone. One that is
- * limited to some keys reads and writes no others: an operation that touches one fails, and is undone.
+ * A layer that enforces client permissions ({@code pbft client add --read-only --prefix P}) for any service. Operations
+ * of a read-only client are passed only to {@link StateMachine#query}. If a client is restricted to key prefixes, an
+ * operation that reads or writes any other key fails and is rolled back.
  *
- * <p>The keys are those of the service behind it, as it names them. So it stands right around a service, inside of {@link
- * Timers} and {@link Services}, whose own keys no client was granted. For the same reason it belongs inside each version of
- * a {@link io.pbft.replica.Releases}.
+ * <p>Prefixes refer to the keys of the wrapped service. Place this layer directly around the service and inside {@link
+ * Timers} and {@link Services}, because clients have no permissions for the keys of those layers. For the same reason,
+ * it belongs inside each version of a {@link io.pbft.replica.Releases}.
  */
 public final class Guard implements StateMachine {
     private final StateMachine inner;
@@ -32,7 +32,7 @@ public final class Guard implements StateMachine {
 
     @Override
     public Bytes apply(Operation operation, State state) {
-        // A read that was ordered comes here, too.
+        // Ordered reads also arrive here, so a read-only client cannot simply be rejected.
         return operation.rights().readOnly()
                 ? query(operation, state)
                 : inner.apply(operation, new Covered(operation, state, state));
@@ -48,13 +48,13 @@ public final class Guard implements StateMachine {
         return inner.versionedServices();
     }
 
-    /** The state, as far as a client's rights go. */
+    /** A view of the state that rejects keys outside the client's permissions. */
     private static final class Covered implements State {
         private final Operation operation;
         private final StateView state;
         private final @Nullable State writable;
 
-        /** @param writable the same state as the one before; null for a query */
+        /** {@code writable} is the same object as {@code state}, or null for a query. */
         Covered(Operation operation, StateView state, @Nullable State writable) {
             this.operation = operation;
             this.state = state;

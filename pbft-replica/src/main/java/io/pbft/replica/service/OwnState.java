@@ -10,11 +10,11 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The part of the state that belongs to one service: with a name, what has its prefix; without, all but what belongs to others.
- * Theirs begins with the highest byte, and nothing of one's own sorts behind it.
+ * The part of the state that belongs to one service. A named service sees the keys with its prefix. The unnamed service
+ * sees all keys except those of named services and layers, which start with 0xFF and sort after its own.
  */
 final class OwnState implements State {
-    /** What belongs to services with names, and to layers. */
+    /** The key prefix reserved for named services and layers. */
     private static final Bytes NAMED = Bytes.wrap(new byte[] {Service.NAMED});
 
     private final StateView state;
@@ -33,7 +33,7 @@ final class OwnState implements State {
         this.foreign = foreign;
     }
 
-    /** For reading. */
+    /** Returns a read-only view. */
     static OwnState ofService(StateView state, Bytes prefix, boolean versioned) {
         return new OwnState(state, null, prefix, NAMED, versioned);
     }
@@ -42,7 +42,7 @@ final class OwnState implements State {
         return new OwnState(state, state, prefix, NAMED, versioned);
     }
 
-    /** All but what begins with {@code foreign}; for reading. */
+    /** Returns a read-only view of all keys that do not start with {@code foreign}. */
     static OwnState without(StateView state, Bytes foreign) {
         return new OwnState(state, null, Bytes.EMPTY, foreign, false);
     }
@@ -91,7 +91,7 @@ final class OwnState implements State {
         return writable;
     }
 
-    /** An empty key stays one, and is refused as such. */
+    /** Adds the prefix. An empty key stays empty, so that the underlying state rejects it. */
     private Bytes own(Bytes key) {
         return key.isEmpty() ? key : prefix.concat(key);
     }

@@ -14,14 +14,15 @@ import java.util.TreeMap;
 import java.util.function.Consumer;
 
 /**
- * Several services on one cluster: one without a name, and others by name. Each has its own keys and sees nobody else's.
+ * Runs several services on one cluster: one unnamed service and any number of named ones. Each service has its own
+ * isolated key space.
  *
  * <pre>{@code
- *   StateMachine machine = Services.of(new KvStateMachine()).with("bank", new BankLedger());
+ * StateMachine machine = Services.of(new KvStateMachine()).with("bank", new BankLedger());
  * }</pre>
  *
- * <p>A cluster that ran the one without a name alone goes on with its state; the same services have to run on all replicas. A
- * key of a named service is shorter by its name and two bytes than keys may be otherwise.
+ * <p>A cluster that previously ran only the unnamed service keeps its state. All replicas must run the same services.
+ * For a named service, the maximum key length is reduced by the length of its name plus two bytes.
  */
 public final class Services implements StateMachine {
     private final StateMachine unnamed;
@@ -34,16 +35,16 @@ public final class Services implements StateMachine {
         this.unnamedIsVersioned = !unnamed.versionedServices().isEmpty();
     }
 
-    /** @param unnamed gets every operation that has no name in front */
+    /** Creates a set of services in which {@code unnamed} receives every operation that has no service prefix. */
     public static Services of(StateMachine unnamed) {
         return new Services(unnamed, new TreeMap<>());
     }
 
     /**
-     * The same with one service more.
+     * Returns a copy with a named service added.
      *
-     * @param name as of {@link Service#named}
-     * @throws IllegalArgumentException when there is one of this name, or it is no name
+     * @param name the service name, as for {@link Service#named}
+     * @throws IllegalArgumentException if the name is invalid or already in use
      */
     public Services with(String name, StateMachine machine) {
         Map<Bytes, StateMachine> more = new TreeMap<>(named);
@@ -95,7 +96,7 @@ public final class Services implements StateMachine {
         return machine(prefix).query(without(prefix, operation), OwnState.ofService(state, prefix, unnamedIsVersioned));
     }
 
-    /** Empty where there is no name. */
+    /** Returns the service prefix of a payload, which is empty for the unnamed service. */
     private static Bytes prefix(Bytes payload) {
         if (payload.isEmpty() || payload.get(0) != Service.NAMED) {
             return Bytes.EMPTY;

@@ -15,21 +15,21 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * A layer that executes operations later, as clients ask it with a {@link Timer}; everything else goes through as it is.
+ * A layer that lets clients schedule operations with a {@link Timer}. Other operations pass through unchanged.
  *
- * <p>Time is the agreed time, and moves with what is ordered: what is due is executed before the next operation, in the order in
- * which it became due, {@value #DUE_MAX} at a time. So an idle cluster's timers wait for whoever comes next. An operation runs in
- * the name of the client that set its timer, with the rights that it had then. One that fails is undone alone, and its timer says
- * how.
+ * <p>Timers use the agreed time, which advances only when operations are ordered. Before each operation, up to {@value
+ * #DUE_MAX} due timers fire in order of their due time. On an idle cluster, timers therefore wait for the next
+ * operation. A scheduled operation runs as the client that set the timer, with the permissions that the client had at
+ * that time. If it fails, only that operation is rolled back, and the timer records the error.
  *
- * <p>It stands around {@link Services}, or inside one that has a name. Its entries begin with two bytes 255, and the service
- * behind it has no such keys.
+ * <p>Place this layer around {@link Services} or inside a named service. Its keys start with the bytes 0xFF 0xFF, which
+ * the wrapped service cannot use.
  */
 public final class Timers implements StateMachine {
-    /** Executed before one operation. */
+    /** The maximum number of timers that fire before one operation. */
     private static final int DUE_MAX = 8;
 
-    /** What all of them emit in a batch, so that the operations in it have room for their own events; and what one may. */
+    /** The event budget of all timers in a batch. It leaves capacity for the events of the batch's own operations. */
     private static final int EMITTED_BYTES_MAX = Limits.EMITTED_BYTES_MAX / 8 * 3;
 
     private static final int EACH_EMITS_MAX = Limits.EMITTED_BYTES_MAX / 16;
@@ -72,7 +72,7 @@ public final class Timers implements StateMachine {
                 .toList();
     }
 
-    /** Returns the bytes that it emitted. */
+    /** Runs a timer's operation and returns the bytes that it emitted. */
     private int execute(TimerTable.Due due, TimerTable.Entry timer, Operation now, State state) {
         Attempt attempt = new Attempt(state, EACH_EMITS_MAX);
         try {

@@ -8,10 +8,10 @@ import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
 
 /**
- * A state machine that is asked with values and answers with values; all that {@link StateMachine} says holds here, too.
+ * A state machine with typed operations and results. The determinism rules of {@link StateMachine} apply.
  *
- * @param <Q> what it is asked
- * @param <R> what it answers
+ * @param <Q> the operation type
+ * @param <R> the result type
  */
 public abstract class TypedStateMachine<Q, R> implements StateMachine {
     private final Service<Q, R> service;
@@ -21,13 +21,14 @@ public abstract class TypedStateMachine<Q, R> implements StateMachine {
     }
 
     /**
-     * Executes an operation. It takes questions as well: a read without enough equal answers is ordered.
+     * Executes an ordered operation. It must also handle reads, because a client orders a read if it does not receive
+     * enough matching replies.
      *
-     * @param operation who asked, and when; its payload is what {@code asked} was made of
+     * @param operation the execution context; {@code asked} was decoded from its payload
      */
     protected abstract R apply(Q asked, Operation operation, State state);
 
-    /** Answers a question, and changes nothing. */
+    /** Runs a read-only query. */
     protected abstract R query(Q asked, Operation operation, StateView state);
 
     @Override

@@ -1,2 +1,5 @@
-/** State machines that take and give values instead of bytes, and several of them on one cluster. */
+/**
+ * Building blocks for services: typed state machines, and layers for multiple services, atomic bundles, timers and
+ * permissions.
+ */
 package io.pbft.replica.service;

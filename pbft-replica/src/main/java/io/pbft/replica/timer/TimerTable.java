@@ -16,16 +16,16 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * The timers in the state. NOT thread-safe.
+ * Stores timers in the replicated state. Not thread-safe.
  *
  * <pre>
- *   OWN 'n' client name          -> when it goes off; and its operation, or how that failed
- *   OWN 'd' time client name     -> nothing: those that wait, in the order in which they become due
- *   OWN 'e'                      -> the last batch in which timers emitted events, and how many bytes
+ * OWN 'n' client name          -> the due time, and the operation or its error
+ * OWN 'd' time client name     -> empty; an index of pending timers by due time
+ * OWN 'e'                      -> the last batch in which timers emitted events, and the bytes emitted
  * </pre>
  */
 public final class TimerTable {
-    /** Where all entries are. No service's name is that long. */
+    /** The prefix of all entries. It cannot collide with a named service, because no name is 255 bytes long. */
     public static final Bytes OWN = Bytes.wrap(new byte[] {Service.NAMED, Service.NAMED});
 
     static final Bytes NAMES = OWN.concat(Bytes.utf8("n"));
@@ -35,7 +35,7 @@ public final class TimerTable {
 
     private final State state;
 
-    /** Who set a timer, and for when. */
+    /** An entry of the index by due time. */
     public record Due(long timeMillis, int client, String name) {
         Bytes key() {
             WireWriter out = new WireWriter();
@@ -56,7 +56,7 @@ public final class TimerTable {
         }
     }
 
-    /** A timer as it is kept: its operation, with the rights of who set it, or the failure of that. */
+    /** A stored timer: either its operation and the client's permissions, or the error of the failed operation. */
     public record Entry(boolean failed, long timeMillis, Rights rights, Bytes content) {
         private Bytes encode() {
             WireWriter out = new WireWriter();
@@ -88,7 +88,7 @@ public final class TimerTable {
         this.state = state;
     }
 
-    /** How it stands with the timer that a client calls by this name. */
+    /** Returns the status of a client's timer. */
     public static Standing standing(StateView state, int client, String name) {
         return state.get(key(client, name))
                 .map(Entry::decode)
@@ -113,7 +113,7 @@ public final class TimerTable {
 
     public Standing set(Timer.Set set, Operation operation) {
         forget(operation.client(), set.name());
-        // Nobody lives to see the end of time.
+        // Clamp the delay so that the due time does not overflow.
         long after = Math.min(set.after().toMillis(), Long.MAX_VALUE - operation.timeMillis());
         Due due = new Due(operation.timeMillis() + after, operation.client(), set.name());
         Entry entry = new Entry(false, due.timeMillis(), operation.rights(), set.operation());
@@ -130,7 +130,7 @@ public final class TimerTable {
         }
     }
 
-    /** Those whose time has come, the first first. */
+    /** Returns the timers that are due, earliest first. */
     public List<Due> due(long timeMillis, int limit) {
         return state.scan(DUES, DUES, limit).stream()
                 .map(entry -> Due.of(entry.key()))
@@ -138,7 +138,7 @@ public final class TimerTable {
                 .toList();
     }
 
-    /** Takes a timer out; empty where it waits no more: one that was due before it may have cancelled it or put it off. */
+    /** Removes and returns a timer. Returns empty if an earlier timer has cancelled or rescheduled it. */
     public Optional<Entry> take(Due due) {
         if (state.get(due.key()).isEmpty()) {
             return Optional.empty();
@@ -148,7 +148,7 @@ public final class TimerTable {
         return entry;
     }
 
-    /** What timers have emitted so far in the batch with this number. */
+    /** Returns the bytes that timers have emitted so far in the given batch. */
     public int emitted(long seq) {
         Optional<Bytes> last = state.get(EMITTED);
         if (last.isEmpty()) {
@@ -165,7 +165,7 @@ public final class TimerTable {
         state.put(EMITTED, out.toBytes());
     }
 
-    /** Keeps how its operation failed, until the client sets it again or cancels it. */
+    /** Stores the error of a timer's operation until the client sets the timer again or cancels it. */
     public void failed(Due due, String failure) {
         Entry entry = new Entry(true, due.timeMillis(), Rights.ALL, Bytes.utf8(failure));
         state.put(key(due.client(), due.name()), entry.encode());

@@ -13,18 +13,18 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 
 /**
- * Which nodes a source of a state transfer does not have. It may get them, since it may be fetching the same state, so
- * it is asked for them again, later each time. Until then others are asked for them, and nodes that nobody has block
- * nothing else.
+ * Tracks the nodes that each source of a state transfer lacks. A source may be fetching the same state and obtain them
+ * later, so it is retried with exponential backoff. Meanwhile, other sources are tried, and nodes that no source has do
+ * not block the rest of the transfer.
  *
- * <p>NOT thread-safe.
+ * <p>Not thread-safe.
  */
 final class MissedPaths {
-    /** The longest wait is this power of two times the first. */
+    /** The maximum number of times that the backoff doubles. */
     private static final int WAIT_DOUBLINGS_MAX = 5;
 
     private static final class Missed {
-        /** Not to be asked for it before {@link #untilTick}. */
+        /** The sources that are not retried before {@link #untilTick}. */
         final BitSet replicas = new BitSet();
 
         final BitSet everSaid = new BitSet();
@@ -36,16 +36,13 @@ final class MissedPaths {
     private final long waitTicks;
     private final TreeMap<Bytes, Missed> byPath = new TreeMap<>();
 
-    /** Those that no source has. */
+    /** The paths for which every source is in backoff. */
     private final Set<Bytes> nowhere = new HashSet<>();
 
-    /** Those that no source had when all were asked, and that have not come since. */
+    /** The paths that every source has lacked at some point and that have not arrived since. */
     private final Set<Bytes> lost = new TreeSet<>();
 
-    /**
-     * @param sources how many there are
-     * @param waitTicks until a source is asked again for the first time
-     */
+    /** Creates a tracker for {@code sources} sources with an initial backoff of {@code waitTicks}. */
     MissedPaths(int sources, long waitTicks) {
         this.sources = sources;
         this.waitTicks = waitTicks;
@@ -62,8 +59,10 @@ final class MissedPaths {
     }
 
     /**
-     * @param hasOthers whether it gave other nodes of this state: then it has looked for these, and will not have them soon.
-     *     Otherwise it does not hold the checkpoint yet, and may come to all of it at once
+     * Records that a source lacks some nodes.
+     *
+     * @param hasOthers whether the source has supplied other nodes of this state. If so, it will not have these soon
+     *     and enters backoff. If not, it has not reached the checkpoint yet and may obtain all of it at any time
      */
     void add(int replica, Collection<Bytes> paths, long tick, boolean hasOthers) {
         for (Bytes path : paths) {
@@ -88,7 +87,7 @@ final class MissedPaths {
         lost.remove(path);
     }
 
-    /** Those whose time has come may be asked for again. */
+    /** Ends the backoffs that have expired. */
     void tick(long tick) {
         byPath.forEach((path, missed) -> {
             if (!missed.replicas.isEmpty() && tick >= missed.untilTick) {
@@ -99,7 +98,7 @@ final class MissedPaths {
         });
     }
 
-    /** Not to be asked for at all: {@code underWay}, and what no source has. */
+    /** Returns the paths that must not be requested: {@code underWay} and those that no source has. */
     Set<Bytes> except(Set<Bytes> underWay) {
         if (nowhere.isEmpty()) {
             return underWay;
@@ -109,7 +108,7 @@ final class MissedPaths {
         return both;
     }
 
-    /** Takes up to {@code max} paths out of {@code wanted} that a source may have. */
+    /** Removes from {@code wanted} and returns up to {@code max} paths that the given source may have. */
     List<Bytes> take(int replica, List<Bytes> wanted, int max) {
         List<Bytes> taken = new ArrayList<>();
         List<Bytes> left = new ArrayList<>();

@@ -14,21 +14,20 @@ import java.util.List;
 import java.util.TreeSet;
 
 /**
- * Fetches single nodes that the disk has damaged from the other replicas, while this replica goes on.
+ * Repairs individual corrupt state nodes by fetching them from peers while the replica keeps running.
  *
- * <p>The others are asked one after the other, until one has them: for the checkpoint that one's own state stands at,
- * which the others hold too for as long as it is one of the last. The tree says which digest a node of that checkpoint
- * must have, so a replica that sends something else lies: it is noted by name, and not asked again until the process
- * ends or nobody else is left; the next one is asked at once. Nodes of another checkpoint, or that were not asked for,
- * or came already, are ignored.
+ * <p>Peers are tried in turn until one has the nodes. Requests name the checkpoint of the local state, which peers
+ * retain while it is recent. The local tree has the expected digest of each node, so a peer that sends different
+ * content is faulty. That peer is reported and banned until the process exits or all peers are banned, and the next
+ * peer is tried immediately. Nodes that are unrequested, duplicated or from a different checkpoint are ignored.
  *
- * <p>NOT thread-safe: the driver's thread calls it.
+ * <p>Not thread-safe; used only on the driver's thread.
  */
 public final class StateRestore {
-    /** Between two questions. */
+    /** The interval between requests. */
     static final int ASK_MILLIS = 100;
 
-    /** Nodes asked for at once. */
+    /** The maximum number of nodes per request. */
     static final int PATHS_MAX = 64;
 
     private final int self;
@@ -38,10 +37,10 @@ public final class StateRestore {
     private final StateSync.Notes notes;
     private final long askTicks;
 
-    /** Whose node was not the one that the tree has. */
+    /** The peers that sent a node with an incorrect digest. */
     private final TreeSet<Integer> banned = new TreeSet<>();
 
-    /** Of {@link #lost}: what has come, and is on its way to the disk. */
+    /** The nodes of {@link #lost} that have been received and are being written. */
     private final TreeSet<Bytes> arrived = new TreeSet<>();
 
     private Lost lost;
@@ -82,7 +81,7 @@ public final class StateRestore {
         outbox.send(NodeId.replica(asked), new StateFetch(lost.seq(), paths));
     }
 
-    /** What the store lacks now: something was put back, or the state has changed. */
+    /** Refreshes the set of lost nodes, which changes when a node is repaired or the state advances. */
     private void look() {
         Lost now = store.lost();
         if (!now.equals(lost)) {
@@ -91,7 +90,7 @@ public final class StateRestore {
         }
     }
 
-    /** Takes an answer. */
+    /** Handles a peer's response. */
     public void onNodes(int from, StateNodes answer) {
         look();
         if (answer.seq() != lost.seq() || banned.contains(from)) {
@@ -117,7 +116,7 @@ public final class StateRestore {
                 lost.seq(),
                 "replica " + liar + " sent a node at path '" + path + "' that is not the one of this checkpoint");
         banned.add(liar);
-        // At most f lie: where all seem to, this replica is wrong, and starts over with all of them.
+        // At most f peers are faulty. If all appear to be, the error is local, so lift all bans.
         if (banned.size() == members.ids().size() - 1) {
             banned.clear();
         }

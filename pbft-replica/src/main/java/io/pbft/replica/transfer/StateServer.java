@@ -19,39 +19,39 @@ import java.util.TreeSet;
 import java.util.function.BiFunction;
 
 /**
- * Serves one's own checkpoints to those who fetch a state.
+ * Serves local checkpoints to replicas that are fetching a state.
  *
- * <p><b>Rate.</b> A replica that serves its state needs its time for the protocol. So the bytes that leave in a tick
- * are limited, for all that ask together; they take turns, a request each. More requests of one replica than the limit
- * are dropped, and come again.
+ * <p><b>Rate limit.</b> Serving must not starve the protocol, so the bytes sent per tick are limited across all peers.
+ * Peers are served round-robin, one request at a time. Requests beyond a peer's queue limit are dropped, and the peer
+ * retries them.
  *
- * <p><b>Keeping what is served</b> (rule: served states stay). A checkpoint that somebody fetched from a moment ago is
- * not given up when later ones become stable, for {@link #SERVED_MILLIS_MAX} at most: an old one that stays open makes
- * the file grow by what has changed since. A replica that has not finished by then goes on with a later one, and
- * fetches what changed.
+ * <p><b>Retention</b> (rule: served states stay). A checkpoint that was recently requested is retained when later ones
+ * become stable, for at most {@link #SERVED_MILLIS_MAX}. The limit exists because retaining a checkpoint grows the file
+ * by everything that has changed since. A peer that has not finished by then switches to a later checkpoint and fetches
+ * the difference.
  *
- * <p><b>A checkpoint that is being fetched here</b> is served as far as it has arrived: where all have lost their states,
- * each has parts that others miss. Nodes that are not here are left out; where none is, the answer is that of one who does
- * not hold it.
+ * <p><b>Partial checkpoints.</b> A checkpoint that this replica is still fetching is served as far as it has arrived,
+ * because if all replicas have lost their states, each has parts that its peers need. Missing nodes are omitted. If all
+ * requested nodes are missing, the response reports the checkpoint as unavailable.
  *
- * <p>NOT thread-safe: the driver's thread calls it.
+ * <p>Not thread-safe; used only on the driver's thread.
  */
 public final class StateServer {
-    /** What leaves in a second at most, counting {@link #BYTES_PER_NODE} more for each node that is looked up. */
+    /** The rate limit. Each node lookup is charged {@link #BYTES_PER_NODE} in addition to the node's size. */
     static final int BYTES_PER_SECOND = 32 << 20;
 
     static final int BYTES_PER_NODE = 256;
 
-    /** Requests of one replica that wait. */
+    /** The maximum number of queued requests per peer. */
     static final int WAITING_MAX = 8;
 
-    /** An answer ends with the node that reaches so many bytes. */
+    /** A response ends with the node that reaches this size. */
     static final int ANSWER_BYTES = 512 << 10;
 
-    /** A checkpoint is in use until so long after the last request for it. */
+    /** How long a checkpoint is retained after the last request for it. */
     static final int IDLE_MILLIS = 2_000;
 
-    /** And no longer than this after the first. */
+    /** The maximum time that a checkpoint is retained after the first request for it. */
     static final int SERVED_MILLIS_MAX = 30_000;
 
     private final StateStore store;
@@ -65,7 +65,7 @@ public final class StateServer {
     private long bytesLeft;
     private long tick;
 
-    /** When a checkpoint was asked for, for the first and the last time. */
+    /** The ticks of the first and the last request for a checkpoint. */
     private record Served(long first, long last) {}
 
     private final TreeMap<Long, Served> served = new TreeMap<>();
@@ -89,12 +89,12 @@ public final class StateServer {
 
     public void tick() {
         tick++;
-        // Bytes beyond the limit count against the next tick; unused ones are not saved.
+        // An overdraft is charged to the next tick, but unused budget does not accumulate.
         bytesLeft = Math.min(bytesPerTick, bytesLeft + bytesPerTick);
         serveWaiting();
     }
 
-    /** Checkpoints below {@code stable}, whose state is here, may go, unless somebody is fetching one. */
+    /** Releases the checkpoints below {@code stable}, whose state must be present, except those being served. */
     public void release(CheckpointCertificate stable) {
         store.certified(stable.seq(), stable.state());
         served.values().removeIf(use -> tick - use.last() > idleTicks);

@@ -11,19 +11,19 @@ import java.util.Set;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
-/** One of those whom {@link StateSync} asks for a state: what it was asked for, and how it has answered. NOT thread-safe. */
+/** Tracks the requests to one source of a {@link StateSync} and how the source has responded. Not thread-safe. */
 final class StateSource {
-    /** What a new round trip weighs in the mean of a source's: an eighth, as in RFC 6298. */
+    /** A new round-trip sample has a weight of one eighth in the moving average, as in RFC 6298. */
     static final int MEAN_WEIGHT = 8;
 
     /**
-     * What a source was asked for, and when.
+     * A request to a source.
      *
-     * @param again whether the same source was asked for some of it before, in vain so far: which of the two an answer is for
-     *     cannot be told, and how long it took is not known (P. Karn and C. Partridge, SIGCOMM'87)
+     * @param again whether it repeats part of an unanswered request to the same source. The response is then ambiguous
+     *     and yields no round-trip sample (P. Karn and C. Partridge, SIGCOMM'87)
      */
     record Asked(long seq, List<Bytes> paths, long tick, boolean again) {
-        /** What stands before a node that came was not there; what stands behind the last one may not have had room. */
+        /** Returns the paths that the source lacks. Paths after the last returned node may simply not have fit. */
         List<Bytes> passedOver(StateNodes answer) {
             if (answer.nodes().isEmpty()) {
                 return List.of();
@@ -41,31 +41,31 @@ final class StateSource {
     final int replica;
     final List<Asked> asked = new ArrayList<>();
 
-    /** Requests that are not counted on any more; their answers are welcome. The oldest first. */
+    /** Requests that have timed out, oldest first. Their responses are still accepted. */
     final Deque<Asked> late = new ArrayDeque<>();
 
     boolean banned;
 
-    /** Not asked before this tick, and why. */
+    /** The tick at which the source's backoff ends. */
     long restsUntil;
 
     boolean lacks;
 
-    /** The last checkpoint that it gave something of. */
+    /** The last checkpoint for which the source supplied nodes. */
     long gave = -1;
 
-    /** Whether it had something when it was last asked for that. */
+    /** Whether the source still had that checkpoint at the last request. */
     boolean gives;
 
-    /** How often in a row it was late, or had nothing of what it was asked for. */
+    /** The number of consecutive late or empty responses. */
     int misses;
 
-    /** Whether its last answer was late. */
+    /** Whether the last response was late. */
     boolean answersLate;
 
     long bytes;
 
-    /** The mean of its round trips, {@link #MEAN_WEIGHT} times; negative: none was measured. */
+    /** The mean round trip in ticks, multiplied by {@link #MEAN_WEIGHT}. Negative until the first sample. */
     long roundTrip = -1;
 
     StateSource(int replica) {
@@ -86,7 +86,7 @@ final class StateSource {
         return "ASKED";
     }
 
-    /** The request that {@code answer} is for, which is one no more. */
+    /** Removes and returns the request that matches {@code answer}, if there is one. */
     static @Nullable Asked removeAnswered(Iterable<Asked> requests, StateNodes answer) {
         for (Iterator<Asked> each = requests.iterator(); each.hasNext(); ) {
             Asked request = each.next();

@@ -27,96 +27,98 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Fetches the state of a certified checkpoint from the others (TOCS'02, section 5.3, with a tree of its own).
+ * Fetches the state of a certified checkpoint from peers (TOCS'02, section 5.3, with a different tree).
  *
- * <p><b>Sources.</b> All others are asked at once, each for other nodes of the tree, with a few requests under way to
- * each. The store checks every node against the certified root (rule: certified state only), so that a source can only
- * waste its turns:
+ * <p><b>Sources.</b> All peers are queried in parallel for different nodes of the tree, with a few requests in flight
+ * to each. The store verifies every node against the certified root (rule: certified state only), so a faulty source
+ * can only waste time:
  *
  * <ul>
- *   <li>one whose node is not what was certified is banned, and not asked again until the process ends, or nobody else is left;
- *   <li>one that takes far longer than the sources usually do is late: others may be asked for the same, and it rests; twice
- *       as long each time, until it answers. A late answer is as good as any other, ends the rest, and leaves the source one
- *       request at a time until it answers in time again. How long is too long follows from what is measured, late
- *       answers included: where all are far away nobody is late;
- *   <li>one that does not hold the checkpoint rests for a moment: it may come to it;
- *   <li>one that has lost its state too, and fetches the same one, gives what it has of it: {@link MissedPaths}.
+ *   <li>A source that sends an invalid node is banned until the process exits or all sources are banned.
+ *   <li>A source that takes much longer than usual times out. Its nodes may be requested elsewhere, and it enters a
+ * backoff that doubles until it responds. A late response is accepted and ends the backoff, but the source gets one
+ * request at a time until it responds in time. The timeout is derived from measured round trips, including late ones,
+ * so sources do not time out just because all of them are distant.
+ *   <li>A source that does not have the checkpoint is retried after a short delay, because it may still reach it.
+ *   <li>A source that is itself fetching the same checkpoint serves the parts that it has; see {@link MissedPaths}.
  * </ul>
  *
- * Bans and slowness are noted with the source's name.
+ * <p>Bans and timeouts are reported with the ID of the source.
  *
- * <p><b>Bounds.</b> A request is made for as many nodes as {@link #REQUEST_BYTES} are expected to hold, and an answer has
- * {@link StateServer#ANSWER_BYTES}, or one node more, at most. There are {@link #REQUESTS_MAX} under way.
+ * <p><b>Limits.</b> A request names as many nodes as are expected to fit into {@link #REQUEST_BYTES}. A response
+ * exceeds {@link StateServer#ANSWER_BYTES} by at most one node. At most {@link #REQUESTS_MAX} requests are in flight.
  *
- * <p><b>A moving target</b> (rule: moving target). The core names a new target when the others have gone on. What has
- * arrived by then is not fetched again; answers on their way are still taken where they fit. While enough sources keep the one
- * before, or it is being installed, the new one waits: then only the difference between the two is left.
+ * <p><b>Changing targets</b> (rule: moving target). The core sets a new target when the peers advance. Nodes that have
+ * arrived are not fetched again, and responses in flight are used if they fit the new target. The new target is
+ * deferred while enough sources retain the current one or while that one is being installed. Afterwards, only the
+ * difference remains to be fetched.
  *
- * <p><b>Pace.</b> Most of a large state is fetched as {@link FetchPace} allows, while the others go on and may need the same
- * processors. {@link FetchHaste} says when it does not wait for that.
+ * <p><b>Throttling.</b> Most of a large state is fetched at the rate that {@link FetchPace} allows, because active
+ * replicas may need the same CPUs. {@link FetchHaste} decides when to ignore the throttle.
  *
- * <p>NOT thread-safe: the driver's thread calls it.
+ * <p>Not thread-safe; used only on the driver's thread.
  */
 public final class StateSync {
-    /** What a request is meant to bring. */
+    /** The target size of a response. */
     static final int REQUEST_BYTES = 256 << 10;
 
     /**
-     * And what it is meant to bring while there is one at a time. Others need the processors then, a source reads what is asked
-     * for between its votes, and those wait for it: some tenths of a millisecond, not some milliseconds. Only where sources are
-     * near: otherwise there are few requests in a second, and the state would take as long as there are round trips.
+     * The target size while the transfer is throttled to one request per source. CPU is scarce then, and a source reads
+     * nodes on the thread that votes. Small requests delay its votes by tenths of a millisecond instead of
+     * milliseconds. This size applies only to nearby sources, because round trips would otherwise dominate the transfer
+     * time.
      */
     static final int SMALL_REQUEST_BYTES = 32 << 10;
 
-    /** Sources that usually answer in less are near. */
+    /** Sources count as nearby if their typical round trip is shorter than this. */
     static final int NEAR_MILLIS = 30;
 
-    /** Nodes asked for in one request. */
+    /** The lower bound for the number of nodes per request. */
     static final int PATHS_PER_REQUEST_MIN = 8;
 
     static final int PATHS_PER_REQUEST_MAX = 256;
 
-    /** What a node is believed to have before one has come. */
+    /** The assumed node size before the first node arrives. */
     private static final int NODE_BYTES_FIRST = 1 << 10;
 
-    /** Requests under way to one source, and to all together. */
+    /** The maximum number of requests in flight to one source. */
     static final int REQUESTS_PER_SOURCE_MAX = 4;
 
     static final int REQUESTS_MAX = 24;
 
-    /** A source is late after this, or after {@link #FAR_FACTOR} times the usual round trip where that is longer. */
+    /** The upper bound of the request timeout, unless {@link #FAR_FACTOR} typical round trips take longer. */
     static final int PATIENCE_MILLIS = 500;
 
     static final int FAR_FACTOR = 2;
 
-    /** A source is not called slow before this. */
+    /** The lower bound of the request timeout. */
     static final int LATE_MILLIS_MIN = 100;
 
-    /** Where sources are near, one is late after so many times the usual round trip. */
+    /** The request timeout for nearby sources, in typical round trips. */
     static final int LATE_FACTOR = 8;
 
-    /** Late requests to one source whose answers are still waited for. */
+    /** The maximum number of timed-out requests per source whose responses are still accepted. */
     private static final int LATE_REQUESTS_MAX = 2 * REQUESTS_PER_SOURCE_MAX;
 
-    /** How long one that does not hold the checkpoint is left alone. */
+    /** The delay before retrying a source that does not have the checkpoint. */
     static final int LACKS_MILLIS = 100;
 
-    /** A transfer stands still when nothing has come for so long, and no source has what is missing. */
+    /** A transfer is reported as stalled after this time without progress, if no source has the missing nodes. */
     static final int STILL_MILLIS = 10_000;
 
-    /** How often that is noted again. */
+    /** The interval at which that report is repeated. */
     static final int STILL_AGAIN_MILLIS = 600_000;
 
-    /** For how long a target is kept to when there are later ones: sources keep it somewhat longer. */
+    /** How long a target is kept despite later ones. Sources retain a checkpoint slightly longer. */
     static final int KEPT_MILLIS = StateServer.SERVED_MILLIS_MAX - 5_000;
 
-    /** Before so much of a state is installed nobody can say how long the rest takes. */
+    /** The fraction of the state that must be installed before the remaining time is estimated. */
     static final double INSTALLED_PART_MIN = 0.01;
 
-    /** The longest rest is this power of two times the patience. */
+    /** The maximum number of times that a source's backoff doubles. */
     private static final int REST_DOUBLINGS_MAX = 6;
 
-    /** Tells the outside what happened to a transfer. */
+    /** Receives the events of a transfer. */
     public interface Notes {
         void note(CoreEvent event, long seq, String detail);
     }
@@ -137,23 +139,23 @@ public final class StateSync {
 
     private final List<StateSource> sources = new ArrayList<>();
 
-    /** The paths of all requests under way. */
+    /** The paths of all requests in flight. */
     private final TreeSet<Bytes> underWay = new TreeSet<>();
 
     private final MissedPaths missed;
 
     private @Nullable StateInstall install;
 
-    /** Whether the state is complete and on its way to the disk. */
+    /** Whether all nodes have arrived and are being written to disk. */
     private boolean installing;
 
-    /** When the store began with what is being installed: it may have to write other things first. */
+    /** The tick at which the store started installing. It may have had to finish other writes first. */
     private long installTick;
 
-    /** The target that comes after the present one. */
+    /** The deferred target, if any. */
     private @Nullable CheckpointCertificate next;
 
-    /** When it will be said that nothing comes any more. */
+    /** The tick at which a stall will be reported. */
     private long stillDue;
 
     private long nodesReceived;
@@ -161,10 +163,10 @@ public final class StateSync {
     private long tick;
     private final int tickMillis;
 
-    /** When the state that is fetched began to arrive. */
+    /** The tick at which the transfer started. */
     private long startedTick;
 
-    /** @param installed told when a state is complete, durable and current */
+    /** Creates an idle instance that notifies {@code installed} when a fetched state is durable and current. */
     public StateSync(
             int self,
             Members members,
@@ -188,7 +190,7 @@ public final class StateSync {
         this.lacksTicks = ticks(LACKS_MILLIS, tickMillis);
         this.stillTicks = ticks(STILL_MILLIS, tickMillis);
         this.stillAgainTicks = ticks(STILL_AGAIN_MILLIS, tickMillis);
-        // Each begins with another one.
+        // Rotate the list so that each replica starts with a different source.
         List<Integer> others = new ArrayList<>(
                 members.ids().stream().filter(replica -> replica != self).toList());
         Collections.rotate(
@@ -201,7 +203,7 @@ public final class StateSync {
         return Math.max(2, millis / tickMillis);
     }
 
-    /** Begins to fetch, in place of what was being fetched. */
+    /** Sets a new target, which replaces the current one either immediately or after a delay. */
     public void start(CheckpointCertificate target) {
         StateInstall current = install;
         haste.named(tick);
@@ -228,14 +230,14 @@ public final class StateSync {
         }
         missed.clear();
         stillDue = tick + stillTicks;
-        // The beginning has no proof, and so no root in it.
+        // Checkpoint 0 has no votes, so its certificate contains no root.
         install = store.install(target.seq(), target.seq() == 0 ? StateStore.ROOT_AT_0 : target.state());
         proceed();
     }
 
     /**
-     * Whether the present target is worth going on with although there is a later one: a correct source has it, as far as is
-     * known. What changes meanwhile is fetched once then, and not with each checkpoint of the others.
+     * Returns whether to keep the current target despite a later one. This requires that a correct source still has it,
+     * as far as is known. Changes made in the meantime are then fetched once instead of at every checkpoint.
      */
     private boolean isKept(StateInstall current) {
         long holders = sources.stream()
@@ -244,22 +246,22 @@ public final class StateSync {
         return haste.allowsToKeep(tick, Math.max(0, usualRoundTrip()) / StateSource.MEAN_WEIGHT) && holders > liars;
     }
 
-    /** What has come since the transfer began, for this target and those before it. */
+    /** Returns the bytes received since the transfer started, across all targets. */
     private long bytes() {
         return sources.stream().mapToLong(source -> source.bytes).sum();
     }
 
-    /** Whether the others have left behind what is being fetched: another state must be fetched after it. */
+    /** Returns whether the peers have advanced past the current target, so that a further fetch must follow. */
     public boolean isOvertaken() {
         return install != null && next != null;
     }
 
-    /** Whether a state is being fetched or installed. */
+    /** Returns whether a state is being fetched or installed. */
     public boolean isAtWork() {
         return install != null;
     }
 
-    /** Takes an answer. */
+    /** Handles a source's response. */
     public void onNodes(int from, StateNodes answer) {
         StateInstall current = install;
         Optional<StateSource> known =
@@ -290,13 +292,13 @@ public final class StateSync {
             take(source, answer, current);
             missed.add(source.replica, request.passedOver(answer), tick, true);
         } else {
-            // For the target before: nodes that are part of this one too are used, the others ignored.
+            // The response is for an earlier target. Use the nodes that also belong to the current one.
             answer.nodes().forEach(current::offer);
         }
         proceed();
     }
 
-    /** The request that {@code answer} is for: it is no longer under way. The late ones were asked earlier, and come first. */
+    /** Removes and returns the request that matches {@code answer}. Timed-out requests are older and match first. */
     private StateSource.@Nullable Asked answered(StateSource source, StateNodes answer) {
         StateSource.Asked late = StateSource.removeAnswered(source.late, answer);
         if (late != null) {
@@ -336,13 +338,13 @@ public final class StateSync {
         }
     }
 
-    /** It has answered: how far away it is, and whether that was in time. */
+    /** Records the round trip of a response and whether it was late. */
     private void judge(StateSource source, StateSource.Asked request) {
         long took = tick - request.tick();
         if (!request.again()) {
             source.measured(took);
         }
-        // By what is known now: where it was this answer that told how far away all are, it was not late.
+        // Use the updated timeout, because this response may be the first sign that all sources are distant.
         source.answersLate = request.again() || took >= lateTicks();
         source.misses = source.answersLate ? 1 : 0;
         source.restsUntil = tick;
@@ -356,7 +358,7 @@ public final class StateSync {
             if (current.committed() == 0) {
                 installTick = tick;
             }
-            // Who installs it learns whether there is haste now.
+            // Notify the installing thread whether the transfer has become urgent.
             pace.installs(haste.hurries(tick, bytes()));
         }
         if (current == null || installing) {
@@ -377,7 +379,7 @@ public final class StateSync {
             start(later);
             return;
         }
-        // At most f lie: when all were banned, this replica is wrong, and starts over with all of them.
+        // At most f sources are faulty. If all are banned, the error is local, so lift all bans.
         if (sources.stream().allMatch(source -> source.banned)) {
             sources.forEach(source -> source.banned = false);
         }
@@ -398,8 +400,9 @@ public final class StateSync {
     }
 
     /**
-     * The median of what sources take, {@link StateSource#MEAN_WEIGHT} times; negative: none was measured. At most a
-     * third of them lie, so that no liar can raise it above what a correct one takes once all were measured.
+     * Returns the median of the sources' mean round trips, multiplied by {@link StateSource#MEAN_WEIGHT}, or -1 if
+     * there are no samples. At most a third of the sources are faulty, so once all are measured, faulty sources cannot
+     * raise the median above the round trip of a correct one.
      */
     private long usualRoundTrip() {
         long[] means = sources.stream()
@@ -410,7 +413,7 @@ public final class StateSync {
         return means.length == 0 ? -1 : means[(means.length - 1) / 2];
     }
 
-    /** How long a source may take: by what they usually take. */
+    /** Returns the request timeout, which is derived from the typical round trip. */
     private long lateTicks() {
         long usual = usualRoundTrip();
         if (usual < 0) {
@@ -427,14 +430,14 @@ public final class StateSync {
         }
         release(source);
         if (source.answersLate && source.misses <= 1) {
-            // It was said already: it is known to be slow, and alive.
+            // The source is alive and has already been reported as slow.
             rest(source);
         } else {
             slow(source, current, "has not answered for " + patience + " ticks");
         }
     }
 
-    /** @return for how many ticks */
+    /** Starts the source's backoff and returns its length in ticks. */
     private long rest(StateSource source) {
         long rest = patienceTicks << Math.min(source.misses, REST_DOUBLINGS_MAX);
         source.misses++;
@@ -451,13 +454,13 @@ public final class StateSync {
                 "replica " + source.replica + " " + how + "; it is left out for " + rest + " ticks");
     }
 
-    /** Others may be asked for what it was asked for. */
+    /** Allows the nodes requested from this source to be requested from other sources. */
     private void release(StateSource source) {
         source.asked.forEach(request -> request.paths().forEach(underWay::remove));
         source.asked.clear();
     }
 
-    /** And no answer of it is waited for any more. */
+    /** Releases the source's requests and stops accepting responses to them. */
     private void forget(StateSource source) {
         release(source);
         source.late.clear();
@@ -477,13 +480,13 @@ public final class StateSync {
         }
     }
 
-    /** Fetches nothing more, and does not report the end of what is still being installed. */
+    /** Stops fetching. An installation in progress is not reported when it completes. */
     public void stop() {
         install = null;
         next = null;
     }
 
-    /** The install that was under way is over; {@code whole}: the state is there. */
+    /** Handles the end of an installation. {@code whole} is true if the complete state is present. */
     private void ended(boolean whole) {
         if (install == null) {
             return;
@@ -496,7 +499,7 @@ public final class StateSync {
             haste.installed(tick);
             installed.accept(new Input.StateInstalled(store.seq(), store.root(), store.systemEntries()));
             if (install != null) {
-                // Whoever learned of it has asked for a later one already.
+                // The callback has already started a transfer of a later checkpoint.
                 return;
             }
         }
@@ -507,7 +510,7 @@ public final class StateSync {
         }
     }
 
-    /** Asks every source that has room for nodes that no other was asked for. */
+    /** Sends requests for unrequested nodes to every source that has capacity. */
     private void ask(StateInstall current) {
         int perSource = Math.min(REQUESTS_PER_SOURCE_MAX, pace.requestsPerSource(haste.hurries(tick, bytes())));
         long nodeBytes = nodesReceived == 0 ? NODE_BYTES_FIRST : nodeBytesReceived / nodesReceived + 1;
@@ -526,7 +529,7 @@ public final class StateSync {
                 free.add(source);
             }
         }
-        // Who did worse is asked last, and only once at a time until it has done better.
+        // Sources with recent misses come last and get one request at a time until they recover.
         free.sort(Comparator.<StateSource>comparingInt(source -> source.misses).thenComparingInt(s -> s.asked.size()));
         int room = Math.min(free.size(), REQUESTS_MAX - requests);
         List<Bytes> wanted = new ArrayList<>(current.missing(missed.except(underWay), Math.max(0, room) * perRequest));
@@ -547,7 +550,7 @@ public final class StateSync {
         }
     }
 
-    /** What is left takes as long as what has come, or is installed. */
+    /** Estimates the remaining time of the current phase from its rate so far. */
     private long secondsLeft(StateInstall current, StateInstall.Progress progress) {
         double done = installing ? current.committed() : bytes();
         double left = installing ? 1 - done : progress.bytesExpected() - progress.bytesReceived();
@@ -556,7 +559,7 @@ public final class StateSync {
         return !isKnown || left <= 0 ? 0 : 1 + Math.round(millis * left / done / 1_000);
     }
 
-    /** How far it is; nothing when no state is being fetched. */
+    /** Returns the progress of the transfer, or empty if there is none. */
     public Optional<TransferReport> report() {
         StateInstall current = install;
         if (current == null) {
