@@ -1,16 +1,17 @@
 /**
- * One replica as a process: threads, queues, files and the network around a {@link io.pbft.replica.ReplicaDriver}.
+ * Runs a replica in a process, by providing threads, queues, storage and networking for a {@link
+ * io.pbft.replica.ReplicaDriver}. Start with {@link io.pbft.replica.server.ReplicaServer}.
  *
  * <pre>
- *   network threads -> Admission -> VerifierPool -> Inbox -> CoreLoop (the driver) -> journal's thread -> Inbox
- *                                                              |                   \-> replies' thread -> network
- *                                                              \-> network
+ * network threads -> Admission -> VerifierPool -> Inbox -> CoreLoop (the driver) -> journal thread -> Inbox
+ *                                                           |                   \-> reply thread -> network
+ *                                                           \-> network
  * </pre>
  *
- * <p>On a machine with one or two processors all of these are one thread, the network's ({@link
- * io.pbft.replica.server.runtime.CoreThread}): there each hand-over costs more than it gains.
+ * <p>On a machine with one or two CPUs, all of this runs on the network thread by default, because handoffs between
+ * threads would cost more than they gain.
  *
- * <p>Whatever peers send is bounded by {@link io.pbft.replica.server.net.Admission}, per sender, from the frame's arrival until
- * the core has taken it; what does not fit is dropped and counted. One's own completions are never dropped.
+ * <p>{@link io.pbft.replica.server.net.Admission} limits each sender's messages from their arrival until the core has
+ * processed them. Excess messages are dropped and counted. Local completions are never dropped.
  */
 package io.pbft.replica.server;

@@ -32,20 +32,20 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Shows a running replica to operators, over HTTP. It always listens on the loopback address, on a port that the system
- * chooses and that {@code admin.json} names, and also where it is told to. It holds no secret and changes nothing, so
- * it asks for no password. On loopback a request whose Host is not a loopback name is refused, so that no web page can
- * read it through a browser.
+ * Serves a replica's status to operators over HTTP. The endpoint always listens on an ephemeral loopback port, which it
+ * records in {@code admin.json}, and optionally on a configured address. It requires no authentication, because it
+ * exposes no secrets and changes no state. On loopback, it rejects requests whose Host header is not a loopback name,
+ * so that web pages cannot read it through DNS rebinding.
  *
  * <pre>
- *   /ui             a page for the browser; where it was told to listen, / as well
- *   /status         a {@link ReplicaStatus} as JSON
- *   /cluster        all replicas as this one sees them, and what is wrong, as JSON
- *   /activity       latency counters and recent events for the page, as JSON
- *   /metrics        the metrics in Prometheus' text format
- *   /checkpoint     on loopback alone: a {@link CertifiedCheckpoint} as JSON, for a backup
- *   /health/live    200 while it works, 503 once it halted
- *   /health/ready   200 while it is connected to a quorum, has caught up and votes; otherwise 503, with the reason
+ * /ui             the status page; also served at / on the configured address
+ * /status         a {@link ReplicaStatus} as JSON
+ * /cluster        all replicas as seen by this one, and the findings, as JSON
+ * /activity       latency counters and recent events for the page, as JSON
+ * /metrics        the metrics in the Prometheus text format
+ * /checkpoint     loopback only: a {@link CertifiedCheckpoint} as JSON, for backups
+ * /health/live    200 while the replica runs, 503 once it has halted
+ * /health/ready   200 if it is connected to a quorum, caught up and voting; otherwise 503 with the reason
  * </pre>
  *
  * <p>Thread-safe.
@@ -60,16 +60,16 @@ public final class AdminEndpoint implements AutoCloseable {
 
     private static final String TEXT = "text/plain; charset=utf-8";
 
-    /** The loopback's first. */
+    /** The loopback server comes first. */
     private final List<HttpServer> servers;
 
     private final RequestThreads executor;
     private final Path file;
 
-    /** Where a running replica's endpoint is: the content of {@code admin.json}. */
+    /** The content of {@code admin.json}. */
     public record Address(long pid, int port) {}
 
-    /** What it shows. */
+    /** The suppliers of the data that the routes serve. */
     public record Sources(
             Supplier<ReplicaStatus> status,
             Supplier<String> metrics,
@@ -85,9 +85,9 @@ public final class AdminEndpoint implements AutoCloseable {
     }
 
     /**
-     * Starts to listen and writes {@code file}.
+     * Starts listening and writes the endpoint's address to {@code file}.
      *
-     * @throws IOException when there is no port to be had or the file cannot be written
+     * @throws IOException if no loopback port is available or the file cannot be written
      */
     public static AdminEndpoint open(Path file, long pid, Optional<InetSocketAddress> besides, Sources sources)
             throws IOException {
@@ -179,9 +179,9 @@ public final class AdminEndpoint implements AutoCloseable {
     }
 
     /**
-     * Where the replica of this folder can be asked.
+     * Reads the address of a running replica's endpoint from its {@code admin.json}.
      *
-     * @throws IOException when there is no such file, as when no replica runs there, or it is not one
+     * @throws IOException if the file is malformed or missing, as it is when the replica is not running
      */
     public static Address locate(Path file) throws IOException {
         return JSON.readValue(Files.readAllBytes(file), Address.class);
@@ -202,7 +202,7 @@ public final class AdminEndpoint implements AutoCloseable {
         }
     }
 
-    /** What makes the body of an answer. */
+    /** Builds a response. */
     private interface Body {
         Content make() throws IOException;
     }
@@ -248,7 +248,7 @@ public final class AdminEndpoint implements AutoCloseable {
         }
     }
 
-    /** Atomically: a reader finds the whole file or none. */
+    /** Writes the file atomically, so that readers never see partial content. */
     private static void write(Path file, Address address) throws IOException {
         Path temporary = file.resolveSibling(file.getFileName() + ".new");
         Files.write(temporary, JSON.writeValueAsBytes(Map.of("pid", address.pid(), "port", address.port())));

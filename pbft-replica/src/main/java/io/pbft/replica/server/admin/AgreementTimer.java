@@ -16,11 +16,11 @@ import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.TimeUnit;
 
 /**
- * How long a batch takes, from the replica's first word about it, the proposal or the PREPARE, to its first reply. Seen from what
- * leaves, so that the core needs no clock. Thread-safe.
+ * Measures the time from this replica's proposal or PREPARE for a batch to its first reply. It observes outgoing
+ * messages, so that the core needs no clock. Thread-safe.
  */
 final class AgreementTimer {
-    /** More than a window: what is never answered is forgotten. */
+    /** Bounds the batches being tracked, because some never get a reply. It exceeds the largest window. */
     private static final int OPEN_MAX = 2_048;
 
     private final Map<Long, Long> begun = new ConcurrentSkipListMap<>();
@@ -28,7 +28,7 @@ final class AgreementTimer {
 
     AgreementTimer(MeterRegistry registry) {
         this.timer = Timer.builder("pbft.agreement")
-                .description("from this replica's first message about a batch to its first reply")
+                .description("Time from this replica's first message for a batch to its first reply")
                 .serviceLevelObjectives(
                         Duration.ofMillis(1),
                         Duration.ofMillis(2),

@@ -15,17 +15,14 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 
-/**
- * What a dashboard and its alerts need besides one replica's own counters: who sees whom, who is ready, whose clock is off.
- * Thread-safe.
- */
+/** Registers cluster-level metrics such as peer connectivity, readiness and clock offsets. Thread-safe. */
 final class ClusterMetrics {
     private static final List<String> STATES =
             List.of("NORMAL", Readiness.NO_QUORUM, "VIEW_CHANGE", "REJOINING", "JOINING", "HALTED", Readiness.REMOVED);
 
     private final MeterRegistry registry;
 
-    /** Held here: the registry remembers what it measures only weakly. */
+    /** A strong reference, because the registry references measured objects only weakly. */
     private final ClusterWatch watch;
 
     private final Set<String> reasons = ConcurrentHashMap.newKeySet();
@@ -35,49 +32,49 @@ final class ClusterMetrics {
         this.watch = watch;
         Quorum quorum = cluster.quorum();
         // A removed replica knows only the previous cluster size, which would trigger false quorum alerts.
-        gauge("pbft.replicas", "replicas of the cluster", w -> isRemoved(w) ? 0 : quorum.replicas());
-        gauge("pbft.quorum", "replicas in a quorum", w -> isRemoved(w) ? 0 : quorum.quorum());
+        gauge("pbft.replicas", "Number of replicas in the cluster", w -> isRemoved(w) ? 0 : quorum.replicas());
+        gauge("pbft.quorum", "Number of replicas in a quorum", w -> isRemoved(w) ? 0 : quorum.quorum());
         gauge(
                 "pbft.ready",
-                "1: connected to a quorum, caught up, voting",
+                "1 if the replica is connected to a quorum, caught up and voting",
                 w -> w.news().ready() ? 1 : 0);
         gauge(
                 "pbft.peers.connected",
-                "other replicas that it is connected to",
+                "Number of connected peers",
                 w -> w.news().status().connectedReplicas().size());
         gauge(
                 "pbft.disk.free.bytes",
-                "free bytes on the disk with its folder",
+                "Free space on the file system of the data directory",
                 w -> w.news().freeBytes());
         for (String state : STATES) {
             Gauge.builder("pbft.state", watch, w -> w.news().status().state().equals(state) ? 1 : 0)
-                    .description("1: it is in this state")
+                    .description("1 if the replica is in this state")
                     .tag("state", state)
                     .register(registry);
         }
         for (ClusterConfig.ReplicaInfo other : cluster.replicas()) {
             if (other.id() != self) {
                 Gauge.builder("pbft.clock.ahead.seconds", watch, w -> aheadMillis(w, other.id()) / 1_000.0)
-                        .description("how far another replica's clock is ahead of this one's")
+                        .description("Offset by which the peer's clock is ahead of the local clock")
                         .tag("peer", Integer.toString(other.id()))
                         .register(registry);
             }
         }
         String configuration = Digest.of(Bytes.utf8(cluster.toJson())).toHex().substring(0, 16);
         Gauge.builder("pbft.build.info", () -> 1)
-                .description("what runs here, and under which cluster.json")
+                .description("Build version, Java version and configuration digest")
                 .tag("version", ClusterWatch.version())
                 .tag("java", Runtime.version().toString())
                 .tag("configuration", configuration)
                 .register(registry);
     }
 
-    /** Reasons to ignore a message come up as the core meets them. Called before each scrape. */
+    /** Registers counters for newly seen reasons to ignore a message. Called before each scrape. */
     void refresh() {
         for (String reason : watch.news().status().ignored().keySet()) {
             if (reasons.add(reason)) {
                 FunctionCounter.builder("pbft.messages.ignored", watch, w -> ignored(w, reason))
-                        .description("valid messages that changed nothing")
+                        .description("Valid messages that had no effect")
                         .tag("reason", reason)
                         .register(registry);
             }

@@ -29,12 +29,12 @@ import java.util.function.ToDoubleFunction;
 import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 
-/** The replica in numbers, as Prometheus reads them. Every value is read from a report or a counter. Thread-safe. */
+/** Exposes a replica's reports and counters as Prometheus metrics. Thread-safe. */
 public final class ServerMetrics implements AutoCloseable {
     private final PrometheusMeterRegistry registry = new PrometheusMeterRegistry(PrometheusConfig.DEFAULT);
     private final JvmGcMetrics gc = new JvmGcMetrics();
 
-    /** Held here: the registry itself remembers what it measures only weakly. */
+    /** A strong reference, because the registry references measured objects only weakly. */
     private final Supplier<ReplicaReport> report;
 
     private final Supplier<Optional<TransferReport>> transfer;
@@ -62,33 +62,33 @@ public final class ServerMetrics implements AutoCloseable {
         this.disk = disk;
     }
 
-    /** Begins to measure. It takes its time, so a replica does it once it serves. */
+    /** Registers the meters. This is slow, so the replica calls it after it has started serving. */
     public void register(Admission admission, Inbox inbox) {
-        gauge("pbft.view", "the view that this replica is in, or asks for", r -> Era.within(r.view()));
-        gauge("pbft.era", "grows when members or parameters of the cluster change", r -> Era.of(r.view()));
-        gauge("pbft.primary", "1: it is the primary of its view", r -> r.primary() ? 1 : 0);
-        gauge("pbft.last.executed", "the last sequence number executed", ReplicaReport::lastExecuted);
-        gauge("pbft.stable.checkpoint", "the last stable checkpoint", ReplicaReport::stableCheckpoint);
-        gauge("pbft.log.slots", "sequence numbers of the window in use", ReplicaReport::logSlots);
-        gauge("pbft.queued.requests", "requests that wait", ReplicaReport::queued);
+        gauge("pbft.view", "Current view, or the target view during a view change", r -> Era.within(r.view()));
+        gauge("pbft.era", "Current era, which increases with every reconfiguration", r -> Era.of(r.view()));
+        gauge("pbft.primary", "1 if the replica is the primary of its view", r -> r.primary() ? 1 : 0);
+        gauge("pbft.last.executed", "Last executed sequence number", ReplicaReport::lastExecuted);
+        gauge("pbft.stable.checkpoint", "Sequence number of the last stable checkpoint", ReplicaReport::stableCheckpoint);
+        gauge("pbft.log.slots", "Log slots in use", ReplicaReport::logSlots);
+        gauge("pbft.queued.requests", "Pending client requests", ReplicaReport::queued);
         transfer(
                 "pbft.transfer.received.bytes",
-                "bytes that the current state transfer has received",
+                "Bytes received by the current state transfer",
                 TransferReport::bytesReceived);
-        transfer("pbft.transfer.missing.entries", "entries that it still needs", TransferReport::entriesMissing);
-        counter("pbft.executed.operations", "operations executed", ReplicaReport::executedOperations);
-        counter("pbft.view.changes", "views that were changed", ReplicaReport::viewChanges);
+        transfer("pbft.transfer.missing.entries", "Entries that the current state transfer still needs", TransferReport::entriesMissing);
+        counter("pbft.executed.operations", "Operations executed", ReplicaReport::executedOperations);
+        counter("pbft.view.changes", "View changes", ReplicaReport::viewChanges);
         Gauge.builder("pbft.inbox.messages", inbox, Inbox::size)
-                .description("messages that wait for the core")
+                .description("Messages queued for the core thread")
                 .register(registry);
         Gauge.builder("pbft.admitted.messages", admission, Admission::messages)
-                .description("messages that have arrived and are not handled yet")
+                .description("Messages received but not yet processed")
                 .register(registry);
         FunctionCounter.builder("pbft.messages.accepted", counters, Counters::acceptedMessages)
-                .description("messages that were verified and handed to the core")
+                .description("Messages verified and passed to the core")
                 .register(registry);
         FunctionCounter.builder("pbft.votes.spent", counters, Counters::spentVotes)
-                .description("votes that came after their quorum, and were not verified")
+                .description("Votes discarded without verification because they were no longer needed")
                 .register(registry);
         for (Rejection reason : Rejection.values()) {
             refused(reason.name());
@@ -101,7 +101,7 @@ public final class ServerMetrics implements AutoCloseable {
         refused(Counters.NOT_VERIFIABLE);
         for (CoreEvent event : CoreEvent.values()) {
             FunctionCounter.builder("pbft.events", counters, c -> c.events(event))
-                    .description("events of the protocol")
+                    .description("Protocol events")
                     .tag("event", event.name())
                     .register(registry);
         }
@@ -114,27 +114,27 @@ public final class ServerMetrics implements AutoCloseable {
                             "pbft.network.incidents",
                             network,
                             stats -> stats.get().count(incident))
-                    .description("frames dropped, connections refused or closed")
+                    .description("Dropped frames and rejected or closed connections")
                     .tag("reason", incident.name())
                     .register(registry);
         }
-        journal("writes", "group commits, each of them synchronous", SegmentJournal.Counters::writes);
-        journal("entries", "records written", SegmentJournal.Counters::entries);
-        journal("bytes", "contents of the records written", SegmentJournal.Counters::bytes);
-        disk("scrubs", "scans of the whole disk", DiskStatus::scrubs);
-        disk("damaged", "records of the state that were found damaged", DiskStatus::damaged);
-        disk("repaired", "damaged records of the state that were repaired", DiskStatus::repaired);
+        journal("writes", "Synchronous journal writes (group commits)", SegmentJournal.Counters::writes);
+        journal("entries", "Journal records written", SegmentJournal.Counters::entries);
+        journal("bytes", "Payload bytes of the journal records written", SegmentJournal.Counters::bytes);
+        disk("scrubs", "Completed disk scrubs", DiskStatus::scrubs);
+        disk("damaged", "Corrupt state records found", DiskStatus::damaged);
+        disk("repaired", "Corrupt state records repaired", DiskStatus::repaired);
         stages.register(registry);
         new JvmMemoryMetrics().bindTo(registry);
         gc.bindTo(registry);
     }
 
-    /** Adds what {@code watch} knows of the others. */
+    /** Registers the cluster-level metrics from {@code watch}. */
     public void add(ClusterConfig config, int self, ClusterWatch watch) {
         cluster = new ClusterMetrics(registry, config, self, watch);
     }
 
-    /** A message leaves, at {@code nanos}. */
+    /** Records that a message was sent at {@code nanos}. */
     public void leaves(Message message, long nanos) {
         agreement.leaves(message, nanos);
         stages.leaves(message);
@@ -145,12 +145,12 @@ public final class ServerMetrics implements AutoCloseable {
         return agreement.totals();
     }
 
-    /** Where the time goes. */
+    /** Returns the timer for per-stage latency. */
     public StageTimer stages() {
         return stages;
     }
 
-    /** Everything, in Prometheus' text format. */
+    /** Returns all metrics in the Prometheus text format. */
     public String scrape() {
         ClusterMetrics others = cluster;
         if (others != null) {
@@ -171,7 +171,7 @@ public final class ServerMetrics implements AutoCloseable {
                 .register(registry);
     }
 
-    /** 0 while there is no transfer. */
+    /** Registers a gauge that is 0 if no transfer is in progress. */
     private void transfer(String name, String description, ToDoubleFunction<TransferReport> value) {
         Gauge.builder(name, transfer, t -> t.get().map(value::applyAsDouble).orElse(0.0))
                 .description(description)
@@ -186,12 +186,12 @@ public final class ServerMetrics implements AutoCloseable {
 
     private void network(String what, String direction, ToLongFunction<TransportStats> value) {
         FunctionCounter.builder("pbft.network." + what, network, stats -> value.applyAsLong(stats.get()))
-                .description("frames from and to replicas and clients, before encryption")
+                .description("Traffic with replicas and clients, measured before encryption")
                 .tag("direction", direction)
                 .register(registry);
     }
 
-    /** A journal that is not on a disk counts nothing. */
+    /** Registers a journal counter, unless the journal is in memory. */
     private void journal(String what, String description, ToLongFunction<SegmentJournal.Counters> value) {
         if (journal instanceof SegmentJournal onDisk) {
             FunctionCounter.builder("pbft.journal." + what, onDisk, counted -> value.applyAsLong(counted.counters()))
@@ -211,7 +211,7 @@ public final class ServerMetrics implements AutoCloseable {
                         "pbft.messages.refused",
                         counters,
                         c -> c.refusedByReason().getOrDefault(reason, 0L))
-                .description("messages that were refused")
+                .description("Rejected messages")
                 .tag("reason", reason)
                 .register(registry);
     }

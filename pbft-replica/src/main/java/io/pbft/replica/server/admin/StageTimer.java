@@ -18,24 +18,25 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * How long operations are in each {@link Stage} at this replica. Each operation counts, not each batch: so the means of all
- * stages add up to what an operation took, and null requests change nothing.
+ * Measures the time that operations spend in each {@link Stage} on this replica. Samples are weighted by operation
+ * instead of by batch, so the stage means add up to the mean operation latency and null requests have no effect.
  *
- * <p>A batch counts once its replies have left, in all stages at once. One that this replica had no vote in, that was under way
- * before a restart, or that is never answered, does not count.
+ * <p>All stages of a batch are recorded when its replies are sent. A batch is not recorded if this replica did not vote
+ * on it, if it was in flight before a restart, or if it never gets a reply.
  *
- * <p>What is under way has a place in an array. Where two want the same one, one of them is not measured. Thread-safe.
+ * <p>Requests and batches in flight are tracked in fixed-size arrays. If two map to the same slot, one of them is not
+ * measured. Thread-safe.
  */
 public final class StageTimer {
-    /** Powers of 2. No window is larger than the first. */
+    /** The array sizes are powers of two. No window is larger than {@code BATCHES}. */
     private static final int BATCHES = 1_024;
 
     private static final int REQUESTS = 4_096;
 
-    /** Whatever was not proposed for so long was executed before, or never will be. */
+    /** A request that has not been proposed within this time was executed earlier or never will be. */
     private static final long FORGOTTEN_NANOS = TimeUnit.SECONDS.toNanos(10);
 
-    /** A batch on its way, and how long it was in each stage. */
+    /** A batch in flight and its time in each stage. */
     private static final class Passage {
         private final long seq;
         private final EnumMap<Stage, Long> nanos = new EnumMap<>(Stage.class);
@@ -54,15 +55,15 @@ public final class StageTimer {
         }
     }
 
-    /** What all operations together were in a stage. */
+    /** The totals of one stage over all operations. */
     private static final class Total {
         private long operations;
 
-        /** A long would be full after some months of load. */
+        /** A long would overflow after a few months under load. */
         private double nanos;
     }
 
-    /** A request that waits to be proposed, or has been: then it may come again, and its proposal leave again. */
+    /** A received request. It is kept after it is proposed, so that retransmissions are not counted again. */
     private record Arrival(int client, long epoch, long first, long nanos, boolean proposed) {
         boolean isOf(Request request) {
             return first == request.first() && epoch == request.epoch() && client == request.client();
@@ -84,7 +85,7 @@ public final class StageTimer {
     @GuardedBy("this")
     private final EnumMap<Stage, Total> totals = new EnumMap<>(Stage.class);
 
-    /** @param clock monotonic, in nanoseconds */
+    /** Creates a timer that reads monotonic nanoseconds from {@code clock}. */
     StageTimer(LongSupplier clock) {
         this.clock = clock;
         for (Stage stage : Stage.values()) {
@@ -96,7 +97,7 @@ public final class StageTimer {
         for (Stage stage : Stage.values()) {
             FunctionTimer.builder(
                             "pbft.stage", this, t -> t.operations(stage), t -> t.nanos(stage), TimeUnit.NANOSECONDS)
-                    .description("what operations waited for at this replica, each of them counted")
+                    .description("Time that each operation spent in a processing stage on this replica")
                     .tag("stage", stage.name().toLowerCase(Locale.ROOT))
                     .register(registry);
         }
@@ -110,7 +111,7 @@ public final class StageTimer {
         return total(stage).nanos;
     }
 
-    /** The core takes a message of somebody else. */
+    /** Records that the core received a message. */
     public void arrives(Message message) {
         if (message instanceof Signed<?> signed && signed.statement() instanceof Request request) {
             begin(request, clock.getAsLong());
@@ -122,18 +123,18 @@ public final class StageTimer {
     private synchronized void begin(Request request, long now) {
         int place = place(request);
         Arrival there = arrivals[place];
-        // Not the later one: those that wait long would be missing.
+        // On a collision, keep the earlier request. Otherwise long waits would be underrepresented.
         if (there == null || (there.proposed() && !there.isOf(request)) || now - there.nanos() > FORGOTTEN_NANOS) {
             arrivals[place] = new Arrival(request.client(), request.epoch(), request.first(), now, false);
         }
     }
 
-    /** Requests of one session that wait at the same time have places of their own. */
+    /** Maps concurrent requests of one session to different slots. */
     private static int place(Request request) {
         return (int) (request.epoch() + request.first()) & (REQUESTS - 1);
     }
 
-    /** A message leaves. */
+    /** Records that a message was sent. */
     void leaves(Message message) {
         if (message instanceof Proposal proposal) {
             long now = clock.getAsLong();
@@ -160,7 +161,8 @@ public final class StageTimer {
                 passages[place] = new Passage(seq, now);
             }
         } else if (stage == Stage.PREPARE || stage.compareTo(passage.stage) > 0) {
-            // A COMMIT may become durable after those of the others were enough.
+            // Ignore earlier stages, because the local COMMIT may become durable after the peers' COMMITs formed a
+            // quorum.
             passage.enter(stage, now);
         }
     }

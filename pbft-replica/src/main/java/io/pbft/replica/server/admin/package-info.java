@@ -1,2 +1,2 @@
-/** Support for a replica's HTTP admin endpoint. */
+/** A replica's HTTP admin endpoint, status page and Prometheus metrics. Not public API. */
 package io.pbft.replica.server.admin;

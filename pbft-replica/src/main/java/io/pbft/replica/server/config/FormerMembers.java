@@ -14,26 +14,27 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * What replicas are told that come with a key of an earlier era: how that one ended. One that was away while its key was
- * replaced, or while it was removed, can only show the old key, with which nobody talks any more. Links prove themselves, so it
- * needs to hear nothing else. Stateless.
+ * Prepares the era transition proofs for replicas that connect with a key from an earlier era. A replica that was
+ * offline during its key rotation or removal can only present its old key, which peers no longer accept. It receives
+ * the proofs and nothing else, because they are self-verifying. Stateless.
  */
 public final class FormerMembers {
-    /** How many eras before the end of its key one that comes may have missed. */
+    /** The maximum number of proofs to send, counting back from the last era of the key. */
     private static final int LINKS_MAX = 32;
 
     private FormerMembers() {}
 
     /**
-     * By the keys of those that are no members now, or have another key.
+     * Returns the encoded proofs to send for each key that no longer belongs to a member.
      *
      * @param first the keys of the first era, as far as this replica knows them
-     * @param links in ascending order
+     * @param links the proofs in ascending order
      */
     public static Map<PublicKey, List<Bytes>> told(ClusterConfig now, List<PublicKey> first, List<Link> links) {
         Set<PublicKey> current = new HashSet<>();
         now.replicas().forEach(replica -> current.add(replica.publicKey()));
-        // The last era of each key: who still comes with it missed how that one ended, and perhaps some before.
+        // Find the last era of each key. A replica that still uses the key missed the end of that era, and possibly of
+        // earlier ones.
         Map<PublicKey, Long> last = new LinkedHashMap<>();
         first.forEach(key -> last.put(key, 0L));
         for (Link link : links) {

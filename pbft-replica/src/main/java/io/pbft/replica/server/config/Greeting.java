@@ -18,21 +18,20 @@ import java.util.Optional;
 import java.util.TreeMap;
 
 /**
- * What a replica tells the others of its configuration when they meet, so that different {@code cluster.json} files are
- * noticed: lines of a name and a value, in UTF-8. A version ignores names that it does not know, so that others may be
- * added.
+ * The configuration summary that replicas exchange when they connect, to detect differing {@code cluster.json} files.
+ * It consists of {@code name=value} lines in UTF-8. Unknown names are ignored, so that later versions can add more.
  *
  * <pre>
- *   replica.2=10.0.0.3:7000              where it looks for replica 2
- *   parameters.window=256
- *   terms=after=0 clients=3 ...          what it executes under now: {@link TermsFile}
- *   era=2                                which it is in, from the first border on
- *   founders=5f0c...                     with whom its cluster began, where the replicated state says who is served; until
- *                                        the first border, as whoever comes later did not see that beginning
- *   prepared=5f0c...                     the same of a cluster of version 1, where an administrator may let them begin
- *   service=bank 1 2                     which service it runs, and which versions of it its build has; {@link KeptService}
- *   clients=3                            how many clients it knows
- *   clients.digests=5f0c...,...          of the first 3 of them, of the first 2, and so on, {@value #DIGESTS_MAX} at most
+ * replica.2=10.0.0.3:7000        the configured address of replica 2
+ * parameters.window=256
+ * terms=after=0 clients=3 ...    the current execution parameters; see {@link TermsFile}
+ * era=2                          the current era; omitted in era 0
+ * founders=5f0c...               a digest of the initial clients and administrators, if the replicated state
+ *                                defines them; sent only in era 0, because later members do not know them
+ * prepared=5f0c...               the same digest for a version 1 cluster that is prepared for activation
+ * service=bank 1 2               the service and the versions in this build; see {@link KeptService}
+ * clients=3                      the number of known clients
+ * clients.digests=5f0c...,...    digests of the first 3 clients, the first 2, and so on, up to {@value #DIGESTS_MAX}
  * </pre>
  */
 public final class Greeting {
@@ -44,12 +43,12 @@ public final class Greeting {
     private static final String ERA = "era";
     private static final String SERVICE = "service";
 
-    /** What a difference of programs begins with, and none of configurations. */
+    /** The prefix that distinguishes a service difference from a configuration difference. */
     private static final String RUNS = "it runs ";
 
     private final Map<String, String> values;
 
-    /** For its own configuration: of the first clients, of one more each time. */
+    /** Element i is the digest of the first i clients. Empty in a peer's greeting. */
     private final List<String> digests;
 
     private Greeting(Map<String, String> values, List<String> digests) {
@@ -57,7 +56,7 @@ public final class Greeting {
         this.digests = digests;
     }
 
-    /** What this replica says. */
+    /** Creates the greeting of this replica. */
     public static Greeting of(ClusterConfig cluster, ExecutionParameters now) {
         return of(cluster, now, GenesisRegistry.NONE);
     }
@@ -78,7 +77,7 @@ public final class Greeting {
             values.put(founders.after() == GenesisRegistry.NOT_YET ? PREPARED : FOUNDERS, digest(founders));
         }
         if (cluster.administrators().exist()) {
-            // The replicated state says who the clients are; what the file says about them does not matter.
+            // The replicated state defines the clients, so the list in the file is irrelevant.
             return new Greeting(values, List.of());
         }
         List<String> digests = digests(cluster.clients());
@@ -92,7 +91,7 @@ public final class Greeting {
         return new Greeting(values, digests);
     }
 
-    /** The same of a replica that runs this service. */
+    /** Returns a copy that also names the service. */
     Greeting with(KeptService service) {
         Map<String, String> more = new TreeMap<>(values);
         if (!service.name().isEmpty()) {
@@ -135,7 +134,7 @@ public final class Greeting {
         return Bytes.utf8(text.toString());
     }
 
-    /** What another replica said. What cannot be read says nothing. */
+    /** Parses a peer's greeting and skips malformed lines. */
     static Greeting decode(Bytes greeting) {
         Map<String, String> values = new TreeMap<>();
         for (String line : greeting.toUtf8().split("\n")) {
@@ -147,12 +146,12 @@ public final class Greeting {
         return new Greeting(values, List.of());
     }
 
-    /** Whether it says which clients it knows. */
+    /** Returns whether the greeting lists clients. */
     boolean namesClients() {
         return values.containsKey("clients") && values.containsKey("clients.digests");
     }
 
-    /** How many of the first clients in {@code own} it knows by the same keys; -1: it has other keys for some. */
+    /** Returns the number of leading clients that have the same keys as in {@code own}, or -1 if keys differ. */
     private int clientsAsIn(Greeting own) {
         int theirs = clients();
         int common = Math.min(theirs, own.clients());
@@ -162,7 +161,7 @@ public final class Greeting {
         return same ? common : -1;
     }
 
-    /** Whether it knows the same clients. */
+    /** Returns whether both greetings have the same clients. */
     boolean hasClientsOf(Greeting own) {
         return clients() == own.clients() && clientsAsIn(own) == clients();
     }
@@ -176,8 +175,8 @@ public final class Greeting {
     }
 
     /**
-     * Why a replica with this configuration comes to another state than one with {@code own}, and what to do; empty: it does
-     * not, or does not say.
+     * Explains why a replica with this configuration would diverge from one with {@code own}, and how to fix it.
+     * Returns empty if there is no conflict or the greeting lacks the information.
      */
     Optional<String> conflict(Greeting own) {
         KeptService service = service();
@@ -197,7 +196,7 @@ public final class Greeting {
             return conflict("the cluster is to have other clients or administrators there than here");
         }
         if (prepared != null || preparedHere != null) {
-            // It does as any other replica until the state says more, and then as the state says.
+            // A prepared replica behaves like any other until activation, and then follows the replicated state.
             return Optional.empty();
         }
         String theirs = values.get(FOUNDERS);
@@ -210,7 +209,7 @@ public final class Greeting {
         if (theirs != null && !theirs.equals(ours)) {
             return conflict("the cluster began with other clients or administrators there than here");
         }
-        // What has held since the first start holds after any number: whoever lost its disk says so.
+        // Parameters that apply from 0 match any starting point, because a replica that lost its disk reports 0.
         boolean sameStart = there.get().after() == here.get().after()
                 || there.get().after() == 0
                 || here.get().after() == 0;
@@ -225,8 +224,8 @@ public final class Greeting {
     }
 
     /**
-     * Whether they differ in no more than the number of clients that share the results that are kept, as replicas do that started
-     * with this version while {@code cluster.json} changed. It matters only where that room is short.
+     * Returns whether the only difference is the number of clients that share the result cache. This happens if {@code
+     * cluster.json} changed while replicas were first started with this version. It matters only if the cache is full.
      */
     boolean sharesOtherwise(Greeting own) {
         return !values.containsKey(FOUNDERS)
@@ -238,7 +237,7 @@ public final class Greeting {
         return values.getOrDefault(TERMS, "").replaceFirst(" clients=[0-9]+", "");
     }
 
-    /** Otherwise one of the two has yet to come to a border, and what is configured otherwise changes there. */
+    /** Configurations of different eras are not comparable, because one replica has yet to reach an era boundary. */
     private boolean isInEraOf(Greeting own) {
         return Objects.equals(values.get(ERA), own.values.get(ERA));
     }
@@ -249,7 +248,7 @@ public final class Greeting {
                 + " cluster.first.json");
     }
 
-    /** Whether another program makes the difference, and not another {@code cluster.json}. */
+    /** Returns whether all differences concern the service instead of {@code cluster.json}. */
     public static boolean isOfPrograms(List<String> differences) {
         return !differences.isEmpty() && differences.stream().allMatch(each -> each.startsWith(RUNS));
     }
@@ -270,7 +269,7 @@ public final class Greeting {
         }
     }
 
-    /** In which points another replica has another configuration than {@code own}, in words; its own first. */
+    /** Describes the differences between this peer's configuration and {@code own}, with the peer's values first. */
     List<String> differences(Greeting own) {
         List<String> differences = new ArrayList<>();
         if (!isInEraOf(own)) {
@@ -303,7 +302,7 @@ public final class Greeting {
         return differences;
     }
 
-    /** Text from another process goes into a log and onto a terminal, so it is cleaned. */
+    /** Sanitizes text from a peer before it reaches a log or a terminal. */
     private static String printable(String value) {
         String cut = value.length() <= 200 ? value : value.substring(0, 200) + "...";
         return cut.replaceAll("[^\\x20-\\x7e]", "?");

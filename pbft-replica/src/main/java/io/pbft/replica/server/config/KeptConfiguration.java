@@ -19,18 +19,18 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * What a replica has run under, beside what it promised. A replica that starts again executes a part of the order again,
- * and has to do so under the same {@link ExecutionParameters}; what is in its journal is signed with the replicas' keys of then. So a
- * {@code cluster.json} that says something else about these is refused here, before anything is read by it.
+ * Stores the configuration that a replica has run with, and rejects incompatible changes to {@code cluster.json} before
+ * the journal is read. A restarted replica re-executes operations and must use the same {@link ExecutionParameters},
+ * and its journal is signed with the replica keys of that time.
  *
  * <pre>
- *   terms              what it executes under: {@link TermsFile}
- *   cluster.last.json  the cluster.json that all replicas knew when this one heard from them last
- *   cluster.first.json  the one that the cluster was made with, where the replicated state says who the clients are: it
- *                      began with those, also for a replica that starts after they have changed
+ * terms               the execution parameters; see {@link TermsFile}
+ * cluster.last.json   the last cluster.json that all replicas were known to have
+ * cluster.first.json  the initial configuration, if the replicated state defines the clients. Every replica
+ *                     starts from these clients, even if they have changed before its first start
  * </pre>
  *
- * Thread-safe.
+ * <p>Thread-safe.
  */
 public final class KeptConfiguration {
     private static final String CONFIGURATION = "cluster configuration";
@@ -47,24 +47,24 @@ public final class KeptConfiguration {
     private final List<ExecutionParameters> terms;
     private Optional<String> ignored = Optional.empty();
 
-    /** What the cluster was made with, where that is kept: read once. */
+    /** The initial configuration, if it is stored. */
     private final Optional<ClusterConfig> made;
 
-    /** Where this replica's configuration is kept, for messages. */
+    /** The path of the stored configuration, for error messages. */
     private final Path place;
 
-    /** As the other one, for a replica that starts. */
+    /** Checks and stores the configuration of a replica that is starting. */
     public KeptConfiguration(ReplicaFolder folder, ClusterConfig cluster) {
         this(folder, cluster, false);
     }
 
     /**
-     * Compares {@code cluster} to what the replica of this folder ran under, and remembers it.
+     * Checks {@code cluster} against the stored configuration, and stores it.
      *
-     * @param crosses whether the replica goes on from another era: then {@link KeptEras} has just remembered it, and clients
-     *     wait for each write
-     * @throws ConfigException when the replica cannot go on under it, with what to do
-     * @throws io.pbft.checkpoint.StorageFailure when the folder cannot be written
+     * @param crosses whether the replica continues from the previous era. The write is then skipped, because {@link
+     *     KeptEras} has just stored the configuration and every fsync delays clients
+     * @throws ConfigException if the replica cannot run with this configuration
+     * @throws io.pbft.checkpoint.StorageFailure if the data directory cannot be written
      */
     public KeptConfiguration(ReplicaFolder folder, ClusterConfig cluster, boolean crosses) {
         this.folder = folder;
@@ -80,13 +80,13 @@ public final class KeptConfiguration {
         ClusterConfig begun = newEra ? new KeptEras(folder).begun(cluster) : before;
         requireSameReplicas(begun);
         requireSame("checkpointInterval", begun.parameters().checkpointInterval(), cluster.parameters());
-        // Where an era ends counts from it: no two replicas may have another one, not for the time between two
-        // restarts.
+        // The end of an era is computed from the window, so replicas must never disagree on it, not even during a
+        // rolling restart.
         if (cluster.administrators().exist()
                 || cluster.parameters().window() < begun.parameters().window()) {
             requireSame("window", begun.parameters().window(), cluster.parameters());
         }
-        // Nothing up to where an era began is ever executed again.
+        // Operations before the start of an era are never re-executed, so earlier parameters can be dropped.
         List<ExecutionParameters> fromTheBeginning = List.of(TermsChange.terms(0, begun));
         if (!Files.exists(folder.terms())
                 || (newEra && !TermsFile.read(folder.terms()).equals(fromTheBeginning))) {
@@ -152,8 +152,8 @@ public final class KeptConfiguration {
     }
 
     /**
-     * With administrators, batches in the journal name their clients' keys, and without they do not. So one kind's journal
-     * reads as damaged under the other kind's configuration.
+     * Journaled batches include client keys only if the cluster has administrators. A journal would therefore appear
+     * corrupt if administrators were added or removed in the file.
      */
     private void requireSameAdministrators(boolean first, Optional<ClusterConfig> made) {
         int found = cluster.administrators().needed();
@@ -164,7 +164,7 @@ public final class KeptConfiguration {
                         .administrators()
                         .needed()
                 : 0;
-        // Version 1 kept no configuration: what it left is a journal alone.
+        // Version 1 stored no configuration, so its journal is the only sign that it ran.
         boolean ran = isKept || (!folder.isNew() && SegmentJournal.wasBegun(folder.path()));
         if (!ran || found == known) {
             return;
@@ -187,7 +187,7 @@ public final class KeptConfiguration {
                                 : ""));
     }
 
-    /** What the cluster began with is this cluster's, and nobody has changed by hand what only administrators change. */
+    /** Checks that the initial configuration belongs to this cluster and that its keys were not edited by hand. */
     private void requireOwnFounders(Optional<ClusterConfig> made) {
         if (!cluster.administrators().exist() || made.isEmpty()) {
             return;
@@ -216,7 +216,7 @@ public final class KeptConfiguration {
         return first.clients().size() + " clients of " + folder.firstCluster();
     }
 
-    /** What differs from the beginning though no command has written it; those leave the configuration's number. */
+    /** Returns the field that was edited by hand, if any. Commands would have raised the configuration number. */
     private Optional<String> editedByHand(ClusterConfig first) {
         if (cluster.administrators().configuration() > 1) {
             return Optional.empty();
@@ -284,18 +284,18 @@ public final class KeptConfiguration {
         return new ConfigException(CONFIGURATION, field, problem);
     }
 
-    /** What it executes under, in ascending order. */
+    /** Returns the history of execution parameters, in ascending order. */
     public List<ExecutionParameters> terms() {
         return terms;
     }
 
-    /** Who was registered when the cluster began. */
+    /** Returns the initial clients and administrators. */
     public GenesisRegistry founders() {
         if (!cluster.administrators().exist()) {
             return GenesisRegistry.NONE;
         }
         GenesisRegistry founders = GenesisRegistry.of(made.orElseThrow());
-        // Terms without a number of clients are those of a cluster whose state knows it.
+        // The client count is 0 in the parameters from the point at which the replicated state defines the clients.
         return terms.stream()
                 .filter(each -> each.clients() == 0)
                 .findFirst()
@@ -306,22 +306,22 @@ public final class KeptConfiguration {
                                 + " does not say when they begin. Stop it, and then: pbft upgrade activate --dir D"));
     }
 
-    /** Which service the replica runs. */
+    /** Returns the service that the replica runs. */
     KeptService service() {
         return KeptService.read(folder);
     }
 
-    /** What somebody wrote into {@code cluster.json} that has no effect, if anything. */
+    /** Describes a manual edit of {@code cluster.json} that has no effect, if there is one. */
     public Optional<String> ignored() {
         return ignored;
     }
 
-    /** The clients that all replicas knew when this one heard from them last. */
+    /** Returns the last client list that all replicas were known to have. */
     List<ClientInfo> clientsBefore() {
         return clientsBefore;
     }
 
-    /** All replicas know the clients of this replica's {@code cluster.json}. */
+    /** Records that all replicas have the clients of this replica's {@code cluster.json}. */
     void clientsAreKnown() {
         keep(cluster.clients());
     }

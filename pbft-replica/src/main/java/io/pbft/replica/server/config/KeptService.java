@@ -16,11 +16,11 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 
 /**
- * Which service a replica runs, and which versions of it its build has: the file {@code service} of its folder. What one service
- * has left there is nothing for another.
+ * The service that a replica runs and the versions in its build, as stored in the file {@code service}. It prevents one
+ * service from starting on the state of a different one.
  *
  * <pre>
- *   bank 1 2
+ * bank 1 2
  * </pre>
  *
  * <p>If the state machine contains several {@link Releases}, commas separate them.
@@ -51,9 +51,9 @@ public record KeptService(SortedMap<String, List<Integer>> services) {
     }
 
     /**
-     * Remembers it.
+     * Stores this service in the data directory.
      *
-     * @throws ConfigException when another service ran there
+     * @throws ConfigException if a different service has run in that directory
      */
     public void keep(ReplicaFolder folder) {
         KeptService before = read(folder);
@@ -70,7 +70,7 @@ public record KeptService(SortedMap<String, List<Integer>> services) {
         }
     }
 
-    /** Both have a name, and not the same. */
+    /** Returns whether both services have names and the names differ. */
     boolean isOtherThan(KeptService other) {
         return !name().isEmpty() && !other.name().isEmpty() && !name().equals(other.name());
     }
@@ -84,7 +84,11 @@ public record KeptService(SortedMap<String, List<Integer>> services) {
         return text.toString();
     }
 
-    /** @throws NumberFormatException when it is no such text */
+    /**
+     * Parses the result of {@link #text}.
+     *
+     * @throws NumberFormatException if a version is not a number
+     */
     static KeptService parse(String text) {
         SortedMap<String, List<Integer>> services = new TreeMap<>();
         for (String service : text.split(",", -1)) {
@@ -98,7 +102,7 @@ public record KeptService(SortedMap<String, List<Integer>> services) {
         return new KeptService(services);
     }
 
-    /** What ran in the folder last. */
+    /** Reads the service that last ran in the data directory. */
     public static KeptService read(ReplicaFolder folder) {
         if (!Files.exists(folder.service())) {
             return UNNAMED;
@@ -111,7 +115,7 @@ public record KeptService(SortedMap<String, List<Integer>> services) {
         }
     }
 
-    /** Its name and versions, for a message. */
+    /** Describes the service for use in a message. */
     @Override
     public String toString() {
         return name().isEmpty()

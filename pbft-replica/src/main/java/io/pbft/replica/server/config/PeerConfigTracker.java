@@ -18,22 +18,22 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * What the other replicas say of their configurations ({@link Greeting}), and whose requests are taken therefore.
+ * Tracks the configurations that peers report in their {@link Greeting}, and decides from them which clients to accept.
  *
- * <p>A client that is new in this replica's {@code cluster.json} may be unknown to the others, whose files are changed one
- * after the other. If its requests were taken, they would wait here for a primary that refuses them, or be proposed to
- * backups that refuse the batch; and whoever waits in vain accuses the primary. So the clients from before are served, by
- * their keys from before, until all replicas have the same clients as this one: all that were heard, and, for the first
- * {@link #ABSENT_MILLIS} after a start, all that there are. One that keeps on lying about it can keep the change from
- * taking effect, which the log shows, and harms nobody who was served before. What is ordered is verified by either key,
- * and so is what a replica passes on, since not all come to know at the same moment.
+ * <p>Operators update {@code cluster.json} one replica at a time, so peers may not yet know a client that is new here.
+ * Its requests would then be rejected by the primary, or its batches by the backups, and the resulting timeouts would
+ * cause view changes. This replica therefore serves the previous clients with their previous keys until all peers
+ * report the same clients. For the first {@link #ABSENT_MILLIS} after a start it waits for every peer, and afterwards
+ * only for those that have sent a greeting. A faulty peer can block the change, which is visible in the log, but cannot
+ * harm existing clients. Ordered and forwarded requests are verified with either key, because replicas do not switch at
+ * the same moment.
  *
  * <p>Thread-safe.
  */
 public final class PeerConfigTracker {
     private static final Logger LOG = LoggerFactory.getLogger(PeerConfigTracker.class);
 
-    /** For so long after its start a replica waits to hear from those that it has never heard. */
+    /** How long after its start a replica waits for peers that have not sent a greeting. */
     static final long ABSENT_MILLIS = 10_000;
 
     private final int self;
@@ -44,12 +44,12 @@ public final class PeerConfigTracker {
     private final long startedNanos;
     private final Map<Integer, Greeting> heard = new TreeMap<>();
 
-    /** For each replica that runs with another configuration, in which points. Its status has them several times a second. */
+    /** The configuration differences by peer. Cached, because the status reads them several times per second. */
     private volatile Map<Integer, List<String>> differences = Map.of();
 
     private volatile boolean allKnown;
 
-    /** @param nanoTime as {@link System#nanoTime} */
+    /** Creates a tracker that reads monotonic nanoseconds from {@code nanoTime}. */
     public PeerConfigTracker(int self, ClusterConfig cluster, KeptConfiguration kept, LongSupplier nanoTime) {
         this.self = self;
         this.cluster = cluster;
@@ -60,17 +60,17 @@ public final class PeerConfigTracker {
         this.allKnown = cluster.administrators().exist() || cluster.clients().equals(kept.clientsBefore());
     }
 
-    /** Those that are to come when an administrator says so are not what it executes under. */
+    /** Returns the active execution parameters, skipping those that await activation. */
     private static ExecutionParameters now(List<ExecutionParameters> terms) {
         return terms.get(terms.size() - (ProtocolUpgradeWatcher.isPending(terms) ? 2 : 1));
     }
 
-    /** What this replica tells the others. */
+    /** Returns the greeting that this replica sends to its peers. */
     public Bytes greeting() {
         return own.encode();
     }
 
-    /** Another replica has connected, and said this. */
+    /** Records the greeting of a peer that has connected. */
     public synchronized void heard(int replica, Bytes greeting) {
         Greeting said = Greeting.decode(greeting);
         List<String> before = differences.getOrDefault(replica, List.of());
@@ -92,14 +92,14 @@ public final class PeerConfigTracker {
         look();
     }
 
-    /** For each replica that runs with another configuration, in which points. */
+    /** Returns the differences for each peer that has a different configuration. */
     public Map<Integer, List<String>> differences() {
         return differences;
     }
 
     /**
-     * Why this replica must not go on: more others than may be faulty come to another state under what they execute than it does
-     * itself. One that is right to go on has them as neighbours that do not.
+     * Returns the reason why this replica must halt, if more than f peers have a configuration that would lead to a
+     * different state. At least one of those peers is correct.
      */
     public synchronized Optional<String> conflict() {
         List<Integer> others = new ArrayList<>();
@@ -130,7 +130,7 @@ public final class PeerConfigTracker {
             return;
         }
         for (Greeting said : heard.values()) {
-            // A build that says nothing of it is taken at its operator's word.
+            // If a peer's build does not report its clients, trust that the operator has updated it.
             if (said.namesClients() && !said.hasClientsOf(own)) {
                 return;
             }
@@ -143,14 +143,14 @@ public final class PeerConfigTracker {
                 cluster.clients().size());
     }
 
-    /** Whose requests are taken. */
+    /** Returns the keys that are accepted on requests from clients. */
     public ClientKeys taken() {
         ClientKeys now = ClientKeys.listed(keys(cluster.clients()));
         ClientKeys before = ClientKeys.listed(keys(kept.clientsBefore()));
         return client -> (areKnownToAll() ? now : before).of(client);
     }
 
-    /** Whose requests may be ordered: all in the file, and all from before. */
+    /** Returns the keys that are accepted on ordered requests: both the current and the previous ones. */
     public ClientKeys ordered() {
         List<PublicKey> now = keys(cluster.clients());
         List<PublicKey> before = keys(kept.clientsBefore());

@@ -19,14 +19,14 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Prepares replicas of a cluster of version 1 for administrators while they run. {@code pbft upgrade activate} puts two files
- * into a replica's folder; the replica finds them and starts anew with them, in the same process. It goes on as before until
- * an administrator asks for more: {@link io.pbft.protocol.membership.AdminOperation.Begin}. So replicas that are prepared and such as are
- * not work together for as long as it takes.
+ * Prepares a running replica of a version 1 cluster for administrators. {@code pbft upgrade activate} writes two files
+ * to the data directory. The replica detects them and restarts within the same process. Its behavior does not change
+ * until an administrator submits {@link io.pbft.protocol.membership.AdminOperation.Begin}, so prepared and unprepared
+ * replicas can work together indefinitely.
  *
  * <pre>
- *   terms               gets a line whose values hold after {@link GenesisRegistry#NOT_YET}
- *   cluster.first.json  who is registered at first; written last
+ * terms               gains a line that applies after {@link GenesisRegistry#NOT_YET}
+ * cluster.first.json  the initial clients and administrators; written last
  * </pre>
  *
  * <p>Thread-safe.
@@ -41,10 +41,10 @@ public final class ProtocolUpgradeWatcher implements AutoCloseable {
     private final ScheduledExecutorService thread;
 
     /**
-     * Looks for the files as long as there are no administrators.
+     * Polls for the files while the cluster has no administrators.
      *
-     * @param now what the replica runs by
-     * @param next told to start anew with this
+     * @param now supplies the replica's current configuration
+     * @param next restarts the replica with the given configuration
      */
     public ProtocolUpgradeWatcher(ReplicaFolder folder, Supplier<ClusterConfig> now, Consumer<ClusterConfig> next) {
         this.folder = folder;
@@ -79,7 +79,7 @@ public final class ProtocolUpgradeWatcher implements AutoCloseable {
         thread.shutdownNow();
     }
 
-    /** The cluster as the folder's replica has to see it: one that was prepared knows more than an old {@code cluster.json}. */
+    /** Returns {@code cluster} with the initial clients and administrators added, if the replica was prepared. */
     public static ClusterConfig with(ReplicaFolder folder, ClusterConfig cluster) {
         if (cluster.administrators().exist()
                 || !Files.exists(folder.firstCluster())
@@ -99,16 +99,16 @@ public final class ProtocolUpgradeWatcher implements AutoCloseable {
                 : cluster;
     }
 
-    /** Whether the last of these wait for an administrator. */
+    /** Returns whether the last parameters await activation by an administrator. */
     static boolean isPending(List<ExecutionParameters> terms) {
         return terms.get(terms.size() - 1).after() == GenesisRegistry.NOT_YET;
     }
 
     /**
-     * Prepares the replica of this folder, which may run. To do it again changes nothing.
+     * Prepares the replica in {@code folder}, which may be running. Idempotent.
      *
-     * @param next the cluster with its administrators
-     * @throws StorageFailure when the folder cannot be read or written
+     * @param next the configuration with administrators
+     * @throws StorageFailure if the directory cannot be read or written
      */
     public static void prepare(ReplicaFolder folder, ClusterConfig next) {
         List<ExecutionParameters> terms = new ArrayList<>(TermsFile.read(folder.terms()));

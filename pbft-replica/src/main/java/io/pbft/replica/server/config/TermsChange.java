@@ -12,30 +12,32 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Changes what replicas execute under ({@link ExecutionParameters}) while all of them are stopped. The new terms hold after a
- * sequence number that no replica can have reached yet, the same for all: so a replica that executes something again,
- * or catches up, does so as the others did.
+ * Changes the {@link ExecutionParameters} while all replicas are stopped. The new values apply after a sequence number
+ * that is the same for all replicas and that none can have reached. A replica that re-executes operations or catches up
+ * therefore uses the same values as its peers did.
  */
 public final class TermsChange {
     private final ClusterConfig cluster;
     private final List<Present> present = new ArrayList<>();
 
     /**
-     * What a folder has now.
+     * The current content of a data directory.
      *
-     * @param reached what its replica may have executed at most
+     * @param reached an upper bound for the last sequence number that the replica has executed
      */
     private record Present(ReplicaFolder folder, List<ExecutionParameters> terms, long reached) {
         ExecutionParameters last() {
             return terms.get(terms.size() - 1);
         }
 
-        /** The lowest number after which others can follow. */
+        /** Returns the lowest sequence number after which new parameters can apply. */
         long lowest() {
             return Math.max(reached, last().after() + 1);
         }
 
-        /** Whether its last terms can hold after {@code from} instead: nothing was executed that this would change. */
+        /**
+         * Returns whether the last parameters can apply after {@code from} instead, without affecting past execution.
+         */
         boolean canMove(long from) {
             long first = Math.min(last().after(), from);
             return reached <= first && terms.get(terms.size() - 2).after() < first;
@@ -43,11 +45,11 @@ public final class TermsChange {
     }
 
     /**
-     * Looks at the folders and keeps nothing open.
+     * Reads the data directories and leaves no files open.
      *
-     * @param cluster as it was when the replicas ran last
-     * @param folders of all replicas of this machine
-     * @throws StorageFailure when one of them runs, or cannot be read
+     * @param cluster the configuration with which the replicas last ran
+     * @param folders the data directories of all replicas on this machine
+     * @throws StorageFailure if a replica is running or its directory cannot be read
      */
     public TermsChange(ClusterConfig cluster, List<ReplicaFolder> folders) {
         this.cluster = cluster;
@@ -58,7 +60,7 @@ public final class TermsChange {
         }
     }
 
-    /** The end of the replica's window: nobody who counted on its vote has executed more. */
+    /** Returns the end of the replica's window. No replica that relied on its votes has executed further. */
     private long reached(ReplicaFolder folder) {
         if (folder.isNew()) {
             return 0;
@@ -75,20 +77,20 @@ public final class TermsChange {
         return highest + cluster.parameters().window();
     }
 
-    /** What follows from a configuration. Where the state says who the clients are, it also says how many. */
+    /** Derives the execution parameters. The client count is 0 if the replicated state defines the clients. */
     static ExecutionParameters terms(long after, ClusterConfig cluster) {
         int clients = cluster.administrators().exist() ? 0 : cluster.clients().size();
         return ExecutionParameters.of(after, clients, cluster.parameters());
     }
 
-    /** The lowest number after which a change can hold: the greatest of all machines' is the one for all of them. */
+    /** Returns the lowest sequence number after which a change can apply. Use the maximum over all machines. */
     public long lowest() {
         return present.stream().mapToLong(Present::lowest).max().orElse(0);
     }
 
     /**
-     * After which number a change goes on that was cut short, or is whole already. Where a replica that lacks the new terms
-     * has run on past that number, it has executed under the old ones, and the change begins anew.
+     * Returns the sequence number of an interrupted or completed change to {@code wanted}. If a replica without the new
+     * parameters may have passed that number, it used the old ones, and the change must start over.
      */
     private long begun(ExecutionParameters wanted) {
         long begun = 0;
@@ -104,11 +106,13 @@ public final class TermsChange {
     }
 
     /**
-     * Writes the terms of {@code next} into all folders. Those that have them already, after another number, get this one.
+     * Writes the parameters of {@code next} to all directories. If a directory already has them at a different sequence
+     * number, they are moved.
      *
-     * @param after the number after which they hold; 0: that of the same change where it was cut short, or {@link #lowest}
-     * @return that number
-     * @throws IllegalArgumentException when a replica may have passed it; nothing is written then
+     * @param after the sequence number after which they apply, or 0 to resume an interrupted change and otherwise use
+     *     {@link #lowest}
+     * @return the sequence number that was used
+     * @throws IllegalArgumentException if a replica may have passed that number, in which case nothing is written
      */
     public long apply(ClusterConfig next, long after) {
         ExecutionParameters wanted = terms(0, next);
@@ -142,7 +146,7 @@ public final class TermsChange {
                 throw new IllegalArgumentException("a replica here may have executed up to " + each.lowest()
                         + ", so nothing can change after " + from);
             }
-            // What has held since the first start holds after any number.
+            // Parameters that have applied since the first start match any sequence number.
             boolean moves = same && last.after() > 0 && last.after() != from;
             if (moves && !each.canMove(from)) {
                 throw new IllegalArgumentException(each.folder().path() + " has these values after " + last.after()

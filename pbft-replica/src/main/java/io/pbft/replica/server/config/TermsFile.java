@@ -13,19 +13,24 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * The file {@code terms} of a replica's folder: what it executes under, a line for each {@link ExecutionParameters}.
+ * Reads and writes the file {@code terms}, which has one line for each {@link ExecutionParameters} value that the
+ * replica has used.
  *
  * <pre>
- *   after=0 clients=3 clockSkewMillis=10000 sessionWindow=4096 sessionsPerClient=16 resultBytesMax=67108864
- *   after=384 clients=5 ...
+ * after=0 clients=3 clockSkewMillis=10000 sessionWindow=4096 sessionsPerClient=16 resultBytesMax=67108864
+ * after=384 clients=5 ...
  * </pre>
  *
- * <p>{@code eventBytesMax} stands at the end of a line where events are kept.
+ * <p>If events are retained, the line ends with {@code eventBytesMax}.
  */
 public final class TermsFile {
     private TermsFile() {}
 
-    /** @throws StorageFailure when it cannot be read, or is not what {@link #write} wrote */
+    /**
+     * Reads all lines of the file.
+     *
+     * @throws StorageFailure if the file is unreadable or malformed
+     */
     public static List<ExecutionParameters> read(Path file) {
         try {
             List<ExecutionParameters> terms = new ArrayList<>();
@@ -44,7 +49,7 @@ public final class TermsFile {
         }
     }
 
-    /** Durable on return; the file before is there until then. */
+    /** Replaces the file atomically and durably. */
     public static void write(Path file, List<ExecutionParameters> terms) {
         StringBuilder text = new StringBuilder();
         terms.forEach(each -> text.append(line(each)).append('\n'));
@@ -55,7 +60,7 @@ public final class TermsFile {
         return "after=" + terms.after() + " " + values(terms);
     }
 
-    /** All but since when they hold. */
+    /** Formats all fields except {@code after}. */
     static String values(ExecutionParameters terms) {
         return "clients=" + terms.clients() + " clockSkewMillis=" + terms.clockSkewMillis() + " sessionWindow="
                 + terms.sessionWindow() + " sessionsPerClient=" + terms.sessionsPerClient() + " resultBytesMax="
@@ -63,7 +68,11 @@ public final class TermsFile {
                 + (terms.eventBytesMax() > 0 ? " eventBytesMax=" + terms.eventBytesMax() : "");
     }
 
-    /** @throws IllegalArgumentException when it is no such line */
+    /**
+     * Parses one line.
+     *
+     * @throws IllegalArgumentException if the line is malformed
+     */
     static ExecutionParameters parse(String line) {
         Map<String, Long> values = new TreeMap<>();
         for (String field : line.split(" ")) {

@@ -30,20 +30,21 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A backup: the whole state of a checkpoint, and who signed for it. It proves itself: the entries have the root that a quorum
- * of the replicas in {@code cluster.json} signed, or they are not those.
+ * Reads and writes backups. A backup contains the complete state of a checkpoint and its certificate. It is
+ * self-verifying, because the entries must hash to the root that a quorum of the replicas in {@code cluster.json}
+ * signed.
  *
  * <pre>
- *   "PBFTBKUP", version (1): 1, or 2 if the backup has a history
- *   size (4), cluster.json
- *   size (4), the checkpoint's certificate, as in the protocol's messages
- *   only in version 2: size (4), the era transition proofs as a {@link EraProofChain} answer, their SHA-256 (32)
- *   how many entries (8)
- *   for each, in the order of the state's tree:  01: the application's, 02: the system's | size (2), key | size (4), value
- *   00
+ * "PBFTBKUP", version (1): 1, or 2 if the backup has a history
+ * size (4), cluster.json
+ * size (4), the checkpoint certificate in wire format
+ * only in version 2: size (4), the era transition proofs as a {@link EraProofChain} answer, their SHA-256 (32)
+ * number of entries (8)
+ * each entry, in state tree order: kind (01 application, 02 system) | size (2), key | size (4), value
+ * 00
  * </pre>
  *
- * Numbers are big-endian.
+ * <p>Numbers are big-endian.
  */
 public final class BackupFile {
     private static final byte[] MAGIC = "PBFTBKUP".getBytes(StandardCharsets.US_ASCII);
@@ -54,13 +55,13 @@ public final class BackupFile {
     private static final int APPLICATION = 1;
     private static final int SYSTEM = 2;
 
-    /** Of a {@code cluster.json} and a certificate. */
+    /** The size limit for each section of the header. */
     private static final int HEAD_BYTES_MAX = 64 << 20;
 
-    /** An entry's, the system's included. */
+    /** The size limit for a value, including those of system entries. */
     private static final int VALUE_BYTES_MAX = 2 * Limits.VALUE_BYTES_MAX;
 
-    /** A file that is no backup, or not a whole one. */
+    /** Thrown if a file is not a complete, valid backup. */
     public static final class NotWhole extends RuntimeException {
         private static final long serialVersionUID = 1L;
 
@@ -69,23 +70,23 @@ public final class BackupFile {
         }
     }
 
-    /** Told while entries pass: how many so far, and their bytes. */
+    /** Receives the number of entries and bytes processed so far. */
     public interface Progress {
         void passed(long entries, long bytes);
     }
 
     /**
-     * What a backup is of.
+     * The header of a backup.
      *
-     * @param cluster as its file says: that names it and its replicas, and proves nothing
-     * @param entries how many there are, those of the system included
+     * @param cluster the configuration stored in the backup, which is not authenticated
+     * @param entries the number of entries, including system entries
      * @param history consecutive era transition proofs, with which an earlier {@code cluster.json} verifies the backup
      */
     public record Head(
             ClusterConfig cluster, CheckpointCertificate checkpoint, long entries, EraProofChain.Answer history) {}
 
     /**
-     * What passed.
+     * A summary of the entries that were read or written.
      *
      * @param timeMillis the agreed time of the checkpoint
      */
@@ -93,17 +94,17 @@ public final class BackupFile {
 
     private BackupFile() {}
 
-    /** Whether a file that begins with these bytes is a backup. */
+    /** Returns whether a file that starts with these bytes is a backup. */
     public static boolean isOne(Bytes beginning) {
         return beginning.startsWith(Bytes.wrap(MAGIC.clone()));
     }
 
     /**
-     * Writes a backup. Its end is missing unless the root of all that was written is the certified one.
+     * Writes a backup. The end marker is written only if the entries hash to the certified root.
      *
-     * @param out buffered
-     * @throws NotWhole when it is not
-     * @throws io.pbft.checkpoint.StorageFailure when the state is damaged
+     * @param out a buffered stream
+     * @throws NotWhole if the entries do not match the certificate
+     * @throws io.pbft.checkpoint.StorageFailure if the state is corrupt
      */
     public static Passed write(OutputStream out, Head head, StateSnapshot state, Progress progress) throws IOException {
         DataOutputStream data = new DataOutputStream(out);
@@ -143,7 +144,7 @@ public final class BackupFile {
         put(out, entry.value().toByteArray());
     }
 
-    /** Reads the beginning; the entries follow in {@code in}. */
+    /** Reads the header and leaves {@code in} at the first entry. */
     public static Head readHead(DataInputStream in) throws IOException {
         try {
             if (!Arrays.equals(in.readNBytes(MAGIC.length), MAGIC)) {
@@ -185,9 +186,9 @@ public final class BackupFile {
     }
 
     /**
-     * Whether a quorum of {@code cluster}'s replicas signed for the checkpoint.
+     * Verifies that a quorum of the replicas of {@code cluster} signed the checkpoint.
      *
-     * @throws NotWhole when not, with the reason
+     * @throws NotWhole if verification fails
      */
     public static void requireCertified(Head head, ClusterConfig cluster) {
         requireSameCluster(head, cluster);
@@ -196,14 +197,18 @@ public final class BackupFile {
         });
     }
 
-    /** @throws NotWhole if the backup belongs to a different cluster */
+    /**
+     * Checks the cluster ID.
+     *
+     * @throws NotWhole if the backup belongs to a different cluster
+     */
     public static void requireSameCluster(Head head, ClusterConfig cluster) {
         if (!head.cluster().clusterId().equals(cluster.clusterId())) {
             throw new NotWhole("it is of cluster " + head.cluster().clusterId() + ", not of " + cluster.clusterId());
         }
     }
 
-    /** Whether the replicas that a backup names have signed for its checkpoint. */
+    /** Returns whether the replicas in the backup's own configuration signed its checkpoint. */
     public static boolean isCertified(Head head) {
         return new Verifier(head.cluster(), new Ed25519(), 0)
                 .verify(head.checkpoint())
@@ -211,10 +216,10 @@ public final class BackupFile {
     }
 
     /**
-     * Reads all entries, and holds them against the certificate.
+     * Reads all entries and verifies them against the certificate.
      *
-     * @param sink takes each; what it was given counts only once this has returned
-     * @throws NotWhole when they are not what was certified
+     * @param sink receives each entry. The entries are unverified until this method returns
+     * @throws NotWhole if the entries do not match the certificate
      */
     public static Passed readEntries(DataInputStream in, Head head, Progress progress, Sink sink) throws IOException {
         Counting read = new Counting(new Reading(in), progress, sink);
@@ -225,7 +230,7 @@ public final class BackupFile {
         return read.passed();
     }
 
-    /** Takes an entry. */
+    /** Receives the entries of a backup. */
     public interface Sink {
         void take(StateEntry entry) throws IOException;
     }
@@ -247,7 +252,7 @@ public final class BackupFile {
         }
     }
 
-    /** Hands on what passes. */
+    /** Counts entries and passes them to a sink as they are iterated. */
     private static final class Counting implements Iterator<StateEntry> {
         private final Iterator<StateEntry> source;
         private final Progress progress;

@@ -7,10 +7,10 @@ import io.pbft.protocol.message.CheckpointCertificate;
 import java.util.Base64;
 
 /**
- * What a running replica says to a backup: the last stable checkpoint whose state it holds.
+ * A running replica's response to a backup request: the last stable checkpoint whose state it has.
  *
- * @param executed how far it has executed by now: it sees to it that a checkpoint at this number or beyond comes soon
- * @param certificate who signed for the checkpoint: as in the protocol's messages, in Base64
+ * @param executed the last executed sequence number. The replica triggers a checkpoint at or beyond it
+ * @param certificate the checkpoint certificate in wire format, encoded as Base64
  */
 @JsonIgnoreProperties(ignoreUnknown = true)
 public record CertifiedCheckpoint(long executed, String certificate) {
@@ -18,7 +18,11 @@ public record CertifiedCheckpoint(long executed, String certificate) {
         return new CertifiedCheckpoint(executed, Base64.getEncoder().encodeToString(Codec.encode(checkpoint)));
     }
 
-    /** @throws io.pbft.protocol.MalformedMessage when there is none in it */
+    /**
+     * Decodes the certificate.
+     *
+     * @throws io.pbft.protocol.MalformedMessage if it is malformed
+     */
     public CheckpointCertificate read() {
         return Codec.decodeCheckpointCertificate(Bytes.wrap(Base64.getDecoder().decode(certificate)));
     }

@@ -9,9 +9,9 @@ import java.util.List;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 
-/** Scans the disk for damage while the replica runs. Thread-safe. */
+/** Scrubs the disk for corruption while the replica runs. Thread-safe. */
 public final class DiskWatch implements AutoCloseable {
-    /** For what is on no disk, and for a replica that is not to look. */
+    /** Does nothing. Used if storage is in memory or scrubbing is disabled. */
     public static final DiskWatch NONE = new DiskWatch(() -> new DiskStatus(0, 0, 0, List.of()), () -> {});
 
     private final Supplier<DiskStatus> status;

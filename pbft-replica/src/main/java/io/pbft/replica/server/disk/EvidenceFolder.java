@@ -21,10 +21,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Keeps proofs that a replica lied, a file each: {@code equivocation-replica-2-PREPARE-1f0c....pbft}. The same proof is
- * kept once, and a limited number for each replica, so that one that lies without end does not fill the disk.
+ * Stores equivocation proofs, one per file, such as {@code equivocation-replica-2-PREPARE-1f0c....pbft}. Duplicates are
+ * skipped, and the number of proofs per replica is limited so that a faulty replica cannot fill the disk.
  *
- * <p>NOT thread-safe: the core's thread calls it.
+ * <p>Not thread-safe; used only on the core's thread.
  */
 public final class EvidenceFolder {
     static final int FILES_PER_REPLICA_MAX = 16;
@@ -41,7 +41,7 @@ public final class EvidenceFolder {
         this.folder = folder;
     }
 
-    /** Keeps the proof. A disk that fails here costs the proof and nothing else: it is logged. */
+    /** Stores a proof. A write failure is logged and does not halt the replica. */
     public void keep(Signed<?> first, Signed<?> second) {
         if (!Equivocation.conflicts(first.statement(), second.statement())) {
             LOG.error(
@@ -75,7 +75,7 @@ public final class EvidenceFolder {
         }
     }
 
-    /** Replicas of which {@code folder} holds proofs. Any thread may ask. */
+    /** Returns the replicas against which {@code folder} contains proofs. Thread-safe. */
     public static List<Integer> liars(Path folder) {
         if (!Files.isDirectory(folder)) {
             return List.of();

@@ -31,18 +31,18 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * What the folder of a replica that does not run holds, as far as it can be read. Every entry of the journal is decoded
- * and verified; what is wrong is listed, and the rest is told all the same.
+ * The readable content of a stopped replica's data directory. Every journal entry is decoded and verified. Problems are
+ * listed, and the remaining content is still reported.
  *
- * @param view that it was in
- * @param viewLeftFor the view that it had asked for when that is a higher one, otherwise the same
- * @param stable the last stable checkpoint that it has a proof of; its proof names who signed
- * @param promises what it holds of each kind
- * @param checkpoints its own CHECKPOINTs
- * @param rejoining whether it may not vote yet
- * @param neverStarted whether it never ran
- * @param damages what is wrong, a sentence each
- * @param promisesLost whether it refuses to start without --rejoin
+ * @param view the last view that the replica entered
+ * @param viewLeftFor the target of an unfinished view change, or {@code view} if there is none
+ * @param stable the certificate of the last stable checkpoint
+ * @param promises the journal entries, summarized by kind
+ * @param checkpoints the replica's own CHECKPOINTs
+ * @param rejoining whether the replica is rejoining and may not vote yet
+ * @param neverStarted whether the replica has never run
+ * @param damages one message per problem
+ * @param promisesLost whether the replica can start only with --rejoin
  */
 public record FolderInspection(
         long view,
@@ -58,7 +58,7 @@ public record FolderInspection(
         boolean promisesLost) {
     private static final int VERIFIER_CACHE_ENTRIES = 10_000;
 
-    /** How many entries of a kind there are, and their lowest and highest sequence numbers. */
+    /** The number of entries of one kind, and their lowest and highest sequence numbers. */
     public record Range(int entries, long first, long last) {
         private Range with(long seq) {
             return new Range(entries + 1, Math.min(first, seq), Math.max(last, seq));
@@ -66,10 +66,10 @@ public record FolderInspection(
     }
 
     /**
-     * Looks at the folder of replica {@code id}; changes nothing.
+     * Inspects the data directory of replica {@code id} without modifying it.
      *
-     * @throws io.pbft.protocol.ConfigException when it is no folder
-     * @throws io.pbft.checkpoint.StorageFailure when the replica runs, or the folder cannot be read
+     * @throws io.pbft.protocol.ConfigException if the path is not a directory
+     * @throws io.pbft.checkpoint.StorageFailure if the replica is running or the directory cannot be read
      */
     public static FolderInspection of(ClusterConfig cluster, int id, ReplicaFolder folder) {
         folder.requireFolder();
@@ -100,16 +100,16 @@ public record FolderInspection(
     }
 
     /**
-     * Whether a replica could start with the key in its folder.
+     * Checks that the replica could start with the key in its data directory.
      *
-     * @throws io.pbft.protocol.ConfigException when it is another one's
-     * @throws io.pbft.crypto.KeyFiles.KeyFileException when it cannot be used
+     * @throws io.pbft.protocol.ConfigException if the key does not belong to the replica
+     * @throws io.pbft.crypto.KeyFiles.KeyFileException if the key file is unusable
      */
     public static void requireKey(ClusterConfig cluster, int id, ReplicaFolder folder) {
         ReplicaIdentity.requireKey(folder.newest(cluster), id, folder);
     }
 
-    /** Takes in a journal's entries one by one. */
+    /** Verifies and summarizes journal entries. */
     private static final class Reader {
         private final NodeId self;
         private final Verifier verifier;
@@ -142,7 +142,7 @@ public record FolderInspection(
             }
         }
 
-        /** What belongs to an earlier era binds nobody any more, and is not verified. */
+        /** Entries from earlier eras are no longer binding and are not verified. */
         private Optional<Verdict.Rejected> take(JournalEntry entry) {
             switch (entry.kind()) {
                 case STABLE -> {
@@ -165,7 +165,7 @@ public record FolderInspection(
                     return takeMessage(Codec.decode(entry.content()));
                 }
             }
-            throw new IllegalStateException("a kind of entry that nobody reads: " + entry.kind());
+            throw new IllegalStateException("unknown journal entry kind: " + entry.kind());
         }
 
         private Optional<Verdict.Rejected> takeMessage(Message message) {

@@ -10,8 +10,8 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A replica's journal and state, which stay open where one era follows another: to open them is to read them wholly. They report
- * to the core that is at work.
+ * Keeps a replica's journal and state open across eras, because opening them requires reading them completely. Their
+ * callbacks are routed to the current era's core.
  *
  * <p>Thread-safe.
  */
@@ -22,26 +22,26 @@ public final class OpenDisk implements Executor, AutoCloseable {
     @GuardedBy("this")
     private Consumer<Throwable> failed;
 
-    /** The first failure: whoever was told of it may have ended before it did anything about it. */
+    /** The first failure. It is retained because the era that was notified may have ended before handling it. */
     @GuardedBy("this")
     private @Nullable Throwable failure;
 
     private volatile Storage.@Nullable Opened disk;
     private volatile DiskWatch watch = DiskWatch.NONE;
 
-    /** Nothing is open yet. */
+    /** Creates an instance with nothing open yet. */
     public OpenDisk(Inbox core, Consumer<Throwable> failed) {
         this.core = core;
         this.failed = failed;
     }
 
-    /** What journal and state report, on the core's thread. */
+    /** Runs a callback of the journal or the state store on the core's thread. */
     @Override
     public synchronized void execute(Runnable completion) {
         core.execute(completion);
     }
 
-    /** A write failed, or there is damage that cannot be repaired. */
+    /** Reports a failed write or corruption that cannot be repaired. */
     public void failed(Throwable cause) {
         Consumer<Throwable> now;
         synchronized (this) {
@@ -51,7 +51,7 @@ public final class OpenDisk implements Executor, AutoCloseable {
         now.accept(cause);
     }
 
-    /** From now on another core is at work. What the one before did not come to is the other's: a write may wait in it. */
+    /** Switches to the next era's core. Pending callbacks move with it, because a write may depend on them. */
     public synchronized void turnTo(Inbox next, Consumer<Throwable> nextFailed) {
         List<Runnable> left = new ArrayList<>();
         core.drain(left, 0);
@@ -71,7 +71,7 @@ public final class OpenDisk implements Executor, AutoCloseable {
     public Storage.Opened disk() {
         Storage.Opened open = disk;
         if (open == null) {
-            throw new IllegalStateException("nothing is open");
+            throw new IllegalStateException("the storage is not open");
         }
         return open;
     }
@@ -81,8 +81,8 @@ public final class OpenDisk implements Executor, AutoCloseable {
     }
 
     /**
-     * Whether all is well with it, and the state is that of {@code checkpoint}, with nothing written since: to be asked when no
-     * core is at work.
+     * Returns whether there was no failure and the state is exactly that of {@code checkpoint}. Must be called while no
+     * core is running.
      */
     public synchronized boolean isAt(CheckpointCertificate checkpoint, long executed) {
         return failure == null
@@ -91,7 +91,7 @@ public final class OpenDisk implements Executor, AutoCloseable {
                 && disk().store().root().equals(checkpoint.state());
     }
 
-    /** May be called twice. */
+    /** Idempotent. */
     @Override
     public void close() {
         watch.close();

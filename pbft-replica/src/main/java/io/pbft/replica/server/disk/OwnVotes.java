@@ -23,45 +23,45 @@ import java.util.EnumMap;
 import java.util.TreeMap;
 
 /**
- * Notices that a journal is not all that this replica promised. An old copy of a replica's whole folder looks as the
- * folder did then: nothing in it tells that there was more (rule: lost disk). But the others have seen more. When a verified
- * certificate holds a PRE-PREPARE, PREPARE, COMMIT or CHECKPOINT of this replica's own that neither its journal nor
- * this process knows, above what the journal may have forgotten, then a part of what it promised is lost, and it must
- * not vote; and so it is where a NEW-VIEW is its own, or holds its VIEW-CHANGE, and it knows neither that nor a later
- * one.
+ * Detects that the journal lacks some of this replica's promises. A restored copy of an old data directory is
+ * internally consistent, so the loss cannot be detected locally (rule: lost disk). Peers, however, have seen the later
+ * votes. The replica must stop voting if a verified certificate contains its own PRE-PREPARE, PREPARE, COMMIT or
+ * CHECKPOINT that neither the journal nor this process knows, above the point to which the journal may have been
+ * truncated. The same applies to a NEW-VIEW that it signed, or that contains its VIEW-CHANGE, if it knows neither that
+ * message nor a later one.
  *
- * <p>Nobody can forge such a vote, so nobody else can halt a replica by it; and one that did not forget knows all its votes
- * before they leave, except those of an earlier process that it found a {@link Reservation} for. It is no protection against
- * voting twice before such a certificate comes by.
+ * <p>Votes cannot be forged, so a peer cannot use this check to halt a replica. A replica with an intact journal knows
+ * all its votes before it sends them, except those of an earlier process that a {@link Reservation} covers. The check
+ * does not prevent double voting before such a certificate arrives.
  *
- * <p>NOT thread-safe: the core's thread uses it.
+ * <p>Not thread-safe; used only on the core's thread.
  */
 public final class OwnVotes {
-    /** Sequence numbers that are remembered, far more than a window: below these nothing is noticed. */
+    /** The count of sequence numbers remembered, which far exceeds a window. Older votes are not checked. */
     static final int REMEMBERED_MAX = 4_096;
 
     private final int self;
     private final boolean rejoining;
 
-    /** Where an earlier process may have voted, and forgotten it in a crash. */
+    /** The range in which an earlier process may have voted without journaling the vote before a crash. */
     private final Reservation reserved;
 
-    /** The highest view of a vote for each sequence number; of CHECKPOINTs, which have none, 0. */
+    /** The highest view of a vote for each sequence number. CHECKPOINTs have no view and use 0. */
     private final EnumMap<MessageType, TreeMap<Long, Long>> known = new EnumMap<>(MessageType.class);
 
-    /** Up to here a vote may have been forgotten rightly. */
+    /** Votes up to this sequence number may have been discarded legitimately. */
     private long forgotten;
 
-    /** PRE-PREPAREs of lower views may have been forgotten rightly, with the NEW-VIEW that held them. */
+    /** PRE-PREPAREs of lower views may have been discarded legitimately, with the NEW-VIEW that contained them. */
     private final long viewBegunBefore;
 
-    /** The highest view for which it sent a NEW-VIEW, or took one. */
+    /** The highest view for which this replica sent or accepted a NEW-VIEW. */
     private long viewBegun;
 
-    /** The highest view that it asked for, or took. */
+    /** The highest view that this replica requested or entered. */
     private long viewAsked;
 
-    /** @param recovered what the journal knows; where it rejoins, that is nothing, and nothing is noticed */
+    /** Starts from the votes in the journal. The check is disabled if the replica is rejoining. */
     public OwnVotes(int self, Recovered recovered) {
         this.self = self;
         this.rejoining = recovered.rejoining();
@@ -79,7 +79,7 @@ public final class OwnVotes {
         recovered.checkpoints().forEach(this::sent);
     }
 
-    /** Remembers what this replica promises, before it leaves. */
+    /** Records a promise before it is sent. */
     public void sent(Message message) {
         if (message instanceof Proposal proposal) {
             remember(proposal.prePrepare());
@@ -115,9 +115,9 @@ public final class OwnVotes {
     }
 
     /**
-     * Looks at the certificates in a verified message.
+     * Checks the certificates in a verified message.
      *
-     * @throws StorageFailure when one holds a vote that this replica does not know of
+     * @throws StorageFailure if one contains a vote of this replica that the replica does not know
      */
     public void check(Message message) {
         if (rejoining) {
@@ -180,7 +180,8 @@ public final class OwnVotes {
         }
         boolean mayForget = type == MessageType.PRE_PREPARE || type == MessageType.PREPARE;
         if (mayForget && (view < reserved.view() || reserved.covers(view, seq))) {
-            // In a lower view, too: a reservation there was replaced by this one, and nobody votes there any more.
+            // Lower views are exempt too, because this reservation replaced theirs and the replica no longer votes in
+            // them.
             return;
         }
         TreeMap<Long, Long> votes = known.get(type);

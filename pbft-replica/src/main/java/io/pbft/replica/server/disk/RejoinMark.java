@@ -8,14 +8,16 @@ import java.nio.file.Path;
 import java.util.List;
 
 /**
- * Files that say: this replica lost its disk and may not vote yet. They are there before the new journal is, and go
- * only once the checkpoint from which on the replica votes is durable. Without them, one that dies while it rejoins,
- * and is started again as usual, would take its new journal for all that it ever promised, and vote twice (rule: lost disk).
+ * Marker files that record that this replica lost its journal and may not vote yet. They are created before the new
+ * journal, and removed only when the checkpoint from which the replica votes is durable. Without them, a replica that
+ * crashes while rejoining and restarts normally would treat its new journal as complete and could vote twice (rule:
+ * lost disk).
  *
- * <p>There are two, one beside the journal and one in its folder, and either is enough: no single file may be lost that
- * makes a replica vote. Where the journal is put aside, the second goes with it, and has to be {@link #set} again.
+ * <p>There are two markers, one next to the journal directory and one inside it. Either is sufficient, so losing a
+ * single file cannot enable voting. Quarantining the journal removes the second marker, so call {@link #set} again
+ * afterwards.
  *
- * <p>One thread at a time.
+ * <p>Not thread-safe.
  */
 public final class RejoinMark {
     private final List<Path> files;
@@ -28,14 +30,18 @@ public final class RejoinMark {
         return files.stream().anyMatch(Files::exists);
     }
 
-    /** @throws StorageFailure when it cannot be made durable */
+    /**
+     * Creates both markers durably.
+     *
+     * @throws StorageFailure if a marker cannot be written
+     */
     public void set() {
         for (Path file : files) {
             DurableFile.make(file);
         }
     }
 
-    /** Should one come back after a crash, the replica rejoins once more: slow, and safe. */
+    /** Removes both markers. If one survives a crash, the replica rejoins again, which is slow but safe. */
     public void remove() {
         for (Path file : files) {
             DurableFile.delete(file);

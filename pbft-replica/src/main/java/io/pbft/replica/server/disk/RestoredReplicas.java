@@ -34,17 +34,17 @@ import java.util.concurrent.LinkedBlockingQueue;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Gives the replicas of a cluster that never ran a state to begin with. They begin as if all of them had been stopped right
- * after a checkpoint: each has the state, and in its journal the proof of it, signed by a quorum. That takes private keys of
- * the replicas, which are in one place only while a cluster is made; the protocol knows nothing of it.
+ * Seeds the replicas of a new cluster with a state from a backup. The result looks as if all replicas had stopped right
+ * after a checkpoint: each has the state and a journaled certificate signed by a quorum. This requires the replicas'
+ * private keys, which are in one place only while a cluster is being created. The protocol is not involved.
  *
- * <p>The application's entries are taken over, and the agreed time. The system's are made anew: who is registered is another
- * cluster's matter, and so is what its clients were answered.
+ * <p>The application's entries and the agreed time are copied. The other system entries are created from scratch,
+ * because registered clients and cached replies belong to the old cluster.
  *
- * <p>NOT thread-safe; used once.
+ * <p>Not thread-safe. Each instance is used once.
  */
 public final class RestoredReplicas implements AutoCloseable {
-    /** What one checkpoint takes on the way: the changes are in memory until they are on the disk. */
+    /** The bytes written per intermediate checkpoint, which bounds the changes held in memory. */
     private static final long PART_BYTES = 16L << 20;
 
     /** 2025-01-01T00:00:00Z. */
@@ -61,7 +61,7 @@ public final class RestoredReplicas implements AutoCloseable {
     private long parts;
     private long partBytes;
 
-    /** @param directory of the cluster: its replicas' folders hold their keys, and nothing else yet */
+    /** Starts a restore into {@code directory}, whose replica directories must contain keys but no data. */
     public RestoredReplicas(Path directory, ClusterConfig cluster) {
         this.directory = directory;
         this.cluster = cluster;
@@ -72,7 +72,7 @@ public final class RestoredReplicas implements AutoCloseable {
         return ReplicaFolder.of(directory, id);
     }
 
-    /** Takes over an entry of the former state, or leaves it out. */
+    /** Copies an entry of the backup, or skips it if it belongs to the old cluster. */
     public void take(StateEntry entry) {
         if (!entry.system()) {
             store.state().put(entry.key(), entry.value());
@@ -98,8 +98,8 @@ public final class RestoredReplicas implements AutoCloseable {
     /**
      * Makes the replicas ready to start.
      *
-     * @param former the sequence number of the checkpoint that the entries are of: the application sees no lower one again
-     * @return where the new cluster begins
+     * @param former the sequence number of the backup's checkpoint; the application never sees a lower one again
+     * @return the sequence number at which the new cluster starts
      */
     public long finish(long former) throws IOException {
         long interval = cluster.parameters().checkpointInterval();
@@ -148,7 +148,7 @@ public final class RestoredReplicas implements AutoCloseable {
         return new CheckpointCertificate(seq, root, signed);
     }
 
-    /** From here on the replica is one that has run. */
+    /** Journals the certificate and marks the replica as having run. */
     private void write(CheckpointCertificate proof, ReplicaFolder folder) {
         JournalEntry entry = new JournalEntry(JournalEntry.Kind.STABLE, 0, 0, Bytes.wrap(Codec.encode(proof)));
         try (SegmentJournal journal = SegmentJournal.open(folder.path(), completions, completions::failed)) {
@@ -160,13 +160,13 @@ public final class RestoredReplicas implements AutoCloseable {
         folder.setStarted();
     }
 
-    /** May be called twice. */
+    /** Idempotent. */
     @Override
     public void close() {
         store.close();
     }
 
-    /** Brings what the disk has done to the one thread that is here. */
+    /** Runs storage callbacks on the calling thread. */
     private static final class Completions implements Executor {
         private final LinkedBlockingQueue<Runnable> tasks = new LinkedBlockingQueue<>();
         private int expected;
@@ -189,14 +189,14 @@ public final class RestoredReplicas implements AutoCloseable {
             expected--;
         }
 
-        /** Until all that is expected has arrived. */
+        /** Blocks until all expected callbacks have run. */
         void await() {
             while (expected > 0) {
                 try {
                     tasks.take().run();
                 } catch (InterruptedException e) {
                     Thread.currentThread().interrupt();
-                    throw new StorageFailure("interrupted while the disk was at work", e);
+                    throw new StorageFailure("interrupted while waiting for a disk write", e);
                 }
                 StorageFailure known = failure;
                 if (known != null) {

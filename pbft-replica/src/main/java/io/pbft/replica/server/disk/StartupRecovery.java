@@ -14,13 +14,14 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Decides what a replica can start from.
+ * Opens a replica's storage at startup and decides whether it is safe to use.
  *
- * <p>Nobody else knows what a replica promised. So with a lost or damaged journal it starts only when told to rejoin,
- * and the rest of the journal is put aside. A replica that never ran has nothing to lose: its folder says so ({@link
- * ReplicaFolder#markNew}), once. A damaged state is put aside without asking: the others have it.
+ * <p>Peers cannot restore a replica's promises. If the journal is lost or corrupt, the replica therefore starts only
+ * with the rejoin option, and the remains of the journal are quarantined. The exception is the first start of a new
+ * replica ({@link ReplicaFolder#markNew}), which has no promises. A corrupt state is quarantined automatically, because
+ * peers have a valid copy.
  *
- * <p>Used once, by one thread.
+ * <p>Not thread-safe. Each instance is used once.
  */
 public final class StartupRecovery {
     private static final Logger LOG = LoggerFactory.getLogger(StartupRecovery.class);
@@ -31,7 +32,7 @@ public final class StartupRecovery {
     private final RejoinMark rejoinMark;
     private final EnumSet<Part> putAside = EnumSet.noneOf(Part.class);
 
-    /** The disk, opened, and what it says. */
+    /** The open storage and the content recovered from it. */
     public record Start(Storage.Opened disk, Recovered recovered) {}
 
     public StartupRecovery(int id, ReplicaFolder folder, Storage storage, RejoinMark rejoinMark) {
@@ -42,10 +43,12 @@ public final class StartupRecovery {
     }
 
     /**
-     * @param rejoin whether it was told to rejoin
-     * @param core where journal and state report what has become durable
-     * @param failed told of a write that failed
-     * @throws StorageFailure when it may not start, with what to do
+     * Opens and recovers the storage.
+     *
+     * @param rejoin whether the operator requested a rejoin
+     * @param core runs the callbacks of the journal and the state store
+     * @param failed notified of a failed write
+     * @throws StorageFailure if the replica must not start
      */
     public Start start(Config config, Verifier verifier, boolean rejoin, Executor core, Consumer<Throwable> failed) {
         if (rejoin || rejoinMark.isSet()) {

@@ -11,26 +11,26 @@ import java.time.Duration;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
 
-/** How a server opens what it keeps. */
+/** Opens a replica's journal and state store. */
 public interface Storage {
-    /** In the replica's folder: a journal of segments, and the state on LMDB. */
+    /** A segmented journal and an LMDB state store in the replica's data directory. */
     Storage ON_DISK = new OnDisk(SegmentJournal::open);
 
     /**
-     * The same.
+     * Returns the on-disk storage.
      *
-     * @param ownThread whether the journal has a thread of its own, or the core's writes it
+     * @param ownThread whether the journal has its own thread instead of writing on the core's thread
      */
     static Storage onDisk(boolean ownThread) {
         return ownThread ? ON_DISK : new OnDisk(SegmentJournal::openWithoutThread);
     }
 
-    /** How the journal is opened. */
+    /** Opens the journal. */
     interface JournalOpener {
         SegmentJournal open(Path replica, Executor callbacks, Consumer<StorageFailure> onFailure);
     }
 
-    /** Files in the replica's folder. */
+    /** Stores files in the replica's data directory. */
     record OnDisk(JournalOpener opener) implements Storage {
         @Override
         public boolean wasBegun(ReplicaFolder folder) {
@@ -53,7 +53,7 @@ public interface Storage {
             if (disk.journal() instanceof SegmentJournal journal && disk.store() instanceof LmdbStateStore store) {
                 return DiskWatch.start(journal, store, pass, failed);
             }
-            throw new IllegalArgumentException("this was not opened here");
+            throw new IllegalArgumentException("the storage was not opened by this instance");
         }
 
         @Override
@@ -65,7 +65,7 @@ public interface Storage {
         }
     }
 
-    /** The two of them, opened; whoever opened them closes them. */
+    /** An open journal and state store, which the caller must close. */
     record Opened(Journal journal, StateStore store) {
         public void close() {
             store.close();
@@ -73,30 +73,30 @@ public interface Storage {
         }
     }
 
-    /** Whether a replica has made promises here, as far as the disk tells. */
+    /** Returns whether a journal was ever started in the data directory, as far as the disk shows. */
     boolean wasBegun(ReplicaFolder folder);
 
     /**
-     * Opens a replica's journal and state, making them where there are none.
+     * Opens the journal and the state store, and creates them if necessary.
      *
-     * @param core where both report what has become durable
-     * @param failed told once, on any thread, when a write has failed
-     * @throws StorageFailure when they cannot be opened, or what is there cannot be trusted
+     * @param core runs their callbacks
+     * @param failed called once, on any thread, if a write fails
+     * @throws StorageFailure if they cannot be opened or are corrupt
      */
     Opened open(ReplicaFolder folder, Executor core, Consumer<Throwable> failed);
 
     /**
-     * Begins to look for damage in what {@link #open} has opened, while it is in use.
+     * Starts scrubbing the storage that {@link #open} returned.
      *
-     * @param pass how long a look at everything takes
-     * @param failed told once, on any thread, of damage that cannot be repaired while it is in use
+     * @param pass the duration of one complete scan
+     * @param failed called once, on any thread, for corruption that cannot be repaired online
      */
     DiskWatch watch(Opened disk, Duration pass, Consumer<Throwable> failed);
 
     /**
-     * Takes what is damaged out of use: the next {@link #open} begins it anew.
+     * Quarantines a corrupt part, so that the next {@link #open} creates it from scratch.
      *
-     * @throws StorageFailure when that cannot be done
+     * @throws StorageFailure if it cannot be moved
      */
     void putAside(ReplicaFolder folder, StorageFailure.Part part);
 }

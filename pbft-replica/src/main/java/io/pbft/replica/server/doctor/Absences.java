@@ -12,20 +12,20 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.stream.Collectors;
 
-/** Which replicas do not answer the one who asks, or do not reach each other, and what to do about each. NOT thread-safe. */
+/** Produces findings for replicas that are unreachable, halted or disconnected from each other. Not thread-safe. */
 final class Absences {
     private final List<Finding> findings = new ArrayList<>();
 
     private Absences() {}
 
-    /** Those of {@code seen} that do not answer, or say that they halted. */
+    /** Returns findings for the replicas that do not respond or that have halted. */
     static List<Finding> of(List<ProbeResult> seen) {
         Absences absences = new Absences();
         seen.forEach(absences::away);
         return absences.findings;
     }
 
-    /** Connections that are missing between those that work. */
+    /** Returns findings for missing connections between running replicas. */
     static List<Finding> between(List<ProbeResult> working) {
         Absences absences = new Absences();
         absences.connections(working);
@@ -55,7 +55,7 @@ final class Absences {
         }
     }
 
-    /** What to do about one that does not answer. */
+    /** Returns the remedy for an unreachable replica. */
     private static String comeBack(ProbeResult seen) {
         return switch (seen.problem()) {
             case ProbeResult.HELD_UP ->
@@ -79,7 +79,7 @@ final class Absences {
         };
     }
 
-    /** Each broken connection once, under the replica that lacks most. */
+    /** Reports each missing connection once, under the replica that lacks the most connections. */
     private void connections(List<ProbeResult> working) {
         Map<Integer, Set<Integer>> broken = new TreeMap<>();
         for (ProbeResult one : working) {

@@ -21,9 +21,12 @@ import java.util.function.Function;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/** What replicas hold against others: that they run by something else, lie, stall, forge or flood. NOT thread-safe. */
+/**
+ * Produces findings from what replicas report about other nodes: configuration mismatches, equivocation, slow
+ * primaries, invalid signatures and flooding. Not thread-safe.
+ */
 final class Accusations {
-    /** Why messages are refused that no correct replica sends, whatever its version and era. */
+    /** Rejection reasons that a correct replica cannot cause, regardless of its version and era. */
     private static final Set<String> NEVER_SENT = Stream.of(
                     Rejection.BAD_SIGNATURE,
                     Rejection.NOT_BY_PRIMARY,
@@ -36,7 +39,7 @@ final class Accusations {
             .map(Rejection::name)
             .collect(Collectors.toUnmodifiableSet());
 
-    /** What the names of clients begin with. */
+    /** The prefix of client names. */
     private static final String CLIENT = "client-";
 
     private final Quorum quorum;
@@ -50,7 +53,7 @@ final class Accusations {
         this.working = working;
     }
 
-    /** @param working those that say something of others */
+    /** Returns the findings that follow from the reports of the running replicas. */
     static List<Finding> of(ClusterConfig cluster, List<ProbeResult> working) {
         Accusations accusations = new Accusations(cluster, working);
         accusations.configurations();
@@ -66,7 +69,7 @@ final class Accusations {
         findings.add(new Finding(false, what, how, todo));
     }
 
-    /** Of two replicas that differ each names the other: the one that f + 1 name is wrong. */
+    /** Two replicas that differ report each other, so blame only a replica that f + 1 peers report. */
     private void configurations() {
         Map<Integer, List<String>> differences = new TreeMap<>();
         Map<Integer, Integer> namedBy = new TreeMap<>();
@@ -153,7 +156,7 @@ final class Accusations {
         });
     }
 
-    /** A client costs the replicas little by it, and gets nothing: but somebody has its key, or has lost it. */
+    /** Such requests cost the replicas little and achieve nothing, but they suggest that a client key has leaked. */
     private void forgeries() {
         refusedOfClients(
                 Rejection.BAD_SIGNATURE.name(),
@@ -213,7 +216,7 @@ final class Accusations {
         });
     }
 
-    /** Strangers may come to one replica alone, so each is quoted for itself. */
+    /** Unauthenticated peers may target a single replica, so one report is sufficient. */
     private void strangers() {
         List<ProbeResult> crowded = working.stream()
                 .filter(seen -> !nuisances(seen).strangers().isEmpty())

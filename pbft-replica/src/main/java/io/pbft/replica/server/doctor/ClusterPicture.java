@@ -6,11 +6,11 @@ import io.pbft.replica.server.status.ProbeResult;
 import java.util.List;
 
 /**
- * The state of a whole cluster: {@code GET /cluster} of {@link io.pbft.replica.server.admin.AdminEndpoint}.
+ * The health of the whole cluster, as returned by {@code GET /cluster} on the admin endpoint.
  *
- * @param self the replica that looked, or -1
- * @param headline whether the cluster serves, and what it can lose
- * @param findings what blocks progress or soon will, the worst first
+ * @param self the replica that collected the data, or -1
+ * @param headline whether the cluster is available and how many more failures it tolerates
+ * @param findings the current problems, with blocking ones first
  */
 @JsonIgnoreProperties(ignoreUnknown = true)
 public record ClusterPicture(int self, String headline, List<Finding> findings, List<ProbeResult> replicas) {
@@ -19,7 +19,7 @@ public record ClusterPicture(int self, String headline, List<Finding> findings, 
         replicas = List.copyOf(replicas);
     }
 
-    /** What the sightings of all replicas say. */
+    /** Diagnoses the cluster from the probe results of all replicas. */
     public static ClusterPicture of(int self, ClusterConfig cluster, List<ProbeResult> replicas) {
         for (ProbeResult seen : replicas) {
             // The current members reject a removed replica's connections, which is no sign of an outage.

@@ -20,17 +20,14 @@ import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/**
- * What blocks a cluster's progress or soon will, out of what its replicas say: for {@code pbft doctor} and the page of the admin
- * address. A function of one look at all replicas. NOT thread-safe.
- */
+/** Derives the findings for {@code pbft doctor} and the status page from one round of probes. Not thread-safe. */
 public final class Diagnosis {
     private static final long FREE_BYTES_MIN = 1L << 30;
 
-    /** In ten minutes; a rolling restart of a small cluster replaces fewer. */
+    /** The threshold for primary changes in ten minutes. A rolling restart of a small cluster causes fewer. */
     private static final int REPLACED_OFTEN = 5;
 
-    /** A state that was wrong once may have been a bit that flipped: it is replaced, and that was it. */
+    /** A single divergence may be a bit flip, which a state transfer repairs, so only repeated ones are reported. */
     private static final long DIVERGED_OFTEN = 2;
 
     private final Quorum quorum;
@@ -50,7 +47,7 @@ public final class Diagnosis {
         this.working = all.stream().filter(ProbeResult::works).toList();
     }
 
-    /** What is wrong, the worst first; empty where nothing is. */
+    /** Returns the findings, with blocking ones first. The list is empty if the cluster is healthy. */
     public static List<Finding> of(ClusterConfig cluster, List<ProbeResult> all) {
         Diagnosis diagnosis = new Diagnosis(cluster, all);
         if (isUnheard(cluster.quorum(), all)) {
@@ -72,7 +69,7 @@ public final class Diagnosis {
         return List.copyOf(diagnosis.findings);
     }
 
-    /** In a sentence, the cluster as a whole. */
+    /** Summarizes the health of the cluster in one sentence. */
     public static String headline(ClusterConfig cluster, List<ProbeResult> all) {
         Quorum quorum = cluster.quorum();
         if (isUnheard(quorum, all)) {
@@ -102,7 +99,7 @@ public final class Diagnosis {
                 + " replicas could vote, and it takes " + quorum.quorum() + " that reach each other.";
     }
 
-    /** So many at once are rather not paused: it is the asker who has no time. */
+    /** If a quorum times out together, the probing machine is more likely overloaded than the replicas paused. */
     private static boolean isUnheard(Quorum quorum, List<ProbeResult> all) {
         return all.stream().allMatch(seen -> seen.news() == null)
                 && all.stream().anyMatch(Diagnosis::isHeldUp)
@@ -113,7 +110,7 @@ public final class Diagnosis {
         return seen.problem().equals(ProbeResult.HELD_UP);
     }
 
-    /** Those that did not speak in time are not accused of it. */
+    /** Reports the timeouts without blaming individual replicas. */
     private void unheard() {
         add(
                 false,
@@ -128,7 +125,7 @@ public final class Diagnosis {
         return seen.works() && status(seen).state().equals("NORMAL");
     }
 
-    /** Whether it would vote, had it others to vote with. */
+    /** Returns whether the replica would vote if it had a quorum. */
     private static boolean isUp(ProbeResult seen) {
         return votes(seen)
                 || (seen.works()
@@ -140,7 +137,7 @@ public final class Diagnosis {
         return Readiness.hasQuorum(quorum, status(seen).connectedReplicas().size());
     }
 
-    /** Of one that answered. */
+    /** Returns the status of a replica that responded. */
     static ReplicaStatus status(ProbeResult seen) {
         if (seen.news() == null) {
             throw new IllegalStateException("replica " + seen.id() + " gave no answer");
@@ -181,9 +178,9 @@ public final class Diagnosis {
         }
     }
 
-    private String without(Predicate<ProbeResult> virtue) {
+    private String without(Predicate<ProbeResult> condition) {
         return all.stream()
-                .filter(seen -> !virtue.test(seen) && !seen.silent())
+                .filter(seen -> !condition.test(seen) && !seen.silent())
                 .map(seen -> Integer.toString(seen.id()))
                 .collect(Collectors.joining(", "));
     }
@@ -241,7 +238,7 @@ public final class Diagnosis {
         disk(seen, status);
     }
 
-    /** What is wrong where so little is free on the disk of a replica's folder; a negative number: nobody knows how much. */
+    /** Returns a finding if a replica is low on disk space. A negative {@code freeBytes} means unknown. */
     public static Optional<Finding> room(int id, long freeBytes) {
         return freeBytes < 0 || freeBytes >= FREE_BYTES_MIN
                 ? Optional.empty()
@@ -275,7 +272,7 @@ public final class Diagnosis {
         working.forEach(seen -> inView.merge(status(seen).view(), 1, Integer::sum));
         for (ProbeResult seen : working) {
             ReplicaStatus status = status(seen);
-            // One that is cut off waits for no other reason, and that is said.
+            // A replica without a quorum of connections is already covered by a connectivity finding.
             if (!status.state().equals("VIEW_CHANGE") || !reachesQuorum(seen)) {
                 continue;
             }
@@ -294,7 +291,7 @@ public final class Diagnosis {
         }
     }
 
-    /** What f + 1 of them have seen at least: one of those is correct. */
+    /** Uses the count that at least f + 1 replicas observed, because one of them is correct. */
     private void replacedPrimaries() {
         List<List<Integer>> seen = working.stream()
                 .flatMap(one -> Stream.ofNullable(one.news()))
@@ -320,7 +317,7 @@ public final class Diagnosis {
                         + " requestTimeoutMillis in cluster.json.");
     }
 
-    /** Compares with the median: the asker's own clock may be the wrong one. */
+    /** Compares each clock with the median, because the local clock may be the inaccurate one. */
     private void clocks() {
         Optional<ProbeResult> middle = working.stream()
                 .sorted((a, b) -> Long.compare(a.clockAheadMillis(), b.clockAheadMillis()))
@@ -378,7 +375,7 @@ public final class Diagnosis {
         }
     }
 
-    /** Replicas with the same state are of one opinion about the others. */
+    /** Groups replicas by state. Replicas with the same state report the same set of differing peers. */
     private void versionsOfTheState() {
         Map<List<Integer>, List<Integer>> same = new TreeMap<>(Comparator.comparing(List::toString));
         long checkpoint = 0;
@@ -418,7 +415,7 @@ public final class Diagnosis {
         }
     }
 
-    /** Whoever executes the same waits for the same. */
+    /** The set of learners is replicated state, so all replicas report the same ones. */
     private void newcomers() {
         working.stream()
                 .flatMap(seen -> status(seen).concerns().stream())

@@ -66,7 +66,7 @@ public record Finding(String code, boolean blocks, String what, String how, Stri
         CLIENT_NOT_READING("Client I does not read its answers."),
         HANDSHAKE_SLOTS_EXHAUSTED("Strangers crowd the ports of replicas J.");
 
-        /** What a sentence leaves open. */
+        /** Matches the placeholders in a sentence. */
         private static final Pattern OPEN = Pattern.compile("\\b[IJV]\\b");
 
         private final String sentence;
@@ -75,18 +75,18 @@ public record Finding(String code, boolean blocks, String what, String how, Stri
             this.sentence = sentence;
         }
 
-        /** With I for a replica or a client, J for several replicas and V for a view. */
+        /** Returns the sentence with the placeholders I (a replica or client), J (several replicas) and V (a view). */
         public String sentence() {
             return sentence;
         }
 
-        /** The sentence about these, in their order. */
+        /** Fills in the placeholders in order. */
         public Summary about(Object... these) {
             Matcher open = OPEN.matcher(sentence);
             StringBuilder said = new StringBuilder();
             for (Object one : these) {
                 if (!open.find()) {
-                    throw new IllegalArgumentException(this + " is not about " + these.length + " things");
+                    throw new IllegalArgumentException(this + " has fewer than " + these.length + " placeholders");
                 }
                 open.appendReplacement(said, Matcher.quoteReplacement(one.toString()));
             }

@@ -10,47 +10,48 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Bounds what each sender may have inside this process, from a frame's arrival until the core has taken the message. A
- * sender that sends faster than it is served is not read from for a while; what still comes from it and does not fit is
- * dropped. So a sender loses only its own messages, never those of others (rule: bounded by sender). Thread-safe.
+ * Limits the messages and bytes that each sender may have in this process, from the arrival of a frame until the core
+ * has processed it. If a sender is faster than the replica, reading from its connections is paused. Frames that still
+ * arrive and exceed the limit are dropped. A sender can therefore lose only its own messages (rule: bounded by sender).
+ * Thread-safe.
  *
  * <pre>
- *   0 ........ a quarter ........ half ................ full
- *              resumed below      paused at and above   dropped
+ * 0 ........ a quarter ........ half ................ full
+ *        resumed below      paused at and above   dropped
  * </pre>
  *
- * <p>Who sends what no correct node sends is shut out for a while: to find a signature false takes longer than to make
- * one up, so a sender that did nothing else could keep a replica busy.
+ * <p>A sender that provably misbehaves is blocked briefly. Verifying an invalid signature costs more than creating one,
+ * so such a sender could otherwise keep a replica busy.
  */
 public final class Admission {
-    /** Messages and bytes of one replica. A frame that alone exceeds the bytes is admitted when nothing else is here. */
+    /** The limits per replica. An oversized frame is admitted if the sender has nothing else pending. */
     static final int REPLICA_MESSAGES_MAX = 4_096;
 
     static final long REPLICA_BYTES_MAX = 16L << 20;
 
-    /** Messages and bytes of one client. */
+    /** The limits per client. */
     static final int CLIENT_MESSAGES_MAX = 256;
 
     static final long CLIENT_BYTES_MAX = 4L << 20;
 
-    /** Bytes of all clients together. */
+    /** The limit for all clients together. */
     static final long CLIENTS_BYTES_MAX = 32L << 20;
 
-    /** How long one that was caught is not read from: what it can still cost is one false signature in this time. */
+    /** How long a misbehaving sender is blocked. It can cost at most one invalid signature per period. */
     static final long SHUT_OUT_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
-    /** For how many times as long it may be watched afterwards, and how many of its messages are taken each time. */
+    /** The number of periods for which a sender stays rate limited after a block, and its messages per period. */
     static final int WATCHED_TURNS = 10;
 
     static final int WATCHED_MESSAGES_MAX = 4;
 
-    /** The connection that a frame came over. Called while other senders wait: neither method blocks. */
+    /** The connection on which a frame arrived. Methods must not block, because they are called under a shared lock. */
     public interface Flow {
         void pause();
 
         void resume();
 
-        /** Whether nothing will ever come over it again. */
+        /** Returns whether the connection is closed. */
         default boolean isClosed() {
             return false;
         }
@@ -65,37 +66,37 @@ public final class Admission {
     @GuardedBy("this")
     private final Map<NodeId, Caught> caught = new HashMap<>();
 
-    /** So that those who ask for each message wait for nobody as long as all behave. */
+    /** Lets the per-message check skip the lock while no sender is penalized. */
     private volatile boolean anybodyCaught;
 
     @GuardedBy("this")
     private boolean ended;
 
-    /** One that was caught: it is shut out first, and then perhaps watched for some turns of the same length. */
+    /** The penalty of a sender, which is blocked for one period and may then be rate limited for several more. */
     private static final class Caught {
-        /** Those of its connections that are paused for it, and not for what it has here. */
+        /** The connections paused because of the penalty, as opposed to backpressure. */
         private final List<Flow> paused = new ArrayList<>();
 
-        /** When this turn ends: known once the core's thread, which has the clock, has come by. */
+        /** The end of the current period. It is set on the next tick, because only the core's thread has the clock. */
         private @Nullable Long untilNanos;
 
         private boolean shutOut = true;
 
-        /** What is still taken of it in this turn. */
+        /** The number of messages still allowed in this period. */
         private int room;
 
         private int watchedTurns;
     }
 
-    /** What one sender has here now; the entry goes with the last of it. */
+    /** The pending messages of one sender. The entry is removed when nothing is pending or held. */
     private static final class Use {
         int messages;
         long bytes;
 
-        /** What it sent before keeps the core busy enough. */
+        /** Whether the sender is paused because the core has too many of its requests. */
         boolean held;
 
-        /** Those of its connections that are paused. A sender with a paused connection has something here, or is held. */
+        /** The paused connections. A sender with a paused connection always has pending messages or is held. */
         final List<Flow> paused = new ArrayList<>();
 
         boolean atLeast(NodeId from, int divisor) {
@@ -107,7 +108,7 @@ public final class Admission {
         }
     }
 
-    /** Whether there is room for a frame of {@code from}; then it must be {@linkplain #release released} once. */
+    /** Admits a frame if there is capacity. An admitted frame must be {@linkplain #release released} exactly once. */
     public synchronized boolean admit(NodeId from, int bytes, Flow flow) {
         Caught liar = caught.get(from);
         if (liar == null) {
@@ -138,7 +139,7 @@ public final class Admission {
         if (use.isOver()) {
             uses.remove(from);
         } else if (!ended && (crowded || use.atLeast(from, 2)) && !use.paused.contains(flow)) {
-            // Of a client that is held connections may come and go for long.
+            // A client may open and close many connections while it is held.
             use.paused.removeIf(Flow::isClosed);
             use.paused.add(flow);
             flow.pause();
@@ -149,7 +150,7 @@ public final class Admission {
     public synchronized void release(NodeId from, int bytes) {
         Use use = uses.get(from);
         if (use == null) {
-            throw new IllegalStateException("nothing of " + from + " is here");
+            throw new IllegalStateException(from + " has no admitted frames");
         }
         use.messages--;
         use.bytes -= bytes;
@@ -168,7 +169,7 @@ public final class Admission {
         }
     }
 
-    /** {@code from} is not read from, whatever is left of it here, until {@link #letGo}. What still comes is taken. */
+    /** Pauses reading from {@code from} until {@link #letGo}. Frames that still arrive are admitted. */
     public synchronized void hold(NodeId from) {
         uses.computeIfAbsent(from, node -> new Use()).held = true;
     }
@@ -182,7 +183,7 @@ public final class Admission {
         }
     }
 
-    /** {@code from} sent what no correct node sends: nothing of it is taken for {@value #SHUT_OUT_NANOS} ns. */
+    /** Blocks a misbehaving sender for {@code SHUT_OUT_NANOS}. */
     synchronized void shutOut(NodeId from) {
         Caught before = caught.get(from);
         if (ended || (before != null && before.shutOut)) {
@@ -203,8 +204,8 @@ public final class Admission {
     }
 
     /**
-     * The same for a lie that shows only once the core has worked on it: until the next one would show, not much is taken of
-     * {@code from}, as long as it is watched.
+     * Blocks a sender and then rate limits it. This is for misbehavior that only the core detects, because many
+     * messages could otherwise be verified before the next detection.
      */
     synchronized void shutOutAndWatch(NodeId from) {
         shutOut(from);
@@ -214,7 +215,7 @@ public final class Admission {
         }
     }
 
-    /** Whether what is here of {@code from} is to be passed over. */
+    /** Returns whether the sender's pending messages must be discarded. */
     boolean isShutOut(NodeId from) {
         if (!anybodyCaught) {
             return false;
@@ -225,7 +226,7 @@ public final class Admission {
         }
     }
 
-    /** Reads again from those whose time is over; at every tick. */
+    /** Resumes reading from senders whose penalty period has expired. Called on every tick. */
     public void letIn(long nowNanos) {
         if (!anybodyCaught) {
             return;
@@ -251,7 +252,7 @@ public final class Admission {
         return liar.watchedTurns-- == 0;
     }
 
-    /** Nobody is served here any more. Connections that go on are read from again, and whoever serves next pauses them itself. */
+    /** Resumes all connections at the end of an era. The next era applies its own backpressure. */
     public synchronized void end() {
         ended = true;
         uses.values().forEach(use -> {
@@ -271,7 +272,7 @@ public final class Admission {
         return from.isReplica() ? REPLICA_BYTES_MAX : CLIENT_BYTES_MAX;
     }
 
-    /** Messages that are here now, of all senders. */
+    /** Returns the number of pending messages of all senders. */
     public synchronized int messages() {
         int sum = 0;
         for (Use use : uses.values()) {

@@ -2,9 +2,9 @@ package io.pbft.replica.server.net;
 
 import io.pbft.transport.Inbound;
 
-/** Pauses the connection that a frame came over. Equal to every other of the same connection. */
+/** Pauses and resumes a connection. Instances for the same connection are equal. */
 public record ConnectionFlow(Inbound connection) implements Admission.Flow {
-    /** Of what comes over no connection any more. */
+    /** The flow for frames that do not come directly from a connection. */
     public static final Admission.Flow NONE = new Admission.Flow() {
         @Override
         public void pause() {}

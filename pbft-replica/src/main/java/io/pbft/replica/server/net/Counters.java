@@ -9,26 +9,26 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.LongAdder;
 
 /**
- * Counts since the process started: refused messages by sender and reason, and events of the core. Bounded by the nodes
- * of the cluster times the reasons. Thread-safe.
+ * Counts rejected messages by sender and reason, and core events, since the server started its current era. Memory is
+ * bounded by the number of nodes times the number of reasons. Thread-safe.
  */
 public final class Counters {
-    /** Dropped unread: its sender has too much here already. */
+    /** Dropped without decoding, because the sender has too many pending messages. */
     public static final String NO_ROOM = "NO_ROOM";
 
-    /** Dropped unread: its sender was caught with what no correct node sends a moment ago. */
+    /** Dropped without decoding, because the sender is blocked for recent misbehavior. */
     public static final String SHUT_OUT = "SHUT_OUT";
 
-    /** Of a client that signed another request for the same number. */
+    /** The client signed a different request with the same number. */
     public static final String CONTRADICTION = "CONTRADICTION";
 
-    /** Votes beyond those that a correct replica sends: {@link VoteQuota}. */
+    /** The replica sent more votes than a correct one would; see {@link VoteQuota}. */
     public static final String MORE_VOTES = "MORE_VOTES";
 
-    /** Not the encoding of any message. */
+    /** The frame is not a valid encoding of a message. */
     public static final String MALFORMED = "MALFORMED";
 
-    /** The verifier itself failed on it, which is a defect. */
+    /** The verifier threw an exception, which indicates a bug. */
     public static final String NOT_VERIFIABLE = "NOT_VERIFIABLE";
 
     private final Map<NodeId, Map<String, LongAdder>> refused = new ConcurrentHashMap<>();
@@ -42,7 +42,7 @@ public final class Counters {
         }
     }
 
-    /** Whether this is the first message of this sender that is refused for this reason. */
+    /** Counts a rejection and returns whether it is the first for this sender and reason. */
     boolean refused(NodeId from, String reason) {
         LongAdder count = refused.computeIfAbsent(from, node -> new ConcurrentHashMap<>())
                 .computeIfAbsent(reason, why -> new LongAdder());
@@ -54,7 +54,7 @@ public final class Counters {
         accepted.increment();
     }
 
-    /** A vote came after its quorum. */
+    /** Counts a vote that was no longer needed. */
     void spentVote() {
         spent.increment();
     }
@@ -75,14 +75,14 @@ public final class Counters {
         return accepted.sum();
     }
 
-    /** Refused messages, of all senders, by reason. */
+    /** Returns the rejected messages of all senders, by reason. */
     public Map<String, Long> refusedByReason() {
         Map<String, Long> sums = new TreeMap<>();
         refused.values().forEach(reasons -> reasons.forEach((reason, n) -> sums.merge(reason, n.sum(), Long::sum)));
         return sums;
     }
 
-    /** Refused messages by sender and reason. */
+    /** Returns the rejected messages by sender and reason. */
     public Map<String, Map<String, Long>> refusedBySender() {
         Map<String, Map<String, Long>> bySender = new TreeMap<>();
         refused.forEach((node, reasons) -> {

@@ -12,8 +12,8 @@ import java.util.TreeMap;
 import java.util.function.BiConsumer;
 
 /**
- * What others say in the next era while this replica is still in the one before: it would say nothing of it here, and the others
- * would say it again only after a while. Each has room for what a pipeline holds. Thread-safe.
+ * Buffers peers' messages for the next era until this replica reaches it. They would otherwise be rejected and
+ * retransmitted only after a delay. Each peer's buffer is large enough for one pipeline. Thread-safe.
  */
 public final class EarlyFrames {
     private static final int FRAMES_MAX = 64;
@@ -29,12 +29,12 @@ public final class EarlyFrames {
         long bytes;
     }
 
-    /** @param era the one that this replica is in */
+    /** Creates a buffer for the era after {@code era}. */
     public EarlyFrames(long era) {
         this.next = era + 1;
     }
 
-    /** Keeps a frame that is refused here, if it belongs to the next era and there is room. */
+    /** Buffers a rejected frame if it belongs to the next era and fits. */
     synchronized void offer(NodeId from, Message message, Bytes frame) {
         if (!from.isReplica() || Era.of(message) != next) {
             return;
@@ -46,7 +46,7 @@ public final class EarlyFrames {
         }
     }
 
-    /** Hands all of it over, once. */
+    /** Passes all buffered frames to {@code to} and clears the buffer. */
     public synchronized void drain(BiConsumer<NodeId, Bytes> to) {
         kept.forEach((from, own) -> own.frames.forEach(frame -> to.accept(from, frame)));
         kept.clear();

@@ -18,24 +18,24 @@ import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What waits for the core's thread: its own completions, which are never dropped and whose number the core itself
- * limits, and the messages of others, which {@link Admission} limits. Completions come first, since messages wait for
- * them.
+ * The work queue of the core's thread. It contains local completions, which are never dropped and are bounded by the
+ * core, and received messages, which {@link Admission} bounds. Completions have priority, because the processing of
+ * messages depends on them.
  *
- * <p>Thread-safe: many put, one drains.
+ * <p>Thread-safe, with many producers and one consumer.
  */
 public final class Inbox implements Executor {
-    /** What came from another node and has its room in {@link Admission} until the core's thread is through with it. */
+    /** A received frame, which counts against {@link Admission} until the core's thread has processed it. */
     public interface Arrival {
         NodeId from();
 
-        /** The size of its frame. */
+        /** Returns the size of the frame. */
         int bytes();
 
-        /** As it came. */
+        /** Returns the encoded frame. */
         Bytes frame();
 
-        /** The message that it is, or null: there is nothing to take. Asked once, on the core's thread. */
+        /** Returns the verified message, or null if it was discarded. Called once, on the core's thread. */
         @Nullable
         Verified<?> message();
     }
@@ -59,7 +59,7 @@ public final class Inbox implements Executor {
     @GuardedBy("lock")
     private final Deque<Runnable> own = new ArrayDeque<>();
 
-    /** What waits of each sender, oldest first; senders in the order of their turns, those with nothing here left out. */
+    /** A FIFO queue for each sender that has pending messages, in round-robin order. */
     @GuardedBy("lock")
     private final Map<NodeId, Deque<Arrival>> messages = new LinkedHashMap<>();
 
@@ -68,12 +68,12 @@ public final class Inbox implements Executor {
 
     private volatile Runnable whenFilled = () -> {};
 
-    /** Has {@code then} run after everything that comes in from now on, on the thread that brings it. */
+    /** Sets a callback that runs on the producer's thread after every insertion. */
     public void whenFilled(Runnable then) {
         whenFilled = then;
     }
 
-    /** Runs {@code completion} on the core's thread, after those that came before it. */
+    /** Runs {@code completion} on the core's thread, in FIFO order. */
     @Override
     public void execute(Runnable completion) {
         lock.lock();
@@ -109,8 +109,8 @@ public final class Inbox implements Executor {
     }
 
     /**
-     * Moves all completions to the end of the list, waiting for the first, or for the first message, for at most {@code
-     * waitNanos}. An interrupt ends the waiting.
+     * Appends all completions to the list. If the inbox is empty, waits up to {@code waitNanos} for a completion or a
+     * message. An interrupt ends the wait.
      */
     public void drain(List<Runnable> completions, long waitNanos) {
         lock.lock();
@@ -129,8 +129,8 @@ public final class Inbox implements Executor {
     }
 
     /**
-     * The next message, or null where none waits. Senders take turns: one whose messages are slow to verify, perhaps on
-     * purpose, delays only its own.
+     * Returns the next message, or null if there is none. Senders are served round-robin, so a sender whose messages
+     * are slow to verify cannot starve other senders.
      */
     public @Nullable Arrival next() {
         lock.lock();
@@ -152,7 +152,7 @@ public final class Inbox implements Executor {
         }
     }
 
-    /** Messages that wait now. */
+    /** Returns the number of queued messages. */
     public int size() {
         lock.lock();
         try {
@@ -162,7 +162,7 @@ public final class Inbox implements Executor {
         }
     }
 
-    /** How long {@link #drain} may wait when the next tick is due at {@code dueNanos}. */
+    /** Returns how long {@link #drain} may wait if the next tick is due at {@code dueNanos}. */
     public static long untilNanos(long dueNanos, long nowNanos) {
         return Math.max(0, Math.min(dueNanos - nowNanos, TimeUnit.SECONDS.toNanos(1)));
     }

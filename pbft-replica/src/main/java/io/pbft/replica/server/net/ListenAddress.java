@@ -4,15 +4,15 @@ import java.net.InetSocketAddress;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Where a replica listens when nobody said so: at the address by which the others know it, where that can be. */
+/** Chooses the default bind address of a replica, which is normally its address in the configuration. */
 public final class ListenAddress {
     private static final Logger LOG = LoggerFactory.getLogger(ListenAddress.class);
 
     private ListenAddress() {}
 
     /**
-     * Many systems, stock Debian among them, give a host's own name an address such as 127.0.1.1, which means the host to itself
-     * and to nobody else. A replica that listened there would never be found. So it listens on every address then.
+     * Returns the address to bind. Many systems, including Debian, resolve their own host name to a loopback address
+     * such as 127.0.1.1. Peers could not reach that address, so the replica binds all interfaces instead.
      */
     public static InetSocketAddress of(int id, String host, int port) {
         InetSocketAddress known = new InetSocketAddress(host, port);
@@ -28,7 +28,7 @@ public final class ListenAddress {
         return new InetSocketAddress(port);
     }
 
-    /** Whether loopback was wanted: the name or the number itself stands in the configuration. */
+    /** Returns whether the configuration names loopback explicitly, as "localhost" or as an IP literal. */
     private static boolean saysLoopback(String host) {
         return host.equalsIgnoreCase("localhost") || host.contains(":") || host.matches("[0-9.]+");
     }

@@ -16,24 +16,24 @@ import java.nio.file.Files;
 import java.nio.file.StandardCopyOption;
 import java.util.Map;
 
-/** Who a replica is to the others: its key, and its connections. Stateless. */
+/** Resolves a replica's key, address and transport configuration. Stateless. */
 public final class ReplicaIdentity {
     private ReplicaIdentity() {}
 
     /**
-     * The private key that belongs to this replica in {@code cluster}. One that was made for it and is registered by now takes
-     * the place of the one before.
+     * Returns the replica's private key for {@code cluster}. If the configuration already contains the replica's next
+     * key, that key replaces the current one on disk.
      *
-     * @throws ConfigException when the folder has no such key
+     * @throws ConfigException if the data directory has no matching key
      */
     public static Bytes privateKey(ClusterConfig cluster, int id, ReplicaFolder folder) {
         if (!cluster.has(NodeId.replica(id))) {
-            // Whether it is the right one those who were told of it know.
+            // A learner is not in the configuration yet, so only the members can check its key.
             return KeyFiles.readPrivate(folder.key());
         }
         if (isNextKeyIn(cluster, id, folder)) {
             try {
-                // The one before signs nothing any more.
+                // Overwrite the old key, which must never sign again.
                 Files.move(folder.nextKey(), folder.key(), StandardCopyOption.REPLACE_EXISTING);
             } catch (IOException e) {
                 throw new ConfigException(
@@ -44,9 +44,9 @@ public final class ReplicaIdentity {
     }
 
     /**
-     * Changes nothing, unlike {@link #privateKey}.
+     * Checks the key like {@link #privateKey}, but modifies nothing.
      *
-     * @throws ConfigException when the folder has no key that belongs to this replica in {@code cluster}
+     * @throws ConfigException if the data directory has no matching key
      */
     public static void requireKey(ClusterConfig cluster, int id, ReplicaFolder folder) {
         if (cluster.has(NodeId.replica(id)) && !isNextKeyIn(cluster, id, folder)) {
@@ -88,9 +88,9 @@ public final class ReplicaIdentity {
     }
 
     /**
-     * Where the others find it.
+     * Returns the address at which peers reach the replica.
      *
-     * @throws ConfigException when it neither is a member nor is to join
+     * @throws ConfigException if the replica is neither a member nor joining
      */
     public static InetSocketAddress address(ClusterConfig cluster, int id, ReplicaFolder folder) {
         return cluster.replica(id)
@@ -105,13 +105,13 @@ public final class ReplicaIdentity {
                                         : "one of " + cluster.era().members().ids())));
     }
 
-    /** Whom it connects to, by which keys, and where it listens. */
+    /** Builds the transport configuration from the peers' addresses and keys and the bind address. */
     public static TransportConfig transport(
             ClusterConfig cluster, NodeId self, ReplicaFolder folder, Bytes privateKey, ServerOptions options) {
         InetSocketAddress own = address(cluster, self.index(), folder);
         Map<NodeId, PublicKey> keys = TransportConfig.keys(cluster);
         keys.putIfAbsent(self, publicKey(privateKey));
-        // Where the state says who is served, nobody is before it has been read.
+        // If the replicated state defines the clients, none is accepted until the state has been read.
         if (!cluster.administrators().exist()) {
             cluster.clients().forEach(client -> keys.put(NodeId.client(client.id()), client.publicKey()));
         }

@@ -17,21 +17,21 @@ import java.util.Map;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Encodes messages and queues them with the transport, each on its lane. Thread-safe. */
+/** Encodes messages and queues each on the appropriate transport lane. Thread-safe. */
 public final class TransportOutbox implements Outbox {
     private static final Logger LOG = LoggerFactory.getLogger(TransportOutbox.class);
 
-    /** The part of the transport that this needs. */
+    /** The subset of the transport that the outbox uses. */
     @FunctionalInterface
     public interface Sender {
         boolean send(NodeId to, Lane lane, Bytes frame);
 
-        /** Sends an answer to whoever asked that question. */
+        /** Sends a response on the connection that sent the request with the given ID. */
         default boolean answer(NodeId to, long question, Lane lane, Bytes frame) {
             return send(to, lane, frame);
         }
 
-        /** The transport's own. */
+        /** Adapts a transport. */
         static Sender of(Transport transport) {
             return new Sender() {
                 @Override
@@ -59,7 +59,7 @@ public final class TransportOutbox implements Outbox {
         this.sender = sender;
     }
 
-    /** All other replicas, in ascending order. */
+    /** Returns the peers in ascending order. */
     public List<NodeId> others() {
         return others;
     }
@@ -68,7 +68,7 @@ public final class TransportOutbox implements Outbox {
     public void send(NodeId to, Message message) {
         Bytes frame = Codec.frame(message);
         if (message instanceof Events events && !stopped) {
-            // Other processes with the same key did not ask, and may be of a build that does not know these.
+            // Other processes with the same key did not subscribe, and their builds may not know this message type.
             sender.answer(to, events.id(), lane(message.type()), frame);
         } else {
             send(to, message.type(), frame);
@@ -91,7 +91,7 @@ public final class TransportOutbox implements Outbox {
         }
     }
 
-    /** Nothing leaves from now on. */
+    /** Drops all further messages. */
     public void stop() {
         stopped = true;
     }
@@ -103,12 +103,12 @@ public final class TransportOutbox implements Outbox {
         try {
             sender.send(to, lane(type), frame);
         } catch (IllegalArgumentException e) {
-            // Every message of ours fits by its own limits; one that does not must not stop the ones that do.
+            // The protocol's limits should make every message fit. If one does not, keep sending the rest.
             LOG.error("a {} for {} was not sent: {}", type, to, e.getMessage());
         }
     }
 
-    /** What unsticks a cluster under load overtakes what loads it. */
+    /** Gives priority to the messages that restore progress over those that carry load. */
     static Lane lane(MessageType type) {
         return switch (type) {
             case PREPARE, COMMIT, HELD, NOTICE, CHECKPOINT, VIEW_CHANGE, NEW_VIEW, STATUS, STABLE_PROOF, LINK ->

@@ -23,16 +23,16 @@ import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
 
 /**
- * Decodes and verifies frames: on threads of its own, or, with none, on the core's thread when it takes them. All
- * frames of one sender go to one worker, so that they keep their order. A refused frame is counted by sender and
- * reason, logged the first time, and dropped: no frame stops a worker. An {@link Error}, such as no memory, is not
- * about the frame: it goes to {@code failed}, or to the core's thread where that verifies. Whose own signature is false,
- * or whose votes contradict each other, is not heard for a while: see {@link Admission}.
+ * Decodes and verifies frames, either on worker threads or, if there are none, on the core's thread. All frames of a
+ * sender go to the same worker, which preserves their order. A rejected frame is counted by sender and reason, logged
+ * the first time, and dropped, so no frame can stop a worker. An {@link Error} such as running out of memory is not
+ * blamed on the frame. It is passed to {@code failed}, or propagates on the core's thread. A sender whose own signature
+ * is invalid or whose votes conflict is blocked briefly; see {@link Admission}.
  *
- * <p>A vote that comes after its quorum is not verified: see {@link io.pbft.replica.SpentVotes}. Where the core's own
- * thread verifies, it knows of each vote whether the ones before it were enough.
+ * <p>Votes that are no longer needed are not verified; see {@link io.pbft.replica.SpentVotes}. If the core's thread
+ * verifies, that filter is always up to date.
  *
- * <p>Thread-safe. The queues in here are bounded by {@link Admission}.
+ * <p>Thread-safe. {@link Admission} bounds the queues.
  */
 public final class VerifierPool implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(VerifierPool.class);
@@ -50,7 +50,7 @@ public final class VerifierPool implements AutoCloseable {
     private final List<Worker> workers = new ArrayList<>();
     private volatile boolean closed;
 
-    /** A frame and the node at the other end of the connection that it came over. */
+    /** A frame and its authenticated sender. */
     private final class Frame implements Inbox.Arrival {
         private final NodeId from;
         private final Bytes content;
@@ -82,9 +82,11 @@ public final class VerifierPool implements AutoCloseable {
     }
 
     /**
-     * @param spent which messages need not be looked at any more; asked on any of the threads that verify
-     * @param quota which votes are more than a correct replica sends
-     * @param early keeps what belongs to the next era
+     * Creates the pool and starts its workers.
+     *
+     * @param spent identifies messages that are no longer needed; called on any verifying thread
+     * @param quota limits the votes per replica
+     * @param early buffers the messages of the next era
      */
     public VerifierPool(
             int threads,
@@ -112,7 +114,7 @@ public final class VerifierPool implements AutoCloseable {
         }
     }
 
-    /** Takes a frame; never blocks. The frames of one sender come one after the other. */
+    /** Submits a frame without blocking. Calls for the same sender must not overlap. */
     public void submit(NodeId from, Bytes bytes, Admission.Flow flow) {
         if (closed) {
             return;
@@ -134,7 +136,7 @@ public final class VerifierPool implements AutoCloseable {
         workers.get(lane % workers.size()).frames.add(frame);
     }
 
-    /** Waits for the frames that are being verified, but not for long. */
+    /** Stops the workers and waits briefly for verifications in progress. */
     @Override
     public void close() {
         closed = true;
@@ -148,7 +150,7 @@ public final class VerifierPool implements AutoCloseable {
         }
     }
 
-    /** After the end: hands over what was not looked at. */
+    /** Passes the unprocessed frames to {@code to}. Call it after {@link #close}. */
     public void drain(BiConsumer<NodeId, Bytes> to) {
         for (Worker worker : workers) {
             for (Frame frame = worker.frames.poll(); frame != null; frame = worker.frames.poll()) {
@@ -160,7 +162,7 @@ public final class VerifierPool implements AutoCloseable {
 
     private void refuse(NodeId from, String reason, String detail) {
         if (counters.refused(from, reason)) {
-            // Not all come to the next era at the same moment.
+            // Messages from a different era are normal, because replicas do not switch at the same moment.
             LOG.atLevel(reason.equals(Rejection.OTHER_ERA.name()) ? Level.DEBUG : Level.WARN)
                     .log(
                             "a message of {} was refused: {} ({}); the next ones of this kind are only counted",
@@ -174,7 +176,7 @@ public final class VerifierPool implements AutoCloseable {
         refuse(from, Counters.SHUT_OUT, "it was caught with what no correct node sends");
     }
 
-    /** The core was given two requests for one number that {@code client} signed. */
+    /** Penalizes a client that signed two different requests with the same number. */
     public void contradicts(NodeId client) {
         refuse(client, Counters.CONTRADICTION, "it signed two requests for one number");
         admission.shutOutAndWatch(client);
@@ -209,7 +211,7 @@ public final class VerifierPool implements AutoCloseable {
                 return null;
             }
             if (quota.contradicts(from, message)) {
-                // Within the quota this one still goes to the core, which keeps the two as evidence.
+                // If the quota allows, this vote still reaches the core, which keeps both votes as evidence.
                 admission.shutOut(from);
             }
             if (!quota.admits(from, message)) {
@@ -232,7 +234,7 @@ public final class VerifierPool implements AutoCloseable {
         } catch (MalformedMessage e) {
             refuse(from, Counters.MALFORMED, String.valueOf(e.getMessage()));
         } catch (RuntimeException e) {
-            // A defect of ours, but one that a peer can reach: to stop for it would let that peer stop us.
+            // This is a local bug, but a peer can trigger it. Halting would let that peer stop the replica.
             refuse(from, Counters.NOT_VERIFIABLE, e.toString());
             LOG.error("the verifier failed on a message of {}", from, e);
         }
@@ -240,8 +242,8 @@ public final class VerifierPool implements AutoCloseable {
     }
 
     /**
-     * Whether its sender stands for all signatures in it: a correct node has made or verified them. What it only passes on may be
-     * wrong without its fault, since keys change.
+     * Returns whether the sender signed the message and is thus accountable for all signatures in it. A forwarded
+     * message may be invalid without any fault of the sender, because keys change.
      */
     private static boolean isOwn(NodeId from, Message message) {
         return message instanceof Signed<?> signed

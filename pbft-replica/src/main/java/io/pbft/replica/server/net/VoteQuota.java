@@ -12,18 +12,18 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * How many votes of a replica are looked at: as many as a correct one sends (rule: a vote for each number). That is one PREPARE
- * and one COMMIT for each sequence number, which cost nothing here, and now and then another: it sends them again while nothing
- * moves, and once more in a new view. Those draw on a store that fills with time. So who signs votes without end costs the others
- * hardly more signatures than who does not. What is dropped wrongly comes again.
+ * Limits the votes verified per replica to the number that a correct replica sends (rule: a vote for each number). The
+ * first PREPARE and the first COMMIT for each sequence number are free. Additional votes, such as retransmissions
+ * during a stall and votes in a new view, draw on a token bucket. A replica that floods votes therefore causes barely
+ * more verifications than a correct one. A legitimate vote that is dropped will be retransmitted.
  *
- * <p>Thread-safe, while the votes of one sender come one after the other.
+ * <p>Thread-safe, provided that calls for the same sender do not overlap.
  */
 public final class VoteQuota {
-    /** More votes than the window has numbers, for each of these, at once: all are sent again in a new view. */
+    /** The bucket capacity in windows. A new view repeats the votes for the whole window. */
     static final int WINDOWS_AT_ONCE = 4;
 
-    /** And so many in a second: three times what is sent again while nothing moves. */
+    /** The refill rate, which is three times the retransmission rate during a stall. */
     static final int MORE_PER_SECOND = 500;
 
     private final int window;
@@ -35,7 +35,7 @@ public final class VoteQuota {
         this.nanoClock = nanoClock;
     }
 
-    /** Whether {@code message} is no vote of a replica, or one that is to be looked at. */
+    /** Returns false if {@code message} is a replica's vote that exceeds its quota. */
     boolean admits(NodeId from, Message message) {
         if (!from.isReplica() || !(message instanceof Signed<?> signed) || !(signed.statement() instanceof Vote vote)) {
             return true;
@@ -44,8 +44,9 @@ public final class VoteQuota {
     }
 
     /**
-     * Whether {@code message} is for another batch than the first vote that its sender gave for this view and number. Both
-     * came over the connection that is pinned to its key, so nobody else can bring this about.
+     * Returns whether {@code message} names a different batch than the sender's first vote for the same view and
+     * sequence number. Both votes arrived on a connection authenticated with the sender's key, so a third party cannot
+     * cause this.
      */
     boolean contradicts(NodeId from, Message message) {
         Sender sender = senders.get(from);
@@ -56,9 +57,9 @@ public final class VoteQuota {
                 && sender.contradicts(vote);
     }
 
-    /** What came of one replica. */
+    /** The recent votes and the token bucket of one replica. */
     private final class Sender {
-        /** By sequence number, modulo what lies in a window or just beyond it: the last one that was voted for. */
+        /** The latest vote in each slot, indexed by sequence number modulo twice the window. */
         private final @Nullable Vote[] prepares = new Vote[2 * window];
 
         private final @Nullable Vote[] commits = new Vote[2 * window];

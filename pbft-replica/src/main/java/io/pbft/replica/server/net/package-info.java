@@ -1,2 +1,5 @@
-/** Manages the ports and peer connections of a replica. */
+/**
+ * Connects a replica to the transport: addresses and keys, admission control, signature verification and message
+ * queues. Not public API.
+ */
 package io.pbft.replica.server.net;

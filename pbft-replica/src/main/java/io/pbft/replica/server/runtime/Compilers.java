@@ -10,25 +10,25 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The JVM's own threads that compile its code. In a process that has just started they take more of the processors than its work
- * does, and from those who are needed more. Linux alone has priorities for threads.
+ * Lowers the priority of the JIT compiler threads. In a new process they use more CPU than the application does, at the
+ * expense of more important processes. Works only on Linux, which has per-thread priorities.
  */
 final class Compilers {
     private static final Logger LOG = LoggerFactory.getLogger(Compilers.class);
 
     private static final Path THREADS = Path.of("/proc/self/task");
 
-    /** Where Linux cuts the names of threads off: "C1 CompilerThread0", "C2 CompilerThread0", "JVMCI CompilerThread0". */
+    /** Matches names such as "C2 CompilerThread0" and "JVMCI CompilerThread0" after Linux has truncated them. */
     private static final String NAMED = "Compiler";
 
-    /** Of every ten parts that a thread of ordinary priority gets, one of these gets one. */
+    /** At this niceness, a thread gets about a tenth of the CPU time of a normal thread. */
     static final int NICENESS = 10;
 
     private Compilers() {}
 
     /**
-     * From now on they run where nobody else wants to, for the most part. There is no way back: an ordinary user may only lower
-     * priorities. Threads that the JVM adds later take after those that there are.
+     * Lowers the priority permanently, because unprivileged users cannot raise it again. Compiler threads that the JVM
+     * starts later inherit it.
      */
     static void giveWay() {
         List<String> command = new ArrayList<>(List.of("renice", "-n", String.valueOf(NICENESS), "-p"));
@@ -39,7 +39,7 @@ final class Compilers {
                     .redirectOutput(ProcessBuilder.Redirect.DISCARD)
                     .start();
         } catch (IOException e) {
-            LOG.debug("the JVM's compilers keep their priority: {}", e.toString());
+            LOG.debug("cannot lower the priority of the JIT compiler threads: {}", e.toString());
         }
     }
 
@@ -59,7 +59,7 @@ final class Compilers {
         try {
             return Files.readString(thread.resolve("comm"));
         } catch (IOException e) {
-            // It has ended since the folder was read.
+            // The thread has exited since the directory was listed.
             return "";
         }
     }

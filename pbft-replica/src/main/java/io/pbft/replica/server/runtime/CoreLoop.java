@@ -19,22 +19,21 @@ import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 
 /**
- * One pass of the core's thread takes what waits, up to a limit and for a tick's time at most; then counts a tick, when
- * one is due; and sometimes publishes a report for observers. A late pass brings one tick, however much time went by: a
- * process that was paused does not know what the others did meanwhile, and so does not accuse them (rule: a pause is
- * one tick).
+ * The event loop of the core's thread. Each pass processes a limited amount of queued work for at most one tick,
+ * delivers a tick if one is due, and periodically publishes a report. A late pass delivers a single tick regardless of
+ * the elapsed time, so that a paused process does not suspect its peers for its own pause (rule: a pause is one tick).
  *
- * <p>One thread calls {@link #pass} and {@link #waitAndPass}; any thread may read {@link #report}.
+ * <p>One thread calls {@link #pass} and {@link #waitAndPass}. Any thread may read {@link #report}.
  */
 final class CoreLoop {
-    /** Messages that one pass takes at most, so that a flood delays a tick by no more than these. */
+    /** The message limit per pass, which bounds how long a flood can delay a tick. */
     static final int MESSAGES_PER_PASS_MAX = 256;
 
     static final long REPORT_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
     /**
-     * A client that brought so many requests that still wait is not read from until half of them are done. Each more would cost a
-     * signature, and then wait too. A correct client has four under way.
+     * A client with this many pending requests is paused until half of them complete. Further requests would only cost
+     * a verification and then wait too. A correct client has four requests in flight.
      */
     static final int WAITING_MAX = 256;
 
@@ -55,9 +54,11 @@ final class CoreLoop {
     private volatile Optional<TransferReport> transfer = Optional.empty();
 
     /**
-     * @param guard sees each message before the driver does; what it throws leaves {@link #pass}
-     * @param greedy told of a client each time that it is held back
-     * @param nanoClock monotonic, in nanoseconds
+     * Creates the loop.
+     *
+     * @param guard inspects each message before the driver; its exceptions propagate from {@link #pass}
+     * @param greedy notified each time a client is paused
+     * @param nanoClock monotonic time in nanoseconds
      * @param wallClock milliseconds since 1970
      */
     CoreLoop(
@@ -82,17 +83,17 @@ final class CoreLoop {
         this.report = driver.report();
     }
 
-    /** How long nothing need be done unless something comes. */
+    /** Returns the time until the next tick is due. */
     long untilTickNanos() {
         return Inbox.untilNanos(tickDue, nanoClock.getAsLong());
     }
 
-    /** One pass; waits until the next tick at most. */
+    /** Waits for work until the next tick at the latest, and runs one pass. */
     void waitAndPass() {
         pass(untilTickNanos());
     }
 
-    /** One pass over what is there. */
+    /** Runs one pass without waiting. */
     void pass() {
         pass(0);
     }
@@ -105,7 +106,7 @@ final class CoreLoop {
         completions.clear();
         long now = nanoClock.getAsLong();
         long enough = now + tickNanos;
-        // What a core that has ended leaves there may be another one's.
+        // If the driver has stopped, leave the remaining messages for the next era.
         for (int i = 0; i < MESSAGES_PER_PASS_MAX && !driver.halted(); i++) {
             Inbox.Arrival arrival = inbox.next();
             if (arrival == null) {
@@ -123,7 +124,7 @@ final class CoreLoop {
             }
             now = nanoClock.getAsLong();
             if (now - enough >= 0) {
-                // Some messages take milliseconds to verify. The next pass takes the rest.
+                // Some messages take milliseconds to verify. Leave the rest for the next pass.
                 break;
             }
         }
@@ -135,7 +136,7 @@ final class CoreLoop {
             admission.letIn(now);
             tickDue = now + tickNanos;
         }
-        // A core that halted may be broken: its last report stays.
+        // A halted core may be inconsistent, so keep its last report.
         if (now - reportDue >= 0 && !driver.halted()) {
             report = driver.report();
             transfer = driver.transfer();
@@ -158,12 +159,12 @@ final class CoreLoop {
         return true;
     }
 
-    /** What the core last reported, at most some hundred milliseconds old. */
+    /** Returns the core's latest report, which may be a few hundred milliseconds old. */
     ReplicaReport report() {
         return report;
     }
 
-    /** The state transfer under way, as old. */
+    /** Returns the progress of the state transfer as of the latest report. */
     Optional<TransferReport> transfer() {
         return transfer;
     }

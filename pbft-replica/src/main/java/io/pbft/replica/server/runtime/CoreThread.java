@@ -8,33 +8,37 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 
 /**
- * The thread that the core runs on. Where there are processors to spare it has one to itself. On a small machine it shares the
- * network's: each hand-over from thread to thread costs there what a signature costs, and a batch takes some twenty of them.
+ * The thread that runs the core. With enough CPUs it is a dedicated thread. On a small machine the core shares the
+ * network thread, because a batch needs about twenty handoffs between threads and each costs as much as a signature.
  * Thread-safe.
  */
 interface CoreThread {
-    /** What is done on it; both methods are called there alone. */
+    /** The work to run. Both methods are called only on the core's thread. */
     interface Work {
-        /** @return whether there is to be another turn */
+        /** Runs one pass and returns whether to continue. */
         boolean turn(boolean mayWait);
 
-        /** How long nothing need be done unless something comes. */
+        /** Returns the time until the next pass is due if no work arrives. */
         long untilNextNanos();
     }
 
-    /** Begins to take turns. */
+    /** Starts running passes. */
     void start();
 
-    /** No turn begins after this. @return whether none is under way any more, within {@code millisMax} */
+    /**
+     * Prevents further passes.
+     *
+     * @return whether the current pass ended within {@code millisMax}
+     */
     boolean stop(long millisMax);
 
-    /** A thread that waits for work. */
+    /** Returns a dedicated thread that blocks while there is no work. */
     static CoreThread own(String name, Work work) {
         AtomicBoolean stopped = new AtomicBoolean();
         Thread thread = new Thread(
                 () -> {
                     while (!stopped.get() && work.turn(true)) {
-                        // Until told otherwise.
+                        // The loop condition does the work.
                     }
                 },
                 name);
@@ -58,7 +62,7 @@ interface CoreThread {
         };
     }
 
-    /** Turns on {@code eventLoop}, one thread, whenever something has come into {@code inbox}. */
+    /** Runs a pass on the single-threaded {@code eventLoop} whenever work arrives in {@code inbox}. */
     static CoreThread shared(ScheduledExecutorService eventLoop, Inbox inbox, Work work) {
         return new Shared(eventLoop, inbox, work);
     }
@@ -88,15 +92,14 @@ interface CoreThread {
                 try {
                     eventLoop.execute(this::turn);
                 } catch (RejectedExecutionException e) {
-                    // The network has ended before what reports to this thread.
+                    // The network was closed before the component that is reporting to this thread.
                     stopped = true;
                 }
             }
         }
 
         private void turn() {
-            // What this turn brings about itself waits until what it sends has left: the next turn may begin with the
-            // disk.
+            // Defer follow-up work until this pass's messages are flushed, because the next pass may block on the disk.
             turnAsked.set(true);
             if (!stopped && !work.turn(false)) {
                 stopped = true;
@@ -107,7 +110,7 @@ interface CoreThread {
             }
         }
 
-        /** A turn at every tick, whatever comes between. */
+        /** Runs a pass on every tick, even if no work has arrived. */
         private void tick() {
             turn();
             if (!stopped) {
@@ -123,7 +126,7 @@ interface CoreThread {
                 eventLoop.execute(through::countDown);
                 return through.await(millisMax, TimeUnit.MILLISECONDS);
             } catch (RejectedExecutionException e) {
-                // It has ended already.
+                // The event loop has already terminated.
                 return true;
             } catch (InterruptedException e) {
                 Thread.currentThread().interrupt();

@@ -16,14 +16,14 @@ import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a replica takes along from one era to the next: its disk, its connections, and what has come over them and was not served
- * yet. While nobody is there to serve them, each connection is read from up to its next frame, and its sender waits. To the next
- * era all that waited is as if it came just then: it is verified anew, by that era's rules.
+ * Carries a replica's storage, connections and unprocessed messages from one era to the next. During the switch, each
+ * connection is paused after its next frame. The new era treats all carried messages as newly received and verifies
+ * them under its own rules.
  *
  * <p>Thread-safe.
  */
 public final class EraHandoff implements FrameHandler {
-    /** One that came over a connection that is not read from meanwhile. */
+    /** A frame whose connection is paused until the switch completes. */
     private record Held(Inbound from, Bytes frame) {}
 
     private record Waiting(NodeId from, Bytes frame) {}
@@ -44,9 +44,9 @@ public final class EraHandoff implements FrameHandler {
     private @Nullable OpenDisk disk;
 
     /**
-     * From {@link #begin} on it keeps what comes.
+     * Creates a handoff, which buffers frames once {@link #begin} is called.
      *
-     * @param served the clients of the era before, and their keys: they are those of the next
+     * @param served the clients of the previous era and their keys, which carry over to the next
      */
     EraHandoff(Transport transport, Map<Integer, PublicKey> served) {
         this.transport = transport;
@@ -66,7 +66,7 @@ public final class EraHandoff implements FrameHandler {
         return served;
     }
 
-    /** The disk, where it stands at what the next era begins with: otherwise that reads it anew. */
+    /** Returns the open storage if it is at the next era's initial state. Otherwise, that era must reopen it. */
     synchronized Optional<OpenDisk> disk() {
         return Optional.ofNullable(disk);
     }
@@ -75,7 +75,7 @@ public final class EraHandoff implements FrameHandler {
         disk = open;
     }
 
-    /** What the era before has taken in and not served. */
+    /** Adds a frame that the previous era received but did not process. */
     synchronized void add(NodeId from, Bytes frame) {
         waiting.add(new Waiting(from, frame));
     }
@@ -92,20 +92,20 @@ public final class EraHandoff implements FrameHandler {
 
     @Override
     public void onPeer(NodeId peer, boolean up) {
-        // Whoever is next is told who is there.
+        // The next handler is notified of the connected peers when it takes over.
     }
 
-    /** There is no next era here after all. */
+    /** Releases the resources if the next era cannot start. */
     public void close() {
         transport.close();
         disk().ifPresent(OpenDisk::close);
     }
 
     /**
-     * The next era is there.
+     * Hands over to the next era.
      *
-     * @param handler takes what comes from now on
-     * @param before takes what waited, first
+     * @param handler receives all further frames
+     * @param before first receives the frames left by the previous era
      */
     void end(FrameHandler handler, BiConsumer<NodeId, Bytes> before) {
         synchronized (this) {
@@ -113,7 +113,7 @@ public final class EraHandoff implements FrameHandler {
             waiting.clear();
             next = handler;
             for (Held each : held) {
-                // In this order: the handler may pause it again. What is read meanwhile waits for this to end.
+                // Resume first, because the handler may pause again. Frames read in the meantime wait for the lock.
                 each.from().resumeReading();
                 handler.onFrame(each.from(), each.frame());
             }

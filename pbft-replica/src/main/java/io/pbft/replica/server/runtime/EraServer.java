@@ -96,12 +96,13 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A replica in one era: disk, network and threads around a driver and its core. See {@link ReplicaServer}. Thread-safe.
+ * Runs a replica for one era, by wiring storage, network and threads to a driver. See {@link ReplicaServer}.
+ * Thread-safe.
  */
 public final class EraServer implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(ReplicaServer.class);
 
-    /** Valid signatures that the verifier remembers: the votes of a full window of 31 replicas, and requests beside them. */
+    /** The size of the signature cache, which fits the votes of 31 replicas for a full window, plus requests. */
     private static final int VERIFIER_CACHE_ENTRIES = 32_768;
 
     private static final long CLOSE_MILLIS_MAX = 10_000;
@@ -109,7 +110,7 @@ public final class EraServer implements AutoCloseable {
     private final int id;
     private final ClusterConfig cluster;
 
-    /** Whether it is no member yet: {@link Learner}. */
+    /** Whether the replica is a {@link Learner} instead of a member. */
     private final boolean learns;
 
     private final Consumer<ClusterConfig> next;
@@ -145,25 +146,27 @@ public final class EraServer implements AutoCloseable {
     private final ClusterWatch watch;
     private final AdminEndpoint.Sources sources;
 
-    /** What was opened, the last first: closed in this order. */
+    /** The open resources, in the reverse order of opening, which is the order in which they are closed. */
     private final Deque<AutoCloseable> opened = new ArrayDeque<>();
 
-    /** Whom the replicated state says to serve, in a cluster where it does. */
+    /** The client keys, if the replicated state defines them. */
     private volatile Map<Integer, PublicKey> served = Map.of();
 
-    /** The last stable checkpoint whose state is here. */
+    /** The last stable checkpoint whose state this replica has. */
     private volatile CheckpointCertificate stable = CheckpointCertificate.GENESIS;
 
     private volatile boolean closing;
 
-    /** Whether its connections outlive it, and what is open of its disk. */
+    /** Whether the connections and the storage, respectively, are handed to the next era instead of being closed. */
     private volatile boolean leaves;
 
     private volatile boolean leavesDisk;
 
     /**
-     * @param before what the era before has left to this one, in the same process; null: there was none
-     * @param next told, on one of its threads, in which configuration to go on where this era is over
+     * Starts the replica.
+     *
+     * @param before the handoff from the previous era in this process, or null
+     * @param next called on one of the server's threads with the next configuration when this era ends
      */
     public EraServer(
             ClusterConfig cluster,
@@ -255,7 +258,7 @@ public final class EraServer implements AutoCloseable {
         return made;
     }
 
-    /** It is a member from now on. One that does not know how it came to be one may have voted before. */
+    /** Records that the replica is a member. If it has no record of becoming ready, it may have voted before. */
     private void joins() {
         if (folder.hasForgottenToJoin()) {
             rejoinMark.set();
@@ -289,7 +292,7 @@ public final class EraServer implements AutoCloseable {
         return start.recovered();
     }
 
-    /** What an earlier process has vouched for. */
+    /** Restores the stable checkpoint and the votes of an earlier process. */
     private OwnVotes remember(Recovered found) {
         if (found.holdsStable()) {
             stable = found.stable();
@@ -317,7 +320,7 @@ public final class EraServer implements AutoCloseable {
                 () -> numbers.latencyTotals().set("events", recentEvents.toJson()));
     }
 
-    /** For a backup, which wants what was executed before it began: a quiet cluster takes its next checkpoint for that. */
+    /** Requests a checkpoint, because a backup must include everything executed so far, even on an idle cluster. */
     private CertifiedCheckpoint checkpoint() {
         long executed = loop.report().lastExecuted();
         inbox.execute(() -> driver.handle(new Input.CheckpointAwaited(executed)));
@@ -402,7 +405,7 @@ public final class EraServer implements AutoCloseable {
     }
 
     private Consumer<Message> guard(OwnVotes ownVotes) {
-        // One that is made to lie knows not all that it says.
+        // A replica that is made Byzantine for a test may send votes that it did not record.
         boolean lies = options.corruption().filter(Corruption::lies).isPresent();
         return message -> {
             metrics.stages().arrives(message);
@@ -440,12 +443,12 @@ public final class EraServer implements AutoCloseable {
         return openDisk.watch().status();
     }
 
-    /** What this replica does now, at most some hundred milliseconds old. */
+    /** Returns the replica's status, which may be a few hundred milliseconds old. */
     public ReplicaStatus status() {
         return ownStatus.of(loop.report(), loop.transfer(), diskStatus(), neighbours.differences());
     }
 
-    /** What operators are shown of it. */
+    /** Returns the data sources for the admin endpoint. */
     public AdminEndpoint.Sources sources() {
         return sources;
     }
@@ -454,20 +457,21 @@ public final class EraServer implements AutoCloseable {
         return recentEvents;
     }
 
-    /** What it runs by. */
+    /** Returns the configuration of this era. */
     public ClusterConfig cluster() {
         return cluster;
     }
 
-    /** Where other nodes connect. */
+    /** Returns the address on which the replica accepts connections. */
     public InetSocketAddress listenAddress() {
         return transport.listenAddress();
     }
 
     /**
-     * Closes as {@link #close} does, and leaves to the next era what it can go on with. Called once, where this one is over.
+     * Closes the server like {@link #close}, but hands reusable resources to the next era. Called once, when the era
+     * ends.
      *
-     * @param base what the next one begins with
+     * @param base the checkpoint at which the next era starts
      */
     public EraHandoff leave(CheckpointCertificate base) {
         leaves = true;
@@ -494,7 +498,7 @@ public final class EraServer implements AutoCloseable {
         for (Signed<Request> request : ended ? driver.waiting() : List.<Signed<Request>>of()) {
             crossing.add(NodeId.client(request.statement().client()), Bytes.wrap(Codec.encode(request)));
         }
-        // Of each sender what came first.
+        // Preserve each sender's order by draining the oldest queues first.
         early.drain(crossing::add);
         for (Inbox.Arrival arrival = inbox.next(); arrival != null; arrival = inbox.next()) {
             admission.release(arrival.from(), arrival.bytes());
@@ -504,14 +508,14 @@ public final class EraServer implements AutoCloseable {
         admission.end();
     }
 
-    /** Before its process ends: clients of a primary go on with the next one. */
+    /** If this replica is the primary, hands over to the next one before the process exits. */
     public void handOver() {
         if (!learns && connected.size() >= quorum.quorum()) {
             handOver.run(driver, () -> connected.size() >= quorum.quorum());
         }
     }
 
-    /** Stops serving and closes what is open, in order; what was promised is on disk. May be called twice. */
+    /** Shuts the server down gracefully. All its promises are durable when this method returns. Idempotent. */
     @Override
     public void close() {
         synchronized (opened) {
@@ -554,8 +558,7 @@ public final class EraServer implements AutoCloseable {
     }
 
     private void begin() {
-        // The core learns the time before it sees the first message, and so can vouch for the time of the first
-        // proposal.
+        // The core needs the current time before its first message, to validate the timestamp of the first proposal.
         driver.handle(new Input.Tick(System.currentTimeMillis()));
         outbox.others().forEach(other -> driver.handle(new Input.Absent(other.index())));
     }
@@ -638,14 +641,14 @@ public final class EraServer implements AutoCloseable {
             watch.nuisances().deaf(client);
         }
 
-        /** A connection with one that has left may outlive its era for a moment. */
+        /** A connection to a removed replica may briefly outlive its era. */
         private boolean isMember(NodeId peer) {
             return peer.isReplica() && cluster.era().members().has(peer.index());
         }
 
         @Override
         public void onGreeting(NodeId peer, Bytes greeting) {
-            // To one that joins the beginning is told by the state, and so it has another one to tell of.
+            // A learner gets its initial parameters from the replicated state, so its greeting is not comparable.
             if (!learns && isMember(peer)) {
                 neighbours.heard(peer.index(), greeting);
                 neighbours.conflict().ifPresent(why -> failed(new ConfigException("cluster configuration", "", why)));
@@ -685,7 +688,7 @@ public final class EraServer implements AutoCloseable {
             if (note.event() == CoreEvent.STATUS_CHANGED
                     && driver.report().status() != ReplicaReport.Status.REJOINING
                     && rejoinMark.isSet()) {
-                // Behind the proof of the checkpoint from which on it votes.
+                // Queue the removal behind the certificate of the checkpoint from which the replica votes.
                 journal.append(List::of, () -> {
                     rejoinMark.remove();
                     SegmentJournal.deleteSuperseded(folder.path());
@@ -748,8 +751,8 @@ public final class EraServer implements AutoCloseable {
                 noteStateDamaged();
             }
             HaltCause.log(id, cause);
-            // On a thread of its own: whoever ends the process here waits for this server to close, and that for the
-            // core.
+            // Use a separate thread, because a handler that exits the process waits for this server, which waits for
+            // the core.
             daemon(() -> options.onHalt().accept(cause), name + "-halt").start();
         }
     }

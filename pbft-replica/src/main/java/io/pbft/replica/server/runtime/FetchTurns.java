@@ -8,60 +8,60 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 
 /**
- * A replica that fetches a state works on that in turns while others need the machine's processors: as long as this process has
- * used no more than its share, and a little now and then in any case, so that it comes to an end. Where others want little it may
- * have the rest, and on a machine of its own that is everything.
+ * Throttles a state transfer while other processes need the CPUs. The transfer runs while this process is within its
+ * CPU share, and also at a minimum rate so that it always finishes. If other processes use little CPU, as on a
+ * dedicated machine, the transfer is not throttled.
  *
- * <p>The share counts all that the process does, its compiler above all: a replica that has just started is slow, and would
- * otherwise take the most of a machine when it is of the least use. So the compiler gives way as soon as others want the
- * processors: see {@link Compilers}.
+ * <p>The share covers the whole process, above all the JIT compiler. A newly started replica would otherwise use the
+ * most CPU when it is least useful. The compiler's priority is therefore lowered as soon as there is contention; see
+ * {@link Compilers}.
  *
  * <p>Thread-safe.
  */
 final class FetchTurns implements FetchPace, AutoCloseable {
-    /** What the process may use of all processors while others need them. */
+    /** The fraction of all CPUs that the process may use under contention. */
     static final double SHARE = 0.1;
 
     /**
-     * And what it may use of the time that nobody used, while it installs: to take all of it would make others wait more often.
-     * While it fetches, its sources have work with that as well.
+     * The additional fraction of idle time that installing may use. Using all of it would delay other processes more
+     * often. Fetching gets no idle time, because it also creates load on the sources.
      */
     static final double OF_THE_REST = 0.5;
 
-    /** How much of the processors must be busy to call all of them so: measured over a moment, none is ever busy all the time. */
+    /** The utilization at which the CPUs count as saturated. Short samples never reach 100%. */
     static final double BUSY = 0.95;
 
     /**
-     * Others also need the processors when they use so much of them, although some are idle: those who agree on an order wait for
-     * the disk and for each other, and each of these waits ends later where somebody else has just taken the processor.
+     * The utilization by other processes that counts as contention even if some CPUs are idle. Replicas wait for the
+     * disk and for each other, and every wakeup is delayed if this process has just taken the CPU.
      */
     static final double CROWDED = 0.5;
 
-    /** Over how many turns the others' use is smoothed: the system counts in steps that are not much shorter than one. */
+    /** The number of intervals over which utilization is averaged, because the system's counters are coarse. */
     private static final int SMOOTHED_TURNS = 8;
 
-    /** How often it is decided whose turn it is: as long as the shortest one lasts. */
+    /** The interval between throttling decisions. */
     static final long TURN_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
 
-    /** No turn is longer in coming. Shorter than what sources wait until they give up what nobody asks them for. */
+    /** The longest pause. It is shorter than the time after which sources release an idle checkpoint. */
     static final long WAIT_NANOS_MAX = TimeUnit.MILLISECONDS.toNanos(1_000);
 
-    /** Requests under way to one source while others need the processors, who serve them besides. */
+    /** The requests in flight per source under contention. */
     static final int REQUESTS_AT_ONCE = 1;
 
     private static final long SLEEP_MILLIS = 10;
 
-    /** What the machine says. */
+    /** CPU statistics of the machine. */
     interface Processors {
         int count();
 
-        /** What this process has used since its start. */
+        /** Returns the CPU time that this process has used since it started. */
         long usedNanos();
 
-        /** The part of all processors that was busy since this was asked last; negative or no number where that is not known. */
+        /** Returns the utilization of all CPUs since the last call, or a negative value or NaN if it is unknown. */
         double busy();
 
-        /** What this process had of that, as far as the machine says. Both count as all what a container may use. */
+        /** Returns this process's part of that utilization. Both values are relative to the container's limit. */
         double ownPart();
     }
 
@@ -78,11 +78,11 @@ final class FetchTurns implements FetchPace, AutoCloseable {
     @GuardedBy("this")
     private long usedNanos;
 
-    /** What it has used less than its share, in nanoseconds of one processor; negative: more. */
+    /** The unused CPU share in CPU nanoseconds, which is negative if the process has overdrawn it. */
     @GuardedBy("this")
     private double saved;
 
-    /** The part of all processors that others used of late. */
+    /** The recent CPU utilization by other processes. */
     @GuardedBy("this")
     private double others;
 
@@ -95,7 +95,7 @@ final class FetchTurns implements FetchPace, AutoCloseable {
     private volatile boolean urgent;
     private volatile boolean closed;
 
-    /** @param giveWay called once, as soon as others want the processors */
+    /** Creates a throttle that calls {@code giveWay} once, when contention is first detected. */
     FetchTurns(Processors processors, LongSupplier nanoClock, Runnable giveWay) {
         this.processors = processors;
         this.nanoClock = nanoClock;
@@ -105,7 +105,7 @@ final class FetchTurns implements FetchPace, AutoCloseable {
         this.usedNanos = processors.usedNanos();
     }
 
-    /** @param giveWay called once, as soon as others want the processors */
+    /** Returns a throttle for this process that calls {@code giveWay} once, when contention is first detected. */
     static FetchTurns ofThisProcess(Runnable giveWay) {
         OperatingSystemMXBean system = ManagementFactory.getPlatformMXBean(OperatingSystemMXBean.class);
         return new FetchTurns(
@@ -140,13 +140,13 @@ final class FetchTurns implements FetchPace, AutoCloseable {
         return isUrgent ? Integer.MAX_VALUE : requests(0);
     }
 
-    /** Whose turn it is, the thread that installs decides: it may have more than one that fetches. */
+    /** Leaves the throttling decision to the installing thread, which has a larger share than fetching does. */
     @Override
     public void installs(boolean isUrgent) {
         urgent = isUrgent;
     }
 
-    /** @param ofTheRest the part of what is idle that it may have */
+    /** Returns the allowed requests per source, if the process may also use {@code ofTheRest} of the idle time. */
     synchronized int requests(double ofTheRest) {
         long now = nanoClock.getAsLong();
         if (now - decidedNanos >= TURN_NANOS) {
@@ -198,7 +198,7 @@ final class FetchTurns implements FetchPace, AutoCloseable {
         }
     }
 
-    /** Nobody waits any more. */
+    /** Unblocks {@link #await} permanently. */
     @Override
     public void close() {
         closed = true;

@@ -9,11 +9,11 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 
 /**
- * What a primary does before its process ends in order: it gives up its view, and stays until the next primary leads. So clients
- * do not wait for the others to find out that it is gone. Thread-safe.
+ * Transfers leadership during a graceful shutdown. The primary gives up its view and keeps running until the next view
+ * starts, so that clients need not wait for a timeout. Thread-safe.
  */
 final class HandOver {
-    /** Longer than a change of view takes on a busy machine, and shorter than a service manager waits before it kills. */
+    /** Longer than a view change on a busy machine, and shorter than a service manager's kill timeout. */
     private static final long MILLIS_MAX = 1_000;
 
     private static final long LOOK_MILLIS = 10;
@@ -22,15 +22,15 @@ final class HandOver {
     private final CountDownLatch done = new CountDownLatch(1);
     private volatile boolean begun;
 
-    /** @param inbox of the core's thread */
+    /** Creates a handover that reaches the core's thread through {@code inbox}. */
     HandOver(Inbox inbox) {
         this.inbox = inbox;
     }
 
     /**
-     * Returns when this replica is not primary, when it has waited long enough, or when there is nobody to hand over to.
+     * Blocks until this replica is no longer the primary, the timeout expires, or too few peers remain.
      *
-     * @param othersSuffice whether those that it is connected to are a quorum without it
+     * @param othersSuffice whether the connected peers form a quorum without this replica
      */
     void run(ReplicaDriver driver, BooleanSupplier othersSuffice) {
         inbox.execute(() -> {
@@ -47,17 +47,17 @@ final class HandOver {
                     && !driver.halted()
                     && System.nanoTime() - deadline < 0
                     && !done.await(LOOK_MILLIS, TimeUnit.MILLISECONDS)) {
-                // Where all replicas are stopped together, the others go meanwhile.
+                // Check again, because the peers may be shutting down at the same time.
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }
     }
 
-    /** On the core's thread: something happened there. */
+    /** Receives a core event, on the core's thread. */
     void noted(CoreEvent event) {
         if (begun && event == CoreEvent.VIEW_ENTERED) {
-            // Behind what this replica passes on to the new primary.
+            // Queue this behind the requests that the replica forwards to the new primary.
             inbox.execute(done::countDown);
         }
     }

@@ -7,8 +7,8 @@ import io.pbft.replica.Outbox;
 import io.pbft.replica.server.ReplicaFolder;
 
 /**
- * Notes in a learner's folder that it is ready, before it says so to the others: what a replica that is to join asks for is one
- * thing, and that is it.
+ * Records on disk that a learner is ready before it announces this to the members. That announcement is the only
+ * request that a learner broadcasts.
  */
 final class LearnerOutbox implements Outbox {
     private final Outbox out;

@@ -9,7 +9,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
 
-/** Writes the core's notes to the log, each at the level that an operator expects it at. Stateless and thread-safe. */
+/** Logs the core's events at levels suitable for operators. Stateless and thread-safe. */
 final class NoteLog {
     private static final Logger LOG = LoggerFactory.getLogger("io.pbft.replica.core");
 
@@ -34,7 +34,7 @@ final class NoteLog {
     private static Level level(Effect.Note note) {
         return switch (note.event()) {
             case NULL_REQUEST_PROPOSED, BATCH_FETCHED, DECISION_LEARNED -> Level.TRACE;
-            // The change of status that follows gives the reason, and WatchLog speaks of clocks.
+            // The subsequent status change logs the reason, and WatchLog reports clock problems.
             case CHECKPOINT_STABLE, REQUEST_TIMED_OUT, JOINED_VIEW_CHANGE, VIEW_ENTERED, CLOCK_WRONG -> Level.DEBUG;
             case STATUS_CHANGED,
                     VIEW_CHANGE_TIMED_OUT,

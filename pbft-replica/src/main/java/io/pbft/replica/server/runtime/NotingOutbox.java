@@ -9,13 +9,13 @@ import io.pbft.replica.server.disk.OwnVotes;
 import java.util.Map;
 import java.util.function.Consumer;
 
-/** Notes what a member says before it leaves: its votes, so that it knows them again, and when each message left. */
+/** Records a member's outgoing votes in {@link OwnVotes} and reports outgoing messages to the latency metrics. */
 final class NotingOutbox implements Outbox {
     private final Outbox out;
     private final OwnVotes ownVotes;
     private final Consumer<Message> timer;
 
-    /** @param timer told of each message at the moment it leaves */
+    /** Wraps {@code out} and calls {@code timer} just before each message is sent. */
     NotingOutbox(Outbox out, OwnVotes ownVotes, Consumer<Message> timer) {
         this.out = out;
         this.ownVotes = ownVotes;

@@ -7,17 +7,17 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 
 /**
- * Signs replies beside the core. When it cannot keep up, the core's thread signs replies itself, and so executes no faster than
- * they leave. Thread-safe.
+ * Signs replies off the core's thread. If the queue is full, the core's thread signs them itself, which applies
+ * backpressure to execution. Thread-safe.
  */
 final class ReplyThread implements AutoCloseable {
-    /** Batches whose replies wait for their signature. */
+    /** The maximum number of batches waiting to be signed. */
     private static final int WAITING_MAX = 128;
 
     private final ExecutorService thread;
     private final Consumer<Throwable> failed;
 
-    /** @param failed told what a signing threw */
+    /** Creates the thread, which reports exceptions to {@code failed}. */
     ReplyThread(String name, Consumer<Throwable> failed) {
         this.failed = failed;
         this.thread = new ThreadPoolExecutor(
@@ -44,7 +44,7 @@ final class ReplyThread implements AutoCloseable {
         });
     }
 
-    /** Waits for nothing. */
+    /** Stops the thread without waiting for queued replies. */
     @Override
     public void close() {
         thread.shutdownNow();

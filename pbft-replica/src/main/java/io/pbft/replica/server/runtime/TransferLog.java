@@ -7,7 +7,7 @@ import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** A line of the log every few seconds while a state is being transferred. NOT thread-safe. */
+/** Logs the progress of a state transfer every few seconds. Not thread-safe. */
 final class TransferLog {
     static final long LINE_NANOS = TimeUnit.SECONDS.toNanos(3);
 
@@ -43,7 +43,10 @@ final class TransferLog {
     }
 
     /**
-     * @param bytesBefore received {@code nanos} ago; more than now when another target has begun meanwhile
+     * Formats a progress line.
+     *
+     * @param bytesBefore the bytes received as of {@code nanos} ago, which may exceed the current count if the target
+     *     has changed
      */
     static String line(TransferReport report, long bytesBefore, long nanos) {
         double seconds = nanos / 1e9;

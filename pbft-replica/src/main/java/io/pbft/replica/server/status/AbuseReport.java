@@ -7,22 +7,23 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Who has burdened a replica again and again, and last did within a minute. None of them has lied.
+ * The nodes that have repeatedly burdened a replica, most recently within the last minute. None of this proves that
+ * they are faulty.
  *
- * @param greedy clients that asked for so much that they were not read from
- * @param deaf clients that left their answers unread
- * @param strangers addresses that held places for handshakes while newcomers found none
+ * @param greedy clients that were throttled for sending too many requests
+ * @param deaf clients that did not read their replies
+ * @param strangers addresses that occupied handshake slots while new connections were rejected
  */
 @JsonIgnoreProperties(ignoreUnknown = true)
 public record AbuseReport(List<Integer> greedy, List<Integer> deaf, List<String> strangers) {
-    /** Of each kind. */
+    /** The maximum length of each list. */
     static final int NAMED_MAX = 16;
 
     private static final Pattern ADDRESS = Pattern.compile("[0-9a-f.:]{2,45}(%[\\w.-]{1,16})?");
 
     public static final AbuseReport NONE = new AbuseReport(List.of(), List.of(), List.of());
 
-    /** A faulty replica may have said it, and an operator reads it: what is no address is left out. */
+    /** Sanitizes the lists, because they may come from a faulty replica and are shown to operators. */
     public AbuseReport {
         greedy = some(greedy);
         deaf = some(deaf);

@@ -45,26 +45,25 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Regularly asks the other replicas for their status, and answers when they or a client ask. It is for operators:
- * whether this replica is {@link Readiness ready}, the page and the metrics of the admin address, and the log.
- * Thread-safe.
+ * Polls peers for their status, and responds to status requests from peers and clients. The results are used only for
+ * monitoring: {@link Readiness readiness}, the status page, metrics and the log. Thread-safe.
  */
 public final class ClusterWatch implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(ClusterWatch.class);
     private static final long TICK_MILLIS = 250;
 
-    /** A replica that is ready asks only each eighth time. */
+    /** A ready replica polls only on every eighth tick. */
     private static final int TICKS_BETWEEN_QUESTIONS = 8;
 
     private static final long NEWS_NANOS_MAX = TimeUnit.SECONDS.toNanos(5);
 
-    /** So long after there was a quorum of connections, replicas that say nothing are of a build that never will. */
+    /** Peers that have sent no status this long after a quorum connected are assumed to run a build without it. */
     private static final long PATIENCE_NANOS = TimeUnit.SECONDS.toNanos(5);
 
     private final int self;
     private final Quorum quorum;
 
-    /** Where each replica is, by its number. */
+    /** The replica addresses by ID. */
     private final SortedMap<Integer, String> addresses = new TreeMap<>();
 
     private final TransportOutbox.Sender sender;
@@ -84,10 +83,10 @@ public final class ClusterWatch implements AutoCloseable {
     private final ReplacedPrimaries replaced;
     private final NuisanceWatch nuisances;
 
-    /** Since when there is a quorum of connections; null: there is none. */
+    /** The time since which a quorum has been connected, or null if none is. */
     private volatile @Nullable Long quorumSinceNanos;
 
-    /** How the administrators came to their keys. */
+    /** The key rotations of administrators. */
     private volatile List<Succession> successions = List.of();
 
     private volatile boolean isOver;
@@ -100,7 +99,7 @@ public final class ClusterWatch implements AutoCloseable {
         this(self, cluster, sender, own, folder, System::nanoTime);
     }
 
-    /** @param nanoClock as {@link System#nanoTime} */
+    /** Creates an instance that reads monotonic nanoseconds from {@code nanoClock}. */
     public ClusterWatch(
             int self,
             ClusterConfig cluster,
@@ -128,13 +127,13 @@ public final class ClusterWatch implements AutoCloseable {
         });
     }
 
-    /** @param listening where this replica does */
+    /** Starts polling. {@code listening} is this replica's bind address. */
     public void start(InetSocketAddress listening) {
         later(() -> hidden(listening, List.copyOf(addresses.values())).ifPresent(log::hint));
         var unused = thread.scheduleWithFixedDelay(this::tick, TICK_MILLIS, TICK_MILLIS, TimeUnit.MILLISECONDS);
     }
 
-    /** Why no other machine reaches a replica that listens there; empty where nothing speaks for it. */
+    /** Returns a hint if the replica listens on loopback although a peer is on a different machine. */
     static Optional<String> hidden(InetSocketAddress listening, List<String> addresses) {
         if (listening.isUnresolved() || !listening.getAddress().isLoopbackAddress()) {
             return Optional.empty();
@@ -183,22 +182,24 @@ public final class ClusterWatch implements AutoCloseable {
         }
     }
 
-    /** What it is told becomes part of the {@link #news}. */
+    /** Returns the collector whose report is included in the {@link #news}. */
     public NuisanceWatch nuisances() {
         return nuisances;
     }
 
-    /** This replica is no member any more: whatever it lacks, it is not needed. */
+    /** Stops polling and logging, because this replica was removed from the cluster. */
     public void ends() {
         isOver = true;
     }
 
-    /** From now on whoever asks is shown these. */
+    /** Sets the key rotations to include in responses. */
     public void shows(List<Succession> ofAdministrators) {
         successions = ofAdministrators;
     }
 
-    /** Whoever knows the cluster from before is shown how it came to be what it is; that may take several answers. */
+    /**
+     * Sends the proofs that lead from the requester's configuration to the current one. It may need several requests.
+     */
     private void showChain(Inbound to, EraProofChain.Known known) {
         long newest = cluster.era().number();
         Iterable<Link> links = new KeptEras(new ReplicaFolder(folder)).linksBehind(known.era(), newest);
@@ -209,7 +210,7 @@ public final class ClusterWatch implements AutoCloseable {
         }
     }
 
-    /** Whether {@code frame} was for this, and was handled. Called on the network's threads. */
+    /** Handles the frame and returns true if it is a status or proof chain frame. Called on the network threads. */
     public boolean take(Inbound from, Bytes frame) {
         if (Inquiry.isAnswer(frame)) {
             // One response per request is parsed, so a faulty replica cannot fill the queue with unsolicited ones.
@@ -265,7 +266,7 @@ public final class ClusterWatch implements AutoCloseable {
         return terms.get(terms.size() - 1).after();
     }
 
-    /** This replica's own status. */
+    /** Returns this replica's own status. */
     public ReplicaNews news() {
         ReplicaStatus status = own.get();
         String missing = missing(status);
@@ -296,7 +297,7 @@ public final class ClusterWatch implements AutoCloseable {
         return Readiness.missing(quorum, status, others, since == null || now - since < PATIENCE_NANOS);
     }
 
-    /** All replicas, this one too, as seen from here. */
+    /** Returns the latest probe result for every replica, including this one. */
     public List<ProbeResult> sightings() {
         long now = nanoClock.getAsLong();
         ReplicaNews mine = news();

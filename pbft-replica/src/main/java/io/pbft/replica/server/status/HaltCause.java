@@ -6,20 +6,20 @@ import io.pbft.replica.server.ReplicaServer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Why a replica halted, as operators are told: in its status, and in its log. Stateless and thread-safe. */
+/** Reports why a replica halted, in its status and its log. Stateless and thread-safe. */
 public final class HaltCause {
     private static final Logger LOG = LoggerFactory.getLogger(ReplicaServer.class);
 
     private HaltCause() {}
 
-    /** For its status. */
+    /** Returns the text for the status. */
     static String text(Throwable cause) {
         return cause instanceof StorageFailure || cause instanceof ConfigException
                 ? String.valueOf(cause.getMessage())
                 : cause.toString();
     }
 
-    /** With what to do about it. */
+    /** Logs the cause and the remedy. */
     public static void log(int replica, Throwable cause) {
         if (cause instanceof ConfigException) {
             LOG.error("replica {} halted: {}", replica, cause.getMessage());

@@ -8,12 +8,12 @@ import java.nio.ByteBuffer;
 import java.util.Optional;
 
 /**
- * Asks a replica for its status: frames beside the protocol's messages, over the same authenticated connections. They
- * change nothing; a version that does not know them refuses them as malformed. Stateless and thread-safe.
+ * Encodes status requests and responses. They share the protocol's authenticated connections but are not protocol
+ * messages and change no state. Versions that do not know them reject them as malformed. Stateless and thread-safe.
  *
  * <pre>
- *   question   64, nonce i64
- *   answer     65, the question's nonce i64, {@link ReplicaNews} as JSON in UTF-8
+ * request    64, nonce i64
+ * response   65, the request's nonce i64, {@link ReplicaNews} as JSON in UTF-8
  * </pre>
  */
 public final class Inquiry {
@@ -25,7 +25,7 @@ public final class Inquiry {
             .disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES)
             .enable(DeserializationFeature.READ_UNKNOWN_ENUM_VALUES_AS_NULL);
 
-    /** What came back for a question. */
+    /** A decoded response. */
     public record Answer(long nonce, ReplicaNews news) {}
 
     private Inquiry() {}
@@ -34,7 +34,7 @@ public final class Inquiry {
         return frame(QUESTION, nonce, new byte[0]);
     }
 
-    /** The nonce of a question; empty where {@code frame} is none. */
+    /** Returns the nonce of a request, or empty if {@code frame} is not a request. */
     static Optional<Long> readQuestion(Bytes frame) {
         return frame.size() == HEADER_BYTES && frame.get(0) == QUESTION
                 ? Optional.of(frame.asReadOnlyBuffer().getLong(1))
@@ -54,7 +54,7 @@ public final class Inquiry {
         return frame(ANSWER, nonce, JSON.writeValueAsBytes(news));
     }
 
-    /** An answer; empty where {@code frame} is none, or not one that this build can read. */
+    /** Decodes a response. Returns empty if {@code frame} is not a response that this build can read. */
     public static Optional<Answer> readAnswer(Bytes frame) {
         if (!isAnswer(frame) || frame.size() > ANSWER_BYTES_MAX) {
             return Optional.empty();

@@ -10,9 +10,12 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
-/** Tells {@link AbuseReport} from what happens to anybody once. It decides nothing: it is for operators. Thread-safe. */
+/**
+ * Builds the {@link AbuseReport} by separating repeated incidents from isolated ones. The report only informs operators
+ * and triggers no action. Thread-safe.
+ */
 public final class NuisanceWatch {
-    /** Who is named was seen so often, each time a second or more after the last that counted. */
+    /** The number of incidents, at least a second apart, after which a node is reported. */
     static final int TIMES = 3;
 
     static final int KEPT_MAX = 256;
@@ -27,7 +30,7 @@ public final class NuisanceWatch {
     private final Map<Integer, Seen> deaf = new LinkedHashMap<>();
     private final Map<String, Seen> strangers = new LinkedHashMap<>();
 
-    /** All strangers as one: each may come from another address. */
+    /** Counts all unauthenticated peers together, because each attempt may come from a different address. */
     private @Nullable Seen crowd;
 
     NuisanceWatch(LongSupplier nanoClock) {
@@ -67,7 +70,7 @@ public final class NuisanceWatch {
         return now - before.nanos() < APART_NANOS ? before : new Seen(before.times() + 1, now);
     }
 
-    /** Who was seen most often comes first. */
+    /** Returns the nodes with at least {@code times} incidents, the most frequent first. */
     private <T> List<T> named(Map<T, Seen> all, int times) {
         long now = nanoClock.getAsLong();
         all.values().removeIf(seen -> now - seen.nanos() > KEPT_NANOS);

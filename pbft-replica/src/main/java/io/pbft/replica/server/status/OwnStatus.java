@@ -16,7 +16,7 @@ import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
-/** Puts together what a replica says of itself in one era: its {@link ReplicaStatus}. Thread-safe. */
+/** Assembles a replica's {@link ReplicaStatus} for one era. Thread-safe. */
 public final class OwnStatus {
     private final int id;
     private final ClusterConfig cluster;
@@ -25,7 +25,7 @@ public final class OwnStatus {
     private final long startedNanos = System.nanoTime();
     private volatile @Nullable Throwable haltCause;
 
-    /** @param connected the other members that it has a connection to, at any time */
+    /** Creates an instance that reads the connected peers from the live set {@code connected}. */
     public OwnStatus(int id, ClusterConfig cluster, Counters counters, Set<Integer> connected) {
         this.id = id;
         this.cluster = cluster;
@@ -33,7 +33,7 @@ public final class OwnStatus {
         this.connected = connected;
     }
 
-    /** It does nothing any more. */
+    /** Records that the replica has halted. */
     public void halted(Throwable cause) {
         haltCause = cause;
     }
@@ -43,7 +43,7 @@ public final class OwnStatus {
         return counters.events(CoreEvent.REMOVED) > 0;
     }
 
-    /** @param otherConfigurations what is different in the {@code cluster.json} of others, by replica */
+    /** Builds the status. {@code otherConfigurations} contains the configuration differences by peer. */
     public ReplicaStatus of(
             ReplicaReport report,
             Optional<TransferReport> transfer,
@@ -83,7 +83,7 @@ public final class OwnStatus {
         return report.primary() && !isRemoved() ? "primary" : "backup";
     }
 
-    /** One that is in a view with nobody to vote with does not serve, whatever its core believes. */
+    /** Reports NO_QUORUM if too few peers are connected, even if the core's status is normal. */
     private String state(ReplicaReport report) {
         if (isRemoved()) {
             return Readiness.REMOVED;

@@ -6,9 +6,9 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.function.ToLongFunction;
 
-/** Whether a replica is of use to the others: connected to a quorum, caught up, voting. Stateless and thread-safe. */
+/** Decides whether a replica is ready: connected to a quorum, caught up and voting. Stateless and thread-safe. */
 public final class Readiness {
-    /** The state of one that is in a view and has nobody to vote with. */
+    /** The state of a replica that is in a view but is connected to too few peers. */
     public static final String NO_QUORUM = "NO_QUORUM";
 
     /** The state of a replica that a reconfiguration removed from the cluster. */
@@ -16,16 +16,16 @@ public final class Readiness {
 
     private Readiness() {}
 
-    /** How many others a replica needs to make a quorum with. */
+    /** Returns whether this replica and {@code connected} peers form a quorum. */
     public static boolean hasQuorum(Quorum quorum, int connected) {
         return connected + 1 >= quorum.quorum();
     }
 
     /**
-     * Why it is not ready; empty where it is.
+     * Returns why the replica is not ready, or an empty string if it is.
      *
-     * @param others what other replicas said of themselves a moment ago
-     * @param patient whether others that say nothing are still waited for; a build before this one never says anything
+     * @param others the recent statuses of peers
+     * @param patient whether to keep waiting for peers that have sent no status, which older builds never do
      */
     static String missing(Quorum quorum, ReplicaStatus own, List<ReplicaStatus> others, boolean patient) {
         int connected = own.connectedReplicas().size();
@@ -64,7 +64,7 @@ public final class Readiness {
                 : "it has executed up to " + own.lastExecuted() + ", and others up to " + executed;
     }
 
-    /** The most that f + 1 of them have reached: one of those is correct. */
+    /** Returns the highest value that f + 1 peers have reached, because one of them is correct. */
     private static long reached(Quorum quorum, List<ReplicaStatus> others, ToLongFunction<ReplicaStatus> number) {
         return others.stream()
                 .map(number::applyAsLong)

@@ -6,7 +6,7 @@ import java.util.Deque;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 
-/** Which primaries were replaced in the last ten minutes, as one replica saw it. Thread-safe. */
+/** Tracks the primaries that this replica saw replaced in the last ten minutes. Thread-safe. */
 public final class ReplacedPrimaries {
     private static final long KEPT_NANOS = TimeUnit.MINUTES.toNanos(10);
     private static final int KEPT_MAX = 100;
@@ -21,7 +21,7 @@ public final class ReplacedPrimaries {
         this.members = members;
     }
 
-    /** The view that this replica works in now: all between it and the one before have ended. */
+    /** Records the current view. All views from the previous one up to it count as ended. */
     public synchronized void isIn(long now, long nanos) {
         for (long ended = Math.max(view, now - KEPT_MAX); ended < now; ended++) {
             kept.add(new Replaced(members.primary(ended), nanos));
@@ -37,7 +37,7 @@ public final class ReplacedPrimaries {
         }
     }
 
-    /** In the order in which they were; one may be there several times. */
+    /** Returns the replaced primaries in chronological order, possibly with repetitions. */
     public synchronized List<Integer> lately(long nanos) {
         forget(nanos);
         return kept.stream().map(Replaced::replica).toList();

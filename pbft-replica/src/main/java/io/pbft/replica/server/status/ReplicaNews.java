@@ -7,16 +7,16 @@ import java.util.List;
 import java.util.Objects;
 
 /**
- * The status that a replica gives to everybody with a key of the cluster.
+ * The status that a replica reports to any authenticated node.
  *
- * @param ready whether it is connected to a quorum, has caught up and votes
- * @param notReady why it is not; empty where it is
- * @param version of the build that it runs
- * @param timeMillis its clock, when it answered
- * @param freeBytes room on the disk that its folder lies on
- * @param liars replicas of which it holds proofs that they signed statements that contradict each other
- * @param versions which versions of the protocol it can speak
- * @param replacedPrimaries who was replaced as the primary in the last ten minutes, once for each time
+ * @param ready whether the replica is connected to a quorum, caught up and voting
+ * @param notReady the reason why it is not ready, or an empty string
+ * @param version the version of its build
+ * @param timeMillis its clock at the time of the response
+ * @param freeBytes the free space on the file system of its data directory
+ * @param liars the replicas against which it has equivocation proofs
+ * @param versions the protocol and service versions that it supports
+ * @param replacedPrimaries the replaced primary of each view that ended in the last ten minutes
  * @param nextKey the public half of {@code key.next.pem} in hexadecimal; empty if there is none or it is not reported
  */
 @JsonIgnoreProperties(ignoreUnknown = true)
@@ -32,7 +32,7 @@ public record ReplicaNews(
         List<Integer> replacedPrimaries,
         AbuseReport nuisances,
         String nextKey) {
-    /** A build that says nothing of liars knows of none, and one that says nothing of versions has the first. */
+    /** Supplies defaults for the fields that older builds omit. */
     public ReplicaNews {
         // Release 0.2.0 reports the number 0.1.0. The real 0.1.0 sends no such status, so the number is unambiguous.
         if ("0.1.0".equals(version)) {
@@ -71,7 +71,7 @@ public record ReplicaNews(
                 "");
     }
 
-    /** Of a build that speaks the first version alone. */
+    /** Creates the status of a build that supports only protocol version 1. */
     public ReplicaNews(
             ReplicaStatus status,
             boolean ready,
@@ -94,7 +94,7 @@ public record ReplicaNews(
                 "");
     }
 
-    /** Whether what others sent has all that is needed of it. */
+    /** Returns whether a received status has all required fields. */
     @JsonIgnore
     @SuppressWarnings("ConstantValue")
     boolean isWhole() {

@@ -13,13 +13,14 @@ import java.util.function.BiConsumer;
 import java.util.function.LongSupplier;
 
 /**
- * Answers each node's questions one after the other, with a pause between. Several processes may share a client's key: of each
- * connection the last question waits for its turn. So a node costs no more with many connections than with one. Thread-safe.
+ * Responds to each node's requests one at a time, with a pause after each response. Several processes may share a
+ * client key, so the latest request of each connection is queued. A node therefore cannot cause more load by opening
+ * more connections. Thread-safe.
  *
- * @param <Q> a question
+ * @param <Q> the request type
  */
 final class StatusRateLimiter<Q> {
-    /** A question is a few bytes, an answer some hundred times as many. */
+    /** The minimum pause. A response is several hundred times larger than its request. */
     static final long PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
 
     /** After an expensive response the pause is this many times as long as the response took. */
@@ -28,10 +29,10 @@ final class StatusRateLimiter<Q> {
     /** Bounds the effect of a process pause that falls into a response. */
     static final long PAUSE_NANOS_MAX = TimeUnit.SECONDS.toNanos(1);
 
-    /** No node has more connections: where more questions wait, some of those who asked are gone. */
+    /** Equals the connection limit per client. If more requests are queued, some of their connections are closed. */
     static final int WAITING_MAX = TransportConfig.Admission.DEFAULT.connectionsPerClientMax();
 
-    /** Runs a task after a while, on a thread that may take its time. */
+    /** Runs a task after a delay, on a thread that may block. */
     interface Later {
         void run(long nanos, Runnable task);
     }
@@ -40,7 +41,7 @@ final class StatusRateLimiter<Q> {
     private final LongSupplier nanoClock;
     private final BiConsumer<Inbound, Q> answers;
 
-    /** What waits, by node; a node whose pause is not over is here without any. */
+    /** The queued requests by node. A node that is still in its pause has an entry even if nothing is queued. */
     @GuardedBy("this")
     private final Map<NodeId, Map<Inbound, Q>> waiting = new HashMap<>();
 

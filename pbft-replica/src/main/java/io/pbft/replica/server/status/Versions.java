@@ -14,16 +14,18 @@ import java.util.TreeMap;
 import java.util.stream.Collectors;
 
 /**
- * Which versions of the protocol a replica can speak. Version 1 is that of the builds up to 0.1.0. With version 2 a cluster has
- * administrators, and changes while it runs. Every build speaks the earlier ones too, until an administrator activates the next.
+ * The protocol and service versions that a replica supports. Protocol version 1 is that of release 0.1.0. Version 2
+ * adds administrators and online reconfiguration. Every build keeps using the earlier version until an administrator
+ * activates the next.
  *
- * @param protocol the newest that its build can speak
- * @param prepared the newest that may come into force here at any moment: the folder holds what that takes
- * @param inForce what it executes under
- * @param service the name of the service that it runs; empty where the state machine has none
- * @param releases the versions of the service that its build has
- * @param services the versions of every versioned service in its build, by name; {@code service} is empty if there are several
- * @param features the optional administrative operations that its build can execute
+ * @param protocol the newest protocol version that the build supports
+ * @param prepared the newest protocol version that the data directory is prepared to activate
+ * @param inForce the active protocol version
+ * @param service the name of the service, or an empty string if it has none
+ * @param releases the versions of that service in the build
+ * @param services the versions of every versioned service in the build, by name; {@code service} is empty if there are
+ *     several
+ * @param features the optional administrative operations that the build can execute
  */
 @JsonIgnoreProperties(ignoreUnknown = true)
 public record Versions(
@@ -34,13 +36,13 @@ public record Versions(
         List<Integer> releases,
         Map<String, List<Integer>> services,
         List<String> features) {
-    /** The newest version of this build. */
+    /** The newest protocol version of this build. */
     public static final int PROTOCOL = 2;
 
-    /** Of a build that says nothing of it. */
+    /** The versions assumed for a build that does not report any. */
     public static final Versions FIRST = new Versions(1, 1, 1, "", List.of(), Map.of(), List.of());
 
-    /** What was read may lack a part. */
+    /** Supplies defaults for the fields that older builds omit. */
     public Versions {
         service = Objects.requireNonNullElse(service, "");
         releases = List.copyOf(Objects.requireNonNullElse(releases, List.of()));
@@ -58,9 +60,9 @@ public record Versions(
     }
 
     /**
-     * Of a replica of this build.
+     * Returns the versions of a replica that runs this build.
      *
-     * @param after the sequence number after which it was to have administrators when it started
+     * @param after the sequence number after which administrators become active, as known when the replica started
      */
     static Versions of(ClusterConfig cluster, long after, ReplicaStatus status, KeptService service) {
         boolean prepared = cluster.administrators().exist();

@@ -11,14 +11,14 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
 
-/** Warns once about problems of the other replicas, and logs once when they are over. NOT thread-safe. */
+/** Logs one warning when a peer problem starts and one message when it ends. Not thread-safe. */
 final class WatchLog {
     private static final Logger LOG = LoggerFactory.getLogger("io.pbft.replica.watch");
 
-    /** A replica that starts again is away for less. */
+    /** Longer than a normal restart. */
     private static final long AWAY_NANOS = TimeUnit.SECONDS.toNanos(60);
 
-    /** Short view changes need no line; long ones do. */
+    /** A shorter loss of the quorum is not logged. */
     private static final long QUORUM_NANOS = TimeUnit.SECONDS.toNanos(5);
 
     private final BiConsumer<Level, String> out;
@@ -26,7 +26,7 @@ final class WatchLog {
     private final Quorum quorum;
     private final int clockSkewMillis;
 
-    /** Since when something is wrong, by what it is. */
+    /** The start time of each current problem. */
     private final Map<String, Long> since = new TreeMap<>();
 
     private final Map<String, Boolean> said = new TreeMap<>();
@@ -43,7 +43,7 @@ final class WatchLog {
         this.clockSkewMillis = clockSkewMillis;
     }
 
-    /** What may be the reason where it has no quorum. */
+    /** Sets a possible cause to include in the warning about a missing quorum. */
     void hint(String reason) {
         hint = "; " + reason;
     }
@@ -70,7 +70,7 @@ final class WatchLog {
                     "has not been connected to replica " + other.id() + " at " + other.address() + " for a minute",
                     "is connected to replica " + other.id() + " again");
             if (other.news() == null) {
-                // A replica that says nothing has not set its clock.
+                // A missing response is no evidence that the peer's clock was corrected.
                 continue;
             }
             long ahead = other.surelyAheadMillis();
