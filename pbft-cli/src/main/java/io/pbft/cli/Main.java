@@ -19,7 +19,7 @@ import picocli.CommandLine;
 import picocli.CommandLine.ParseResult;
 import picocli.CommandLine.RunLast;
 
-/** Where the {@code pbft} command begins. */
+/** Entry point of the {@code pbft} command. */
 public final class Main {
     private Main() {}
 
@@ -35,10 +35,7 @@ public final class Main {
         System.exit(run(typed));
     }
 
-    /**
-     * Runs one command and returns its exit code: 0 done, 1 the thing asked about does not hold, 2 wrong usage or
-     * configuration, 3 not reachable or timed out with the outcome unknown.
-     */
+    /** Runs one command and returns its {@linkplain Exit exit code}. */
     public static int run(String... args) {
         ExactWriter err = new ExactWriter(System.err);
         err.escapeControlCharacters();
@@ -70,11 +67,11 @@ public final class Main {
         command.addSubcommand(new DoctorCommand());
         command.addSubcommand(new PackCommand());
         command.setDefaultValueProvider(new Environment(System::getenv));
-        // The simulator reads its options itself.
+        // The simulator parses its own options.
         Objects.requireNonNull(command.getSubcommands().get("sim")).setUnmatchedArgumentsAllowed(true);
         return command.setCaseInsensitiveEnumValuesAllowed(true)
                 .registerConverter(Path.class, word -> Path.of(Words.shown(word)))
-                // A value may well begin with an @.
+                // Keys and values may start with @, which picocli would otherwise treat as an argument file.
                 .setExpandAtFiles(false)
                 .setExecutionStrategy(parsed -> {
                     PbftCommand.setUpLog(parsed);

@@ -43,10 +43,10 @@ import picocli.CommandLine.ParseResult;
 import picocli.CommandLine.ScopeType;
 import picocli.CommandLine.Spec;
 
-/** The root of the command line: it only holds its subcommands, each a class of its own. */
+/** The root command, which registers the subcommands and the global options. */
 @Command(
         name = "pbft",
-        description = "Byzantine-fault-tolerant replication: clusters, the key-value service, and their checks.",
+        description = "Run and administer Byzantine-fault-tolerant clusters, and use their key-value service.",
         mixinStandardHelpOptions = true,
         versionProvider = Version.class,
         scope = ScopeType.INHERIT,
@@ -97,19 +97,21 @@ public final class PbftCommand implements Runnable {
     @Option(
             names = "--verbose",
             scope = ScopeType.INHERIT,
-            description = "Log everything, and show where an error comes from.")
+            description = "Enable debug logging and print stack traces for errors.")
     private boolean verbose;
 
     @Override
     public void run() {
-        throw new ParameterException(spec.commandLine(), "a command is needed");
+        throw new ParameterException(spec.commandLine(), "missing command");
     }
 
     public static boolean isVerbose(CommandLine command) {
         return root(command.getCommandSpec()).verbose;
     }
 
-    /** Before the first line is logged. What serves for long says what it does; what answers a question says only that. */
+    /**
+     * Configures logging before the command runs. Servers log at INFO; all other commands log only warnings and errors.
+     */
     static void setUpLog(ParseResult parsed) {
         PbftCommand root = root(parsed.commandSpec());
         ParseResult last = parsed;

@@ -27,18 +27,18 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Spec;
 
 /**
- * Does once what the other commands do, and prints nothing: all help texts, and a cluster that lives in this process for a
- * checkpoint and a view change. The launcher runs it after a build with the JVM recording which classes are loaded; every later
- * command and replica finds them parsed and verified in the shared archive.
+ * Silently loads the classes that other commands need. It renders every help text and runs an in-process cluster
+ * through a checkpoint and a view change. The launcher runs it after a build to create a class-data sharing archive,
+ * which shortens the startup of later commands and replicas.
  */
 @Command(
         name = "warm-up",
         hidden = true,
-        description = "Loads what the other commands need, for the launcher's archive.")
+        description = "Load classes for the launcher's class-data sharing archive.")
 final class WarmUpCommand implements Callable<Integer> {
     private static final Duration DEADLINE = Duration.ofSeconds(20);
 
-    /** Somebody waits for a command meanwhile: on a slow disk the archive does without a checkpoint. */
+    /** Limits the user's wait. On a slow disk, the archive omits the classes that only a checkpoint loads. */
     private static final Duration WRITING_MAX = Duration.ofSeconds(8);
 
     @Spec
@@ -86,7 +86,7 @@ final class WarmUpCommand implements Callable<Integer> {
                     servers.remove(0).close();
                     client.call(put);
                 } catch (PbftException e) {
-                    // On a machine that slow the archive gets what was loaded by now.
+                    // On a very slow machine, archive the classes that have been loaded so far.
                     sink.println(e.getMessage());
                 }
                 Json.print(sink, Json.object().put("status", cluster.ask().size()));

@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Who is served changes while clients ask without a pause: no view changes, and nobody is accused. */
+/** Changes clients and keys under continuous load, and checks that no view change results. */
 @Tag("slow")
 class AdministratorsIT {
     @TempDir
@@ -47,7 +47,7 @@ class AdministratorsIT {
     }
 
     @Test
-    void nobodyElseNoticesAChange() {
+    void clientAndKeyChangesDoNotDisturbOtherClients() {
         assertThat(run("client", "add", "--dir", dir, "--name", "new")).isEqualTo("3");
         run("put", "--dir", dir, "--client", 3, "k", "by the new one");
         run("key", "rotate", "--dir", dir, "client-3");

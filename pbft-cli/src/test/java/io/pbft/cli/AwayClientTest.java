@@ -23,7 +23,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Clients whose {@code cluster.json} is from before more than f replicas were replaced. */
+/** Tests clients whose {@code cluster.json} predates the replacement of more than f replicas. */
 class AwayClientTest {
     private static final Bytes KEY = Bytes.utf8("key");
 
@@ -51,7 +51,7 @@ class AwayClientTest {
         assertThat(run.exit()).as(List.of(words) + ": " + run.err()).isZero();
     }
 
-    /** Who has the file with the new key does not believe what the old one signed. */
+    /** A client whose configuration has the new key rejects a plan signed with the old key. */
     @Test
     void keptPendingPlanIsSignedWithTheNewKey() {
         Path dir = temp.resolve("cluster");
@@ -79,9 +79,9 @@ class AwayClientTest {
         }
     }
 
-    /** A key that was rotated makes a replica as unknown as another machine would. */
+    /** To an outdated client, a replica with a rotated key is equivalent to a replaced replica. */
     @Test
-    void oneReplicaThatTheyKnowLeadsThemToTheOthers() {
+    void outdatedClientFindsTheClusterThroughOneKnownReplica() {
         Path dir = temp.resolve("cluster");
         ClusterFolder folder = new ClusterFolder(dir);
         ClusterConfig old = start(folder, 2);
@@ -91,11 +91,11 @@ class AwayClientTest {
             KvClient kv = new KvClient(there);
             for (int id = 1; id < 4; id++) {
                 run("key", "rotate", "--dir", dir, "replica-" + id);
-                // Who signs the next change is not known to them either.
+                // The outdated clients do not have the key that signs the next change either.
                 run("key", "rotate", "--dir", dir, "admin-0");
                 assertThat(kv.increment(KEY, 1)).isEqualTo(id);
             }
-            // An answer of the last era tells it that there is one.
+            // The client discovers the latest era from a reply of that era.
             long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(60);
             while (!there.cluster().era().equals(folder.read().era())) {
                 assertThat(System.nanoTime()).isLessThan(deadline);
@@ -107,7 +107,7 @@ class AwayClientTest {
             assertThat(new KvClient(away).increment(KEY, 1)).isEqualTo(4);
             assertThat(away.cluster().replicas()).isEqualTo(folder.read().replicas());
             assertThat(away.cluster().administrators().keys())
-                    .as("who signed the last change of the replicas")
+                    .as("the signers of the last reconfiguration")
                     .doesNotContainAnyElementsOf(old.administrators().keys());
         }
     }

@@ -17,7 +17,7 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** All that a cluster holds is taken out of it while it works, and goes on in another one. */
+/** Backs up and exports a running cluster, and restores the backup to a new cluster. */
 class BackupIT {
     private static final ObjectMapper JSON = new ObjectMapper();
     private static final Bytes NO_TEXT = Bytes.fromHex("00ff10");
@@ -30,7 +30,7 @@ class BackupIT {
     }
 
     @Test
-    void aNewClusterBeginsWithTheStateOfTheFormerOne() throws Exception {
+    void restoredClusterHasTheStateOfTheOriginal() throws Exception {
         Path dir = temp.resolve("former");
         new ClusterFolder(dir).create(new ClusterFolder.Plan("127.0.0.1", FreePorts.on("127.0.0.1", 4), 1));
         try (PbftProcess up = PbftProcess.start("up", "--dir", dir)) {
@@ -40,8 +40,8 @@ class BackupIT {
             backsUp(dir);
             exportsAndImports(dir);
         }
-        isChecked(dir);
-        goesOn(temp.resolve("next"));
+        verifiesBackup(dir);
+        restoresTo(temp.resolve("next"));
     }
 
     private static String ask(Path dir, String command, String... words) {
@@ -103,12 +103,12 @@ class BackupIT {
         assertThat(ask(dir, "get", "greeting")).isEqualTo("hi\n");
     }
 
-    /** As it is, against its cluster and another one, cut short, and with a byte changed in each part. */
-    private void isChecked(Path dir) throws Exception {
+    /** Verifies the backup intact, against the wrong cluster, truncated, and with a corrupt byte in each section. */
+    private void verifiesBackup(Path dir) throws Exception {
         Path config = dir.resolve("cluster.json");
         assertThat(CommandRun.of("verify", "--config", config, backup()).out())
-                .contains("The backup is whole.", "checkpoint 64", "Replicas [", "of the cluster signed");
-        assertThat(CommandRun.of("verify", backup()).out()).contains("by the keys that the file itself names");
+                .contains("The backup is valid.", "checkpoint 64", "Replicas [", "of the cluster signed");
+        assertThat(CommandRun.of("verify", backup()).out()).contains("according to the keys in the backup itself");
         Path other = temp.resolve("other");
         new ClusterFolder(other).create(new ClusterFolder.Plan("127.0.0.1", List.of(1, 2, 3, 4), 1));
         assertThat(CommandRun.of("verify", "--config", other.resolve("cluster.json"), backup())
@@ -135,7 +135,7 @@ class BackupIT {
         assertThat(temp.resolve("none")).doesNotExist();
     }
 
-    private void goesOn(Path dir) throws Exception {
+    private void restoresTo(Path dir) throws Exception {
         List<Integer> ports = FreePorts.on("127.0.0.1", 4);
         List<Object> words = new ArrayList<>(List.of("restore", "--dir", dir, backup()));
         ports.forEach(port -> words.addAll(List.of("--replica", "127.0.0.1:" + port)));

@@ -14,7 +14,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What a user can get wrong: each has a sentence that says what, where and what to do, and an exit code. */
+/** Checks that each user error produces a helpful message and the correct exit code. */
 class BadInputTest {
     @TempDir
     private Path temp;
@@ -37,7 +37,7 @@ class BadInputTest {
     }
 
     @Test
-    void aDirectoryThatIsNotOne() throws Exception {
+    void rejectsAFileAsClusterDirectory() throws Exception {
         Path file = Files.createFile(temp.resolve("file"));
         for (String command : List.of("status", "up")) {
             refused(CommandRun.of(command, "--dir", file), file + " is a file, not a directory");
@@ -47,14 +47,14 @@ class BadInputTest {
     }
 
     @Test
-    void aDirectoryThatIsNotThere() {
+    void rejectsAMissingClusterDirectory() {
         Path none = temp.resolve("none");
         refused(CommandRun.of("get", "--dir", none, "k"), "no directory " + none, "pbft init --dir " + none);
         refused(CommandRun.of("get", "--dir", temp, "k"), "no cluster.json in " + temp, "pbft init --dir " + temp);
     }
 
     @Test
-    void aWrongFieldInTheConfiguration() throws Exception {
+    void namesTheInvalidConfigurationField() throws Exception {
         Path file = dir.resolve("cluster.json");
         String good = Files.readString(file);
         Files.writeString(file, good.replaceFirst("\"port\"", "\"prt\""));
@@ -69,7 +69,7 @@ class BadInputTest {
     }
 
     @Test
-    void aReplicaThatIsNotInTheConfiguration() {
+    void rejectsAnUnknownReplica() {
         refused(
                 CommandRun.of("replica", "--dir", dir, "--id", 4),
                 "--id: there is no replica 4 in " + dir.resolve("cluster.json"),
@@ -80,11 +80,11 @@ class BadInputTest {
     }
 
     @Test
-    void aReplicaLiesOnlyWhereSomebodySaysThatItIsATest() {
+    void byzantineOptionRequiresConfirmationAndAValidBehaviour() {
         refused(
                 CommandRun.of("replica", "--dir", dir, "--id", 1, "--byzantine", "equivocate"),
                 "--byzantine: a cluster tolerates",
-                "at most f replicas that lie",
+                "at most f faulty replicas",
                 "add --i-know-this-is-a-test");
         refused(
                 CommandRun.of("replica", "--dir", dir, "--id", 1, "--byzantine", "twin", "--i-know-this-is-a-test"),
@@ -96,7 +96,7 @@ class BadInputTest {
     }
 
     @Test
-    void aMissingKey() throws Exception {
+    void reportsAMissingKey() throws Exception {
         Path key = dir.resolve("replica-1/key.pem");
         Files.delete(key);
         refused(CommandRun.of("replica", "--dir", dir, "--id", 1), key.toString(), "does not exist");
@@ -108,21 +108,21 @@ class BadInputTest {
     }
 
     @Test
-    void aKeyThatOthersMayRead() throws Exception {
+    void rejectsAWorldReadableKey() throws Exception {
         Path key = dir.resolve("replica-1/key.pem");
         Files.setPosixFilePermissions(key, PosixFilePermissions.fromString("rw-r--r--"));
         refused(CommandRun.of("replica", "--dir", dir, "--id", 1), key.toString(), "0644", "chmod 600 " + key);
     }
 
     @Test
-    void theKeyOfAnotherReplica() throws Exception {
+    void rejectsTheKeyOfADifferentReplica() throws Exception {
         Path key = dir.resolve("replica-1/key.pem");
         Files.writeString(key, Files.readString(dir.resolve("replica-2/key.pem")));
         refused(CommandRun.of("replica", "--dir", dir, "--id", 1), key.toString(), "not the private key of replica 1");
     }
 
     @Test
-    void aPortInUse() throws Exception {
+    void reportsAPortInUse() throws Exception {
         int port = new ClusterFolder(dir).read().replicas().get(0).port();
         try (ServerSocket other = new ServerSocket(port, 1, InetAddress.getByName("127.0.0.1"))) {
             refused(
@@ -134,7 +134,7 @@ class BadInputTest {
     }
 
     @Test
-    void aClientThatIsNotInTheConfiguration() {
+    void rejectsAnUnknownClient() {
         refused(
                 CommandRun.of("put", "--dir", dir, "--client", 1, "k", "v"),
                 "there is no client 1 in " + dir.resolve("cluster.json"),
@@ -143,7 +143,7 @@ class BadInputTest {
     }
 
     @Test
-    void aValueOverTheLimit() {
+    void rejectsInputOverTheLimits() {
         refused(
                 CommandRun.of("put", "--dir", dir, "k", "v".repeat(253_953)),
                 "value of 253953 bytes: expected at most 253952",
@@ -154,14 +154,14 @@ class BadInputTest {
     }
 
     @Test
-    void wrongWords() {
+    void rejectsInvalidArguments() {
         refused(CommandRun.of("get", "k"), "--dir");
         refused(CommandRun.of("put", "--dir", dir, "k"), "VALUE");
         refused(CommandRun.of("get", "--dir", dir, "--tiemout", 3, "k"), "--tiemout");
         refused(CommandRun.of("get", "--dir", dir, "--timeout", 0, "k"), "--timeout: expected seconds above 0");
         refused(CommandRun.of("get", "--dir", dir, "--read", "slow", "k"), "--read", "slow");
-        refused(CommandRun.of("incr", "--dir", dir, "k", "much"), "BY: expected a whole number", "much");
-        refused(CommandRun.of("cas", "--dir", dir, "k", "v"), "expected KEY OLD NEW, found 2 words");
+        refused(CommandRun.of("incr", "--dir", dir, "k", "much"), "BY: expected a 64-bit integer", "much");
+        refused(CommandRun.of("cas", "--dir", dir, "k", "v"), "expected KEY OLD NEW, found 2 arguments");
         refused(CommandRun.of("cas", "--dir", dir, "--absent", "k", "v", "w"), "expected KEY NEW after --absent");
         refused(
                 CommandRun.of("get", "--dir", dir, "--read", "fast", "--receipt", temp.resolve("r"), "k"),
@@ -174,7 +174,7 @@ class BadInputTest {
                 CommandRun.of("watch", "--dir", dir, "--after", "x"),
                 "--after: expected a place such as 17.3",
                 "\"x\"");
-        refused(CommandRun.of("watch", "--dir", dir, "--limit", 0), "--limit: expected a number from 1 on, found 0");
+        refused(CommandRun.of("watch", "--dir", dir, "--limit", 0), "--limit: expected at least 1, found 0");
         refused(CommandRun.of("watch", "--dir", dir, "--receipt", temp.resolve("r")), "--receipt");
         refused(CommandRun.of("up", "--dir", dir, "--replicas", 7), "--replicas: the cluster", "has 4, not 7");
         refused(CommandRun.of("up", "--dir", temp.resolve("new"), "--replicas", 3), "expected at least 4, found 3");
@@ -184,7 +184,7 @@ class BadInputTest {
     }
 
     @Test
-    void wordsWithADashAreDataOrRefusedAndNeverAnotherOption() {
+    void argumentWithADashIsNeverMistakenForAnotherOption() {
         CommandRun data = CommandRun.of("get", "--dir", dir, "--timeout", "0.3", "-Version");
         assertThat(data.exit()).as(data.err()).isEqualTo(3);
         assertThat(data.out()).isEmpty();
@@ -194,11 +194,11 @@ class BadInputTest {
                 CommandRun.of("put", "--dir", dir, "k", "--hello"),
                 "Unknown option: '--hello'",
                 "If --hello is data and not an option, write -- before it");
-        refused(CommandRun.of("incr", "--dir", dir, "k", "-much"), "BY: expected a whole number", "'-much'");
+        refused(CommandRun.of("incr", "--dir", dir, "k", "-much"), "BY: expected a 64-bit integer", "'-much'");
     }
 
     @Test
-    void dataThatIsNotWrittenAsAnnounced() throws Exception {
+    void rejectsBadlyEncodedDataAndUnusableFiles() throws Exception {
         refused(
                 CommandRun.of("put", "--dir", dir, "--encoding", "hex", "6b", "5"),
                 "VALUE: expected",
@@ -217,7 +217,7 @@ class BadInputTest {
     }
 
     @Test
-    void aClusterThatDoesNotRunIsUnreachable() {
+    void stoppedClusterIsReportedAsUnreachable() {
         CommandRun put = CommandRun.of("put", "--dir", dir, "--timeout", "0.3", "k", "v");
         assertThat(put.exit()).isEqualTo(3);
         assertThat(put.err()).contains("within 0.3 s", "not sent and will not be executed", "pbft status --dir " + dir);
@@ -227,11 +227,11 @@ class BadInputTest {
         CommandRun status = CommandRun.of("status", "--dir", dir);
         assertThat(status.exit()).isEqualTo(3);
         assertThat(status.out()).contains("does not run on this machine");
-        assertThat(status.err()).contains("0 of 4 replicas are at work", "a quorum is 3");
+        assertThat(status.err()).contains("0 of 4 replicas are available", "a quorum is 3");
     }
 
     @Test
-    void aFileThatIsNoProof() throws Exception {
+    void verifyRejectsInvalidFiles() throws Exception {
         Path config = dir.resolve("cluster.json");
         Path file = temp.resolve("file");
         refused(CommandRun.of("verify", "--config", config, file), "there is no file " + file);
@@ -240,7 +240,7 @@ class BadInputTest {
         Files.writeString(file, "hello");
         CommandRun run = CommandRun.of("verify", "--config", config, file);
         assertThat(run.exit()).isEqualTo(1);
-        assertThat(run.out()).contains("This receipt proves nothing");
+        assertThat(run.out()).contains("The receipt is invalid");
         Files.writeString(file, "pbft-eqv hello");
         CommandRun evidence = CommandRun.of("verify", "--config", config, file, "--json");
         assertThat(evidence.exit()).isEqualTo(1);

@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A cluster of real processes in which one replica lies: its clients do not notice. */
+/** Checks that one Byzantine replica process does not affect the clients' results. */
 class ByzantineReplicaIT {
     private static final ObjectMapper JSON = new ObjectMapper();
 
@@ -27,13 +27,13 @@ class ByzantineReplicaIT {
     private final List<PbftProcess> replicas = new ArrayList<>();
     private Path dir;
 
-    /** Four replicas, of which {@code liar} behaves like this. */
-    private void startCluster(int liar, String behaviour) throws Exception {
+    /** Starts four replicas, one of them with the given Byzantine behaviour. */
+    private void startCluster(int faulty, String behaviour) throws Exception {
         dir = temp.resolve("cluster");
         new ClusterFolder(dir).create(new ClusterFolder.Plan("127.0.0.1", FreePorts.on("127.0.0.1", 4), 2));
         for (int id = 0; id < 4; id++) {
             List<Object> words = new ArrayList<>(List.of("replica", "--dir", dir, "--id", id));
-            if (id == liar) {
+            if (id == faulty) {
                 words.addAll(List.of("--byzantine", behaviour, "--i-know-this-is-a-test"));
             }
             replicas.add(PbftProcess.start(words.toArray()));
@@ -42,8 +42,8 @@ class ByzantineReplicaIT {
             String serves = "replica " + id + " serves";
             replicas.get(id).awaitErr(line -> line.contains(serves));
         }
-        replicas.get(liar)
-                .awaitErr(line -> line.contains("replica " + liar + " is Byzantine on purpose: " + behaviour));
+        replicas.get(faulty)
+                .awaitErr(line -> line.contains("replica " + faulty + " is Byzantine on purpose: " + behaviour));
     }
 
     @AfterEach
@@ -56,7 +56,7 @@ class ByzantineReplicaIT {
         return JSON.readTree(result.out());
     }
 
-    /** Many clients' work at once: none of them sees an error. */
+    /** Runs concurrent clients and checks that no operation fails. */
     private void load() throws Exception {
         JsonNode report = json(PbftProcess.run(
                 "bench", "--dir", dir, "--clients", 2, "--outstanding", 8, "--size", 32, "--seconds", 3, "--json"));
@@ -68,7 +68,7 @@ class ByzantineReplicaIT {
 
     @Test
     @Tag("slow")
-    void valuesThatAreSpreadHardlyLeaveThePrimaryThoughABackupHidesThatItHoldsThem() throws Exception {
+    void broadcastRequestsSavePrimaryBandwidthDespiteAFaultyBackup() throws Exception {
         startCluster(2, "false-outlines");
         JsonNode report = json(PbftProcess.run(
                 "bench",
@@ -85,13 +85,13 @@ class ByzantineReplicaIT {
                 "--json"));
         assertThat(report.path("operationsPerSecond").asDouble()).isPositive();
         assertThat(report.path("replicas").path(0).path("bytesOutPerOperation").asDouble())
-                .as("three copies without it; the liar can have one")
+                .as("three copies without broadcasting; the faulty replica can cause one")
                 .isBetween(1.0, 2.0 * 20_000);
     }
 
     @Test
     @Tag("slow")
-    void aReplicaThatLiesAboutResultsIsOutvoted() throws Exception {
+    void replicaWithFalseResultsIsOutvoted() throws Exception {
         startCluster(2, "lie-reply");
         JsonNode put = json(PbftProcess.run("put", "--dir", dir, "--json", "k", "v"));
         assertThat(put.toString()).doesNotContain("lie");
@@ -102,7 +102,7 @@ class ByzantineReplicaIT {
     }
 
     @Test
-    void aPrimaryThatEquivocatesIsReplaced() throws Exception {
+    void equivocatingPrimaryIsReplaced() throws Exception {
         startCluster(0, "equivocate");
         load();
         PbftProcess.Result put = PbftProcess.run("put", "--dir", dir, "k", "v");
@@ -116,12 +116,12 @@ class ByzantineReplicaIT {
         assertNamed("replica-0");
     }
 
-    /** All that the correct replicas keep as evidence names the liar, and convinces one who has the configuration alone. */
-    private void assertNamed(String liar) throws Exception {
+    /** Checks that all evidence stored by correct replicas accuses the faulty replica and verifies offline. */
+    private void assertNamed(String faulty) throws Exception {
         List<Path> evidence = new ArrayList<>();
         for (int id = 0; id < 4; id++) {
             Path folder = dir.resolve("replica-" + id).resolve("evidence");
-            if (!liar.equals("replica-" + id) && Files.isDirectory(folder)) {
+            if (!faulty.equals("replica-" + id) && Files.isDirectory(folder)) {
                 try (Stream<Path> files = Files.list(folder)) {
                     evidence.addAll(files.toList());
                 }
@@ -131,7 +131,7 @@ class ByzantineReplicaIT {
         for (Path file : evidence) {
             JsonNode verdict = json(PbftProcess.run("verify", "--config", dir.resolve("cluster.json"), file, "--json"));
             assertThat(verdict.path("valid").asBoolean()).as(verdict.toString()).isTrue();
-            assertThat(verdict.path("accused").asText()).as(file.toString()).isEqualTo(liar);
+            assertThat(verdict.path("accused").asText()).as(file.toString()).isEqualTo(faulty);
         }
     }
 }

@@ -17,7 +17,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A cluster of real processes and the commands that talk to it. */
+/** Runs client commands against a cluster of replica processes. */
 class ClusterIT {
     private static final ObjectMapper JSON = new ObjectMapper();
 
@@ -30,7 +30,7 @@ class ClusterIT {
     @BeforeEach
     void startCluster() throws Exception {
         dir = temp.resolve("cluster");
-        // Ports that are free one by one; "up" takes the cluster as it finds it.
+        // Create the cluster first, because the free ports need not be consecutive.
         new ClusterFolder(dir).create(new ClusterFolder.Plan("127.0.0.1", FreePorts.on("127.0.0.1", 4), 2));
         up = PbftProcess.start("up", "--dir", dir);
         up.awaitErr(line -> line.startsWith("4 replicas are up"));
@@ -61,7 +61,7 @@ class ClusterIT {
     }
 
     @Test
-    void theServiceIsOneMapForAllClients() throws Exception {
+    void allClientsShareOneKeyValueStore() throws Exception {
         assertThat(ok("put", "fruit/apple", "gr\u00fcn")).isEqualTo("ok\n");
         assertThat(ok("get", "--client", 1, "fruit/apple")).isEqualTo("gr\u00fcn\n");
         assertThat(ok("incr", "--client", 1, "fruit/count", "-5")).isEqualTo("-5\n");
@@ -72,7 +72,7 @@ class ClusterIT {
         assertThat(lost.exit()).as(lost.err()).isEqualTo(1);
         PbftProcess.Result noNumber = run("incr", "fruit/apple");
         assertThat(noNumber.exit()).isEqualTo(1);
-        assertThat(noNumber.err()).contains("the service refused it", "not a number");
+        assertThat(noNumber.err()).contains("the service rejected the operation", "not a number");
         assertThat(ok("scan", "fruit/")).isEqualTo("fruit/apple\tgr\u00fcn\nfruit/count\t-5\n");
         JsonNode first = JSON.readTree(ok("scan", "fruit/", "--limit", 1, "--json"));
         assertThat(first.get("entries")).hasSize(1);
@@ -80,11 +80,11 @@ class ClusterIT {
         PbftProcess.Result mistyped = run("scan", "friut/", "--after", "friut/a");
         assertThat(mistyped.exit()).isZero();
         assertThat(mistyped.out()).isEmpty();
-        assertThat(mistyped.err()).contains("pbft: there is no key that begins with \"friut/\" behind \"friut/a\"");
+        assertThat(mistyped.err()).contains("pbft: there is no key that begins with \"friut/\" after \"friut/a\"");
     }
 
     @Test
-    void whoWatchesSeesEachChange() throws Exception {
+    void watchReportsEveryChange() throws Exception {
         ok("put", "fruit/apple", "green");
         ok("put", "tree", "oak");
         ok("incr", "fruit/count");
@@ -101,7 +101,7 @@ class ClusterIT {
     }
 
     @Test
-    void clientsComeAndGoWhileItRuns() throws Exception {
+    void clientsCanBeAddedAndRevokedOnline() throws Exception {
         ok("put", "k", "before");
         assertThat(ok("client add", "--name", "shop").strip()).isEqualTo("2");
         assertThat(ok("put", "--client", 2, "k", "of the new one")).isEqualTo("ok\n");
@@ -115,7 +115,7 @@ class ClusterIT {
     }
 
     @Test
-    void aReceiptConvincesWithoutTheCluster() throws Exception {
+    void receiptVerifiesOffline() throws Exception {
         Path receipt = temp.resolve("receipt");
         JsonNode cas = JSON.readTree(ok("cas", "--absent", "leader", "alice", "--receipt", receipt, "--json"));
         assertThat(cas.get("swapped").asBoolean()).isTrue();
@@ -131,7 +131,7 @@ class ClusterIT {
         assertThat(bad.exit()).isEqualTo(1);
         assertThat(JSON.readTree(bad.out()).get("valid").asBoolean()).isFalse();
 
-        // SIGTERM: everything ends, in order.
+        // SIGTERM shuts down all replicas gracefully.
         List<ProcessHandle> replicas = up.handle().children().toList();
         assertThat(replicas).hasSize(4);
         up.handle().destroy();
@@ -141,13 +141,13 @@ class ClusterIT {
     }
 
     @Test
-    void aDeadReplicaIsReportedAndComesBack() throws Exception {
+    void killedReplicaIsReportedAndRecovers() throws Exception {
         ok("put", "k", "before");
         JsonNode backup = status().get(2);
         assertThat(backup.get("role").asText()).isEqualTo("backup");
         ProcessHandle victim = ProcessHandle.of(backup.get("pid").asLong()).orElseThrow();
         victim.destroyForcibly();
-        String line = up.awaitErr(said -> said.startsWith("replica 2 was killed"));
+        String line = up.awaitErr(output -> output.startsWith("replica 2 was killed"));
         assertThat(line).contains("3 of 4 live", "pbft replica --dir " + dir + " --id 2");
 
         JsonNode gone = status().get(2);
@@ -156,14 +156,14 @@ class ClusterIT {
         ok("put", "k", "after");
 
         try (PbftProcess replica = PbftProcess.start("replica", "--dir", dir, "--id", 2)) {
-            replica.awaitErr(said -> said.contains("replica 2 serves"));
+            replica.awaitErr(output -> output.contains("replica 2 serves"));
             while (status().get(2).get("lastExecuted").asLong(-1)
                     < status().get(0).get("lastExecuted").asLong()) {
                 assertThat(replica.handle().isAlive()).as(replica.err()).isTrue();
             }
-            // With another one stopped, what was written is only there if the one that came back takes part.
+            // With a second replica stopped, a write succeeds only if the restarted replica votes.
             ProcessHandle.of(status().get(3).get("pid").asLong()).orElseThrow().destroy();
-            assertThat(up.awaitErr(said -> said.matches("(pbft: )?replica 3 [^|].* live.*")))
+            assertThat(up.awaitErr(output -> output.matches("(pbft: )?replica 3 [^|].* live.*")))
                     .as("the replica that was restarted by hand counts towards the quorum")
                     .contains("3 of 4 live");
             assertThat(ok("incr", "n")).isEqualTo("1\n");

@@ -17,23 +17,23 @@ import org.junit.jupiter.api.Test;
 import picocli.CommandLine;
 import picocli.CommandLine.ParseResult;
 
-/** The command has every option that pages and help show, and help fits a terminal. */
+/** Checks that the examples in the manual and in help use existing options, and that help fits a terminal. */
 class CommandExamplesTest {
     private static final int COLUMNS = 80;
     private static final Path ROOT = Path.of("..").toAbsolutePath().normalize();
 
-    /** Says what it does not know, instead of failing at the first word that is wrong. */
+    /** Collects all unknown arguments instead of failing at the first. */
     private static final CommandLine COMMAND = Main.commandLine().setUnmatchedArgumentsAllowed(true);
 
     static {
         all(COMMAND).forEach(command -> command.getCommandSpec().parser().collectErrors(true));
     }
 
-    /** A command in a listing, up to the remark behind it, or between backquotes. */
+    /** Matches a command between backquotes, or in a listing up to its trailing comment. */
     private static final Pattern EXAMPLE = Pattern.compile(
             "(?:^ {2,4}(?:.* \\| )?|`)(?:\\./)?pbft (?<words>[^`|>&]*?)(?= {2}|[`|>&]|$)", Pattern.MULTILINE);
 
-    /** Stands for a value, so that no value can be checked. */
+    /** Matches a placeholder, which prevents the values of an example from being checked. */
     private static final Pattern PLACEHOLDER = Pattern.compile("\\b[A-Z]+\\b|\\.\\.\\.");
 
     @Test
@@ -69,7 +69,7 @@ class CommandExamplesTest {
     }
 
     @Test
-    void whatDoesNotExistIsFound() {
+    void detectsUnknownCommandsAndOptions() {
         assertThat(problem("pack", "--dir", "D", "--replica", "4")).isEqualTo("--replica");
         assertThat(problem("pak", "--dir", "D")).contains("pak");
         assertThat(problem("sim", "--seed", "7", "--dropp", "0.1")).contains("--dropp");
@@ -87,7 +87,7 @@ class CommandExamplesTest {
         return examples.size();
     }
 
-    /** What the command does not know of these words; empty: nothing. */
+    /** Returns the unrecognized arguments or the parse error, or an empty string if the example is valid. */
     private static String problem(String... words) {
         ParseResult parsed = COMMAND.parseArgs(words);
         while (parsed.hasSubcommand()) {
@@ -96,8 +96,7 @@ class CommandExamplesTest {
         List<String> unmatched = parsed.unmatched();
         String name = parsed.commandSpec().name();
         if (!name.equals("sim")) {
-            // A letter that stands for a number is no number. The options of a campaign are those of its runs, and
-            // more.
+            // Check only option names, because values may be placeholders. A campaign parses its own options.
             return unmatched.stream()
                     .filter(word -> name.equals("pbft") || (word.startsWith("-") && !name.equals("campaign")))
                     .collect(Collectors.joining(" "));

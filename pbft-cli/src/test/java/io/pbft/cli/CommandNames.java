@@ -3,7 +3,7 @@ package io.pbft.cli;
 import java.util.List;
 import picocli.CommandLine;
 
-/** The commands that a user can find. */
+/** Lists the top-level commands that are not hidden. */
 public final class CommandNames {
     private CommandNames() {}
 

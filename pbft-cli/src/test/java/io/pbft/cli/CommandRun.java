@@ -3,7 +3,7 @@ package io.pbft.cli;
 import java.io.PrintWriter;
 import java.io.StringWriter;
 
-/** One command in this process: its exit code, and what it printed. */
+/** The exit code and output of a command that ran in this process. */
 public record CommandRun(int exit, String out, String err) {
     public static CommandRun of(Object... words) {
         String[] args = new String[words.length];

@@ -25,12 +25,12 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What happens to the disks of real processes, and what {@code pbft inspect} and {@code pbft status} say of it. */
+/** Tests recovery from crashes and disk faults, and how {@code pbft inspect} and {@code pbft status} report them. */
 class DiskIT {
     private static final Bytes COUNTER = Bytes.utf8("counter");
     private static final int WRITERS = 8;
 
-    /** Of these, of {@link #VALUE_BYTES} each, a state is made whose transfer takes a while. */
+    /** Enough values of {@link #VALUE_BYTES} bytes that a state transfer can be observed in progress. */
     private static final int VALUES = 200;
 
     private static final int VALUES_AT_ONCE = 10;
@@ -52,15 +52,15 @@ class DiskIT {
         cluster.close();
     }
 
-    /** Writes without a pause, each thread one thing after the other, until told to stop. */
+    /** Threads that each write in a closed loop until they are stopped. */
     private static final class Writers {
-        private static final int TOLD_MIN = 300;
+        private static final int ACKNOWLEDGED_MIN = 300;
 
         private final AtomicBoolean stop = new AtomicBoolean();
-        private final CountDownLatch enough = new CountDownLatch(TOLD_MIN);
+        private final CountDownLatch enough = new CountDownLatch(ACKNOWLEDGED_MIN);
 
-        /** What was acknowledged. */
-        final ConcurrentSkipListMap<String, String> told = new ConcurrentSkipListMap<>();
+        /** The acknowledged writes. */
+        final ConcurrentSkipListMap<String, String> acknowledged = new ConcurrentSkipListMap<>();
 
         private final List<CompletableFuture<Long>> increments = new ArrayList<>();
 
@@ -77,7 +77,7 @@ class DiskIT {
             while (!stop.get()) {
                 String key = name + times;
                 service.put(Bytes.utf8(key), Bytes.utf8("value of " + key));
-                told.put(key, "value of " + key);
+                acknowledged.put(key, "value of " + key);
                 service.increment(COUNTER, 1);
                 times++;
                 enough.countDown();
@@ -94,7 +94,7 @@ class DiskIT {
             stop.set(true);
         }
 
-        /** How often they incremented the counter in all. */
+        /** Waits for the writers and returns their total number of increments. */
         long finish() throws Exception {
             long sum = 0;
             for (CompletableFuture<Long> each : increments) {
@@ -105,11 +105,11 @@ class DiskIT {
     }
 
     /**
-     * SIGKILL of all four at once while clients write: they go on from their disks alone, in the next view, since the primary
-     * of the one they were in cannot know all that it had proposed.
+     * Kills all four replicas under load. They recover from their disks and continue in the next view, because the
+     * restarted primary may have lost some of its proposals.
      */
     @Test
-    void killedAllAtOnceNothingIsLostAndNothingIsDoneTwice() throws Exception {
+    void killingAllReplicasNeitherLosesNorRepeatsOperations() throws Exception {
         cluster.start(0, 1, 2, 3);
         try (PbftClient client = cluster.client(0)) {
             KvClient service = new KvClient(client);
@@ -121,7 +121,7 @@ class DiskIT {
 
             Writers writers = new Writers(service);
             writers.awaitEnough();
-            List<String> told = List.copyOf(writers.told.keySet());
+            List<String> acknowledged = List.copyOf(writers.acknowledged.keySet());
             writers.stopAfterThese();
             cluster.kill(0, 1, 2, 3);
             for (int id = 0; id < 4; id++) {
@@ -137,8 +137,8 @@ class DiskIT {
             }
             long increments = writers.finish();
             assertThat(service.increment(COUNTER, 0)).as(cluster.said()).isEqualTo(increments);
-            assertThat(told).hasSizeGreaterThanOrEqualTo(Writers.TOLD_MIN);
-            for (String key : told) {
+            assertThat(acknowledged).hasSizeGreaterThanOrEqualTo(Writers.ACKNOWLEDGED_MIN);
+            for (String key : acknowledged) {
                 assertThat(service.get(Bytes.utf8(key))).as(key).contains(Bytes.utf8("value of " + key));
             }
             assertThat(cluster.status(0).get("view").asLong()).isEqualTo(2);
@@ -161,7 +161,7 @@ class DiskIT {
                 put.get(PbftProcess.PATIENCE_SECONDS, TimeUnit.SECONDS);
             }
         }
-        // Past the window, so that what is missed is not to be had but by state transfer.
+        // Advance past the log window, so that the stopped replica needs a state transfer.
         for (int i = 0; i < 80; i++) {
             service.increment(COUNTER, 1);
         }
@@ -169,8 +169,8 @@ class DiskIT {
 
     @Test
     @Tag("slow")
-    void whoWasAwayOrIsDamagedFetchesTheState() throws Exception {
-        // Of three, each one's vote is needed; of four, three can decide before the fourth has voted.
+    void laggingOrCorruptReplicaFetchesTheState() throws Exception {
+        // Start only three replicas, so that every commit requires the vote of replica 3.
         cluster.start(0, 1, 3);
         try (PbftClient client = cluster.client(0)) {
             KvClient service = new KvClient(client);
@@ -201,7 +201,7 @@ class DiskIT {
             assertThat(cluster.process(3).err()).contains("is damaged", "It is put aside, and fetched from the others");
             cluster.awaitCaughtUp(3, 0);
 
-            // With another one away, nothing is answered without the one that was repaired.
+            // With a second replica down, every quorum includes the repaired replica.
             cluster.kill(2);
             assertThat(service.increment(COUNTER, 1)).isEqualTo(81);
             assertThat(service.get(Bytes.utf8("large 7"))).contains(value(7));
@@ -213,7 +213,7 @@ class DiskIT {
         return !transfer.isNull() && transfer.get("bytesReceived").asLong() > 0;
     }
 
-    /** Damages each copy of {@code text} that a file holds: old pages hold some too. */
+    /** Corrupts every occurrence of {@code text} in the file, because obsolete pages may contain copies. */
     private static void flipIn(Path file, String text) throws IOException {
         byte[] bytes = Files.readAllBytes(file);
         byte[] wanted = text.getBytes(StandardCharsets.UTF_8);
@@ -229,7 +229,7 @@ class DiskIT {
     }
 
     @Test
-    void aReplicaWhoseDiskIsGoneStartsOnlyWhenToldToRejoin() throws Exception {
+    void replicaWithALostDiskRequiresRejoin() throws Exception {
         assertThat(cluster.inspect(3, 0).get("neverStarted").asBoolean()).isTrue();
         cluster.start(0, 1, 2, 3);
         try (PbftClient client = cluster.client(0)) {
@@ -242,7 +242,7 @@ class DiskIT {
             assertThat(cluster.refused(3).err()).contains("is gone", "--rejoin");
             assertThat(cluster.inspect(3, 1).get("promisesLost").asBoolean()).isTrue();
 
-            // A new disk, on which nothing is but the key.
+            // Simulate a new disk that contains only the key.
             delete(folder.resolve("state"));
             Files.delete(folder.resolve("journal.mark"));
             assertThat(cluster.refused(3).err()).contains("nothing says that replica 3 never ran", "--rejoin");
@@ -250,7 +250,7 @@ class DiskIT {
             cluster.startRejoining(3);
             cluster.awaitStatus(3, status -> status.get("state").asText().equals("NORMAL"));
             cluster.awaitCaughtUp(3, 0);
-            // It votes again: with another one away there is no quorum without it.
+            // With a second replica down, a write succeeds only if the rejoined replica votes.
             cluster.kill(2);
             assertThat(service.increment(COUNTER, 1)).isEqualTo(2);
             cluster.awaitCaughtUp(3, 0);
@@ -270,8 +270,8 @@ class DiskIT {
 
     @Test
     @Tag("slow")
-    void damageToPromisesIsSaidWithWhatToDo() throws Exception {
-        // Of three, each one's vote is needed.
+    void journalCorruptionIsReportedWithARemedy() throws Exception {
+        // Start only three replicas, so that each of them must vote.
         cluster.start(0, 1, 2);
         try (PbftClient client = cluster.client(0)) {
             new KvClient(client).increment(COUNTER, 1);
@@ -286,7 +286,7 @@ class DiskIT {
         assertThat(found.get("damages").get(0).asText()).contains(segment.toString());
         assertThat(cluster.refused(1).err()).contains(segment.toString(), "--rejoin");
         CommandRun text = CommandRun.of("inspect", "--dir", cluster.dir, "--id", 1);
-        assertThat(text.out()).contains("DAMAGE", "it starts only with --rejoin");
+        assertThat(text.out()).contains("DAMAGE", "replica starts only with --rejoin");
 
         CommandRun one = CommandRun.of("doctor", "--dir", cluster.dir);
         assertThat(one.out()).contains("Replicas [1] have lost promises", "--id 1 --rejoin");

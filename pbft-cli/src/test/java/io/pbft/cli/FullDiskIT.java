@@ -28,8 +28,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * File systems that take no more: full ones, one whose sync fails, one that is read-only. The replica halts without harm, says
- * why, and comes back once the cause is gone. The file systems are real ones and small, so the test must be allowed to mount.
+ * Checks that a replica halts safely, reports the cause and later recovers if its file system is full, is read-only or
+ * fails to sync. The tests use small real file systems, so they need permission to mount.
  */
 @EnabledOnOs(OS.LINUX)
 @Tag("slow")
@@ -38,7 +38,7 @@ class FullDiskIT {
     private static final int ID = 3;
     private static final int VALUE_BYTES = 100_000;
 
-    /** Of {@link #VALUE_BYTES} each: more than fits on any of the small file systems. */
+    /** Enough values of {@link #VALUE_BYTES} bytes to fill any of the small file systems. */
     private static final int VALUES = 200;
 
     @TempDir
@@ -94,7 +94,7 @@ class FullDiskIT {
                 .isTrue();
     }
 
-    /** Puts a file system of its own under the folder of the replica. */
+    /** Moves the replica's directory onto a separate file system. */
     private void mountUnderReplica(String... how) throws Exception {
         Path folder = cluster.folder(ID);
         Path away = temp.resolve("away");
@@ -129,7 +129,7 @@ class FullDiskIT {
         assertThat(cluster.inspect(ID, 0).get("damages")).isEmpty();
     }
 
-    /** Takes what is left. */
+    /** Fills the remaining free space. */
     private static Path fill(Path folder) throws IOException {
         Path filler = folder.resolve("filler");
         try (var out = Files.newOutputStream(filler)) {
@@ -144,7 +144,7 @@ class FullDiskIT {
     }
 
     @Test
-    void aFullOrReadOnlyDiskHaltsItAndItComesBackOnceThereIsRoom() throws Exception {
+    void replicaHaltsOnAFullOrReadOnlyDiskAndRecovers() throws Exception {
         Path folder = cluster.folder(ID);
         mountUnderReplica("-t", "tmpfs", "-o", "size=8m", "tmpfs");
         cluster.start(0, 1, 2, ID);
@@ -165,9 +165,9 @@ class FullDiskIT {
         assertWorksAgain();
     }
 
-    /** A file system on a device that takes no more: writes go to memory, and the sync fails. */
+    /** The backing device is full, so writes reach the page cache but fsync fails. */
     @Test
-    void aFailedSyncHaltsItAndItComesBackOnceTheDeviceWorks() throws Exception {
+    void replicaHaltsOnAFailedSyncAndRecovers() throws Exception {
         Assumptions.assumeTrue(Files.isExecutable(Path.of("/sbin/mkfs.ext4")), "there is no mkfs.ext4");
         Path device = temp.resolve("device");
         mount(device, "-t", "tmpfs", "-o", "size=12m", "tmpfs");
@@ -178,7 +178,7 @@ class FullDiskIT {
         mountUnderReplica("-o", "loop,errors=continue", image.toString());
         cluster.start(0, 1, 2, ID);
         write(VALUES);
-        // The system calls it either an error of the device or one without space, as it knows more or less.
+        // The kernel may report either an I/O error or a lack of space.
         assertHalted("check free space, permissions and health of the disk|its disk is full, or its quota used up");
         remount(device, "size=400m");
         assertWorksAgain();

@@ -21,8 +21,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Runs the launcher in a checkout of its own, with a Java and a Maven that only write down how they were called: what is
- * under test is when it builds, what it runs, and what it says when it cannot.
+ * Runs the launcher in a temporary checkout with stubs for Java and Maven that record their arguments. Checks when it
+ * builds, which command it runs and how it reports errors.
  */
 class LauncherTest {
     private static final long DEADLINE_SECONDS = 60;
@@ -93,17 +93,17 @@ class LauncherTest {
         assertThat(builds()).hasSize(3);
     }
 
-    /** A module that the launcher did not look at would be edited, and the command would not change. */
+    /** If the launcher omitted a module, changes to that module would not trigger a rebuild. */
     @Test
-    void looksAtEveryModuleThatTheCommandConsistsOf() throws IOException {
+    void watchesEveryModuleThatTheCommandDependsOn() throws IOException {
         Matcher listed = Pattern.compile("\nmodules=\"([^\"]+)\"").matcher(Files.readString(launcher()));
         assertThat(listed.find()).isTrue();
         assertThat(listed.group(1).split(" ")).containsExactlyInAnyOrderElementsOf(consistsOf("pbft-cli"));
     }
 
-    /** Whoever runs one replica on each machine has the same to compile as {@code up}. */
+    /** A standalone replica needs the same JIT settings as a replica started by {@code up}. */
     @Test
-    void aReplicaCompilesAsUpHasItCompile() throws Exception {
+    void standaloneReplicaUsesTheSameJitSettingsAsUp() throws Exception {
         List<String> settings =
                 JavaCommand.COMPILER.stream().map(option -> "[" + option + "]").toList();
         assertThat(run(root.resolve("pbft"), "replica", "--id", "0").out().lines())
@@ -126,7 +126,7 @@ class LauncherTest {
     }
 
     @Test
-    void takesTheJarThatMavenMadeByHand() throws Exception {
+    void usesAManuallyBuiltJar() throws Exception {
         Files.createDirectories(root.resolve("pbft-cli/target"));
         Files.writeString(root.resolve("pbft-cli/target/pbft.jar"), "by hand");
         assertThat(run(root.resolve("pbft")).err()).startsWith("preparing").hasLineCount(1);
@@ -135,7 +135,7 @@ class LauncherTest {
     }
 
     @Test
-    void aPackageRunsItsJarAndBuildsNothing() throws Exception {
+    void installedPackageRunsItsJarWithoutBuilding() throws Exception {
         Path installed = Files.createDirectories(temporary.resolve("opt/pbft-1"));
         Files.createDirectories(installed.resolve("bin"));
         Files.createDirectories(installed.resolve("lib"));
@@ -160,7 +160,7 @@ class LauncherTest {
     }
 
     @Test
-    void withoutALocaleFileNamesAreThoseOfUtf8() throws Exception {
+    void defaultsToAUtf8Locale() throws Exception {
         script(jdk.resolve("bin/java"), "#!/bin/sh\necho $LC_ALL\n");
         String pbft = root.resolve("pbft").toString();
         assertThat(run(Path.of("env"), "-u", "LC_CTYPE", "-u", "LANG", "LC_ALL=", pbft)
@@ -189,7 +189,7 @@ class LauncherTest {
     }
 
     @Test
-    void twoFirstUsesAtOnceBuildOnce() throws Exception {
+    void concurrentFirstUsesBuildOnce() throws Exception {
         Started one = start(root.resolve("pbft"));
         Started two = start(root.resolve("pbft"));
         assertThat(one.finish().exit()).isEqualTo(7);
@@ -198,7 +198,7 @@ class LauncherTest {
     }
 
     @Test
-    void anOldJavaIsRefused() throws Exception {
+    void rejectsAnOldJava() throws Exception {
         java("11.0.2");
         Run run = run(root.resolve("pbft"));
         assertThat(run.exit()).isEqualTo(2);
@@ -208,7 +208,7 @@ class LauncherTest {
     }
 
     @Test
-    void aWrongJavaHomeIsNamed() throws Exception {
+    void reportsAnInvalidJavaHome() throws Exception {
         Files.delete(jdk.resolve("bin/java"));
         Run run = run(root.resolve("pbft"));
         assertThat(run.exit()).isEqualTo(2);
@@ -216,7 +216,7 @@ class LauncherTest {
     }
 
     @Test
-    void withoutACompilerThereIsNoBuild() throws Exception {
+    void reportsAMissingCompiler() throws Exception {
         Files.delete(jdk.resolve("bin/javac"));
         Run run = run(root.resolve("pbft"));
         assertThat(run.exit()).isEqualTo(2);
@@ -224,7 +224,7 @@ class LauncherTest {
     }
 
     @Test
-    void anOldMavenIsRefused() throws Exception {
+    void rejectsAnOldMaven() throws Exception {
         script(tools.resolve("mvn"), "#!/bin/sh\necho Apache Maven 3.6.3\n");
         Run run = run(root.resolve("pbft"));
         assertThat(run.exit()).isEqualTo(2);
@@ -232,7 +232,7 @@ class LauncherTest {
     }
 
     @Test
-    void aFailedBuildRunsNothing() throws Exception {
+    void failedBuildDoesNotRunTheCommand() throws Exception {
         script(
                 tools.resolve("mvn"),
                 "#!/bin/sh\n[ \"$1\" = -v ] && echo Apache Maven 3.9.9 && exit\necho [ERROR] x\nexit 1\n");
@@ -251,7 +251,7 @@ class LauncherTest {
         return Path.of(String.valueOf(at), "pbft");
     }
 
-    /** A JDK of this version, whose java prints its arguments, a line each, and exits with 7. */
+    /** Installs a stub JDK of this version, whose java prints one argument per line and exits with 7. */
     private void java(String version) throws IOException {
         Files.createDirectories(jdk.resolve("bin"));
         Files.writeString(jdk.resolve("release"), "IMPLEMENTOR=\"Nobody\"\nJAVA_VERSION=\"" + version + "\"\n");

@@ -18,7 +18,7 @@ class LocaleTest {
 
     @Test
     @EnabledOnOs(OS.LINUX)
-    void wordsKeepTheirBytesWithoutALocale() throws Exception {
+    void argumentsKeepTheirBytesWithoutALocale() throws Exception {
         CommandRun.of("init", "--dir", temp.resolve("c"));
         List<String> command = List.of(
                 Path.of(System.getProperty("java.home"), "bin", "java").toString(),

@@ -36,7 +36,7 @@ class MainTest {
     }
 
     @Test
-    void wrongUsageExitsWithTwoAndSaysWhyOnStandardError() {
+    void usageErrorExitsWithTwoAndPrintsTheReason() {
         assertThat(run("no-such-command")).isEqualTo(2);
         assertThat(err.toString()).contains("no-such-command");
         assertThat(run()).isEqualTo(2);
@@ -57,7 +57,7 @@ class MainTest {
     }
 
     @Test
-    void theHelpOfTheSimulatorNamesEveryOptionAndBehaviour() {
+    void simulatorHelpListsEveryOptionAndBehaviour() {
         assertThat(run("sim", "--help")).isZero();
         assertThat(out.toString())
                 .contains(SimOptions.names())

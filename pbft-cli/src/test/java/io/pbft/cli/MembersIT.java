@@ -16,7 +16,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Replicas, their keys and the parameters change while clients ask without a pause. */
+/** Changes replicas, their keys and the parameters under continuous load. */
 class MembersIT {
     @TempDir
     private Path temp;
@@ -46,12 +46,12 @@ class MembersIT {
         return run.out().strip();
     }
 
-    /** The others go on a moment later than those that answer the command that changes something. */
+    /** Some replicas enter the new era shortly after the command has returned. */
     private void awaitAllIn(long era) {
         long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(PbftProcess.PATIENCE_SECONDS);
         JsonNode replicas;
         do {
-            assertThat(System.nanoTime()).as("time to come to era " + era).isLessThan(deadline);
+            assertThat(System.nanoTime()).as("reaching era " + era).isLessThan(deadline);
             replicas = Json.parse(run("status", "--dir", dir, "--json")).path("replicas");
         } while (StreamSupport.stream(replicas.spliterator(), false)
                 .anyMatch(one -> one.path("era").asLong() != era));
@@ -59,7 +59,7 @@ class MembersIT {
     }
 
     @Test
-    void aReplicaIsReplacedAnotherGetsANewKeyAndParametersChange() throws Exception {
+    void membersKeysAndParametersChangeUnderLoad() throws Exception {
         Path before = temp.resolve("before.receipt");
         run("put", "--dir", dir, "--client", 2, "--receipt", before, "k", "from before");
         byte[] firstConfig = Files.readAllBytes(dir.resolve("cluster.json"));
@@ -81,7 +81,7 @@ class MembersIT {
                     FreePorts.on("127.0.0.1", 1).get(0));
             try (PbftProcess more = PbftProcess.start("replica", "--dir", dir, "--id", fifth)) {
                 more.awaitErr(line -> line.contains("NORMAL"));
-                // It is connected with the others while it leaves.
+                // Remove the replica while it is connected to its peers.
                 run("member", "remove", "--dir", dir, fifth);
             }
             assertThat(run("get", "--dir", dir, "--client", 2, "k")).isEqualTo("from before");
@@ -90,14 +90,14 @@ class MembersIT {
                     .contains("replica-4")
                     .doesNotContain("replica-2");
             awaitAllIn(5);
-            // Of the four that signed it one has left, and another one has a new key.
+            // Since the receipt was signed, one of the four replicas has left and a second has rotated its key.
             assertThat(run("verify", "--config", dir.resolve("cluster.json"), before))
-                    .contains("The receipt holds.");
+                    .contains("The receipt is valid.");
             assertThat(load.handle().isAlive()).as(load.err()).isTrue();
-            // As on a machine to which nobody has taken the newer file.
+            // Simulate a machine with an outdated cluster.json.
             Files.write(dir.resolve("cluster.json"), firstConfig);
             run("backup", "--dir", dir, temp.resolve("state.backup"));
-            assertThat(run("verify", temp.resolve("state.backup"))).contains("The backup is whole.");
+            assertThat(run("verify", temp.resolve("state.backup"))).contains("The backup is valid.");
         }
     }
 }

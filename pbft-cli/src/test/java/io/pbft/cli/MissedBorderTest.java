@@ -17,7 +17,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A replica that was away while its key was replaced, on a machine where nobody has changed cluster.json. */
+/** Tests a replica that was offline during its key rotation and restarts with an outdated cluster.json. */
 class MissedBorderTest {
     @TempDir
     private Path dir;
@@ -37,7 +37,7 @@ class MissedBorderTest {
     }
 
     @Test
-    void itComesWithItsOldKeyAndGoesOnWithTheNewOne() {
+    void replicaStartsWithItsOldKeyAndSwitchesToTheNewKey() {
         ClusterConfig before =
                 new ClusterFolder(dir).create(new ClusterFolder.Plan("127.0.0.1", FreePorts.on("127.0.0.1", 4), 1));
         for (int id = 0; id < 4; id++) {

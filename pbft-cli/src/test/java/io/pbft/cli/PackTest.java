@@ -15,6 +15,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.security.SecureRandom;
+import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -51,11 +52,11 @@ class PackTest {
                 .contains("--replica: expected 4 to 31, found 1");
         assertThat(CommandRun.of("init", "--dir", temp.resolve("x"), "--replica", "a", "--base-port", 5)
                         .err())
-                .contains("--base-port: --replica says where each replica is");
+                .contains("--base-port cannot be combined with --replica");
     }
 
     @Test
-    void aPackSaysOnceThatItsReplicaNeverRan() throws Exception {
+    void packMarksItsReplicaAsNewOnlyOnce() throws Exception {
         ClusterFolder all = cluster();
         Path file = temp.resolve("2.pack");
         assertThat(CommandRun.of("pack", "--dir", all.path(), "--id", 2, "--file", file)
@@ -80,7 +81,7 @@ class PackTest {
         Files.delete(file);
         assertThat(CommandRun.of("replica", "--dir", newDisk.path(), "--id", 2, "--pack", file)
                         .err())
-                .as("it is laid out already")
+                .as("the pack is already unpacked")
                 .isEqualTo(start.err());
         assertThat(CommandRun.of("replica", "--dir", temp.resolve("other"), "--id", 2, "--pack", file)
                         .err())
@@ -92,6 +93,15 @@ class PackTest {
         CommandRun run = CommandRun.of("pack", "--dir", from.path(), "--id", id, "--file", file);
         assertThat(run.exit()).as(run.err()).isZero();
         return file;
+    }
+
+    @Test
+    void repeatedIpv6AddressIsReportedWithBrackets() {
+        List<Object> words = new ArrayList<>(List.of("init", "--dir", temp.resolve("x")));
+        for (String address : List.of("[::1]:1", "[::1]:2", "[::1]:3", "[::1]:3")) {
+            words.addAll(List.of("--replica", address));
+        }
+        assertThat(CommandRun.of(words.toArray()).err()).contains("--replica: [::1]:3 is listed twice");
     }
 
     @Test
@@ -123,7 +133,7 @@ class PackTest {
     }
 
     @Test
-    void aPackThatIsMadeAfterAChangeKnowsTheFounders() {
+    void packCreatedAfterAChangeIncludesTheInitialConfiguration() {
         ClusterFolder all = cluster();
         ClusterConfig made = all.read();
         ClusterConfig since = new ClusterConfig(
@@ -151,7 +161,7 @@ class PackTest {
     }
 
     @Test
-    void addressesAsPeopleTypeThem() {
+    void parsesAddressArguments() {
         assertThat(HostPort.parse("--x", "h:1", 9)).isEqualTo(InetSocketAddress.createUnresolved("h", 1));
         assertThat(HostPort.parse("--x", "::1", 9)).isEqualTo(InetSocketAddress.createUnresolved("::1", 9));
         assertThat(HostPort.parse("--x", "[::1]:5", 9)).isEqualTo(InetSocketAddress.createUnresolved("::1", 5));
@@ -162,7 +172,7 @@ class PackTest {
     }
 
     @Test
-    void whatIsNotTypedMayStandInTheEnvironment() {
+    void environmentSuppliesOptionDefaults() {
         picocli.CommandLine command = Main.commandLine()
                 .setDefaultValueProvider(new Environment(name -> name.equals("PBFT_DIR") ? "/from/environment" : null));
         java.io.StringWriter err = new java.io.StringWriter();

@@ -24,8 +24,8 @@ import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Processes that stop for three seconds under load, as in a long collection of garbage, and go on: who woke too late does not
- * accuse others of the time that it missed (rule: a pause is one tick).
+ * Pauses replica processes for three seconds under load, like a long garbage collection. A resumed replica must not
+ * suspect the primary because of the time that it missed (rule: a pause is one tick).
  */
 @EnabledOnOs(OS.LINUX)
 @Tag("slow")
@@ -68,7 +68,7 @@ class PauseIT {
         }
     }
 
-    /** Until {@code replica} has executed a good deal more than it has now, and as much as the others had by then. */
+    /** Waits until {@code replica} is 100 sequence numbers past the highest position that any replica has now. */
     private void awaitProgress(int replica) throws IOException {
         long wanted = 100;
         for (int other = 0; other < 4; other++) {
@@ -80,7 +80,7 @@ class PauseIT {
         }
     }
 
-    /** SIGSTOP, three seconds, SIGCONT. */
+    /** Suspends a replica for three seconds with SIGSTOP and SIGCONT. */
     private void pause(int replica) throws Exception {
         long pid = status(replica).pid();
         Process pause = new ProcessBuilder("sh", "-c", "kill -STOP " + pid + " && sleep 3; kill -CONT " + pid).start();
@@ -92,7 +92,7 @@ class PauseIT {
     }
 
     @Test
-    void whoPausedAccusesNobodyAndAPausedPrimaryIsReplaced() throws Exception {
+    void pausedReplicaDoesNotTimeOutAndPausedPrimaryIsReplaced() throws Exception {
         long view = status(0).view();
         int primary = (int) (view % 4);
         int backup = (primary + 2) % 4;

@@ -14,12 +14,12 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Predicate;
 
-/** The executable jar as a process of its own, as users run it. Whatever is asked of it has a deadline. */
+/** Runs the executable jar in a separate process. Waiting for its output or result is bounded by a deadline. */
 public final class PbftProcess implements AutoCloseable {
-    /** For a machine that has much else to do. Nothing is measured by it. */
+    /** A generous timeout for heavily loaded machines. It is not a performance assertion. */
     static final long PATIENCE_SECONDS = 300;
 
-    /** What a command that came to its end said. */
+    /** The exit code and output of a finished command. */
     public record Result(int exit, String out, String err) {}
 
     private final Process process;
@@ -53,7 +53,7 @@ public final class PbftProcess implements AutoCloseable {
         return command;
     }
 
-    /** @param shell what a shell does before it becomes the command, such as a ulimit */
+    /** @param shell a shell command to run before the process starts, such as a ulimit */
     static PbftProcess startAfter(String shell, Object... words) throws IOException {
         List<String> command = new ArrayList<>(List.of("/bin/sh", "-c", shell + "; exec \"$@\"", "sh"));
         command.addAll(command(words));
@@ -90,7 +90,7 @@ public final class PbftProcess implements AutoCloseable {
             }
             long left = TimeUnit.NANOSECONDS.toMillis(deadline - System.nanoTime());
             if (left <= 0 || !process.isAlive()) {
-                throw new TimeoutException("it did not say so:\n" + String.join("\n", errLines));
+                throw new TimeoutException("The expected line did not appear:\n" + String.join("\n", errLines));
             }
             wait(Math.min(left, 1_000));
         }
@@ -118,7 +118,7 @@ public final class PbftProcess implements AutoCloseable {
         }
     }
 
-    /** SIGKILL, and wait until it is gone. */
+    /** Sends SIGKILL and waits for the process to exit. */
     @Override
     public void close() {
         process.toHandle().destroyForcibly();

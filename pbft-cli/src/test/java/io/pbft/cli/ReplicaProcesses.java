@@ -22,11 +22,13 @@ import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
 
-/** A cluster whose replicas are processes that a test starts and kills one by one; clients and commands run in the test. */
+/**
+ * A cluster of replica processes that a test starts and kills individually. Clients and commands run in the test's JVM.
+ */
 final class ReplicaProcesses implements AutoCloseable {
     private static final ObjectMapper JSON = new ObjectMapper();
 
-    /** The default ones, but with a checkpoint every 16 sequence numbers. */
+    /** Parameters with a checkpoint every 16 sequence numbers. */
     private static final ProtocolParameters PARAMETERS = new ProtocolParameters(
             16, 32, 8, 2_000, 1 << 20, 10, 1_000, 150, 4_000, 1_000, 60_000, 200, 10_000, 4_096, 16, 64 << 20);
 
@@ -54,7 +56,7 @@ final class ReplicaProcesses implements AutoCloseable {
         return words;
     }
 
-    /** Starts replicas at the same time, and returns once all of them serve. */
+    /** Starts the replicas concurrently and waits until all of them are serving. */
     void start(int... ids) throws Exception {
         for (int id : ids) {
             running.put(id, PbftProcess.start(words(id)));
@@ -64,7 +66,7 @@ final class ReplicaProcesses implements AutoCloseable {
         }
     }
 
-    /** @param behaviour as {@code --byzantine} takes it */
+    /** @param behaviour the value of {@code --byzantine} */
     void startLying(int id, String behaviour) throws Exception {
         running.put(id, PbftProcess.start(words(id, "--byzantine", behaviour, "--i-know-this-is-a-test")));
         awaitServing(id);
@@ -83,14 +85,14 @@ final class ReplicaProcesses implements AutoCloseable {
         return running.get(id);
     }
 
-    /** What a replica that does not come to serve says. */
+    /** Runs a replica that is expected to fail at startup, and returns its output. */
     PbftProcess.Result refused(int id) throws Exception {
         PbftProcess.Result result = PbftProcess.run(words(id));
         assertThat(result.exit()).as(result.err()).isEqualTo(Exit.USAGE);
         return result;
     }
 
-    /** SIGKILL to all of them before any of them is waited for. */
+    /** Sends SIGKILL to all given replicas before waiting for any of them. */
     void kill(int... ids) {
         for (int id : ids) {
             process(id).handle().destroyForcibly();
@@ -100,7 +102,7 @@ final class ReplicaProcesses implements AutoCloseable {
         }
     }
 
-    /** SIGTERM. */
+    /** Stops a replica with SIGTERM and checks its exit code. */
     void stop(int id) throws Exception {
         process(id).handle().destroy();
         PbftProcess.Result result = process(id).result();
@@ -108,7 +110,7 @@ final class ReplicaProcesses implements AutoCloseable {
         assertThat(result.exit()).as(result.err()).isZero();
     }
 
-    /** The end of a process that ends by itself. */
+    /** Waits for a replica to exit by itself. */
     PbftProcess.Result end(int id) throws Exception {
         PbftProcess.Result result = process(id).result();
         running.remove(id).close();
@@ -121,14 +123,14 @@ final class ReplicaProcesses implements AutoCloseable {
         return PbftClient.connect(ClientConfig.of(config, id, key).withDeadline(patience));
     }
 
-    /** What {@code pbft status --json} says of a replica. */
+    /** Returns the replica's entry in {@code pbft status --json}. */
     JsonNode status(int id) {
         return json(CommandRun.of("status", "--dir", dir, "--json").out())
                 .get("replicas")
                 .get(id);
     }
 
-    /** What {@code pbft status --json} says of a replica as soon as it is as wanted. */
+    /** Polls the replica's status until it matches {@code wanted}. */
     JsonNode awaitStatus(int id, Predicate<JsonNode> wanted) {
         long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(PbftProcess.PATIENCE_SECONDS);
         while (true) {
@@ -141,7 +143,7 @@ final class ReplicaProcesses implements AutoCloseable {
         }
     }
 
-    /** Until a replica has executed what {@code other} has executed by now. */
+    /** Waits until a replica has reached the current position of {@code other}. */
     JsonNode awaitCaughtUp(int id, int other) {
         long executed = status(other).get("lastExecuted").asLong();
         return awaitStatus(

@@ -9,13 +9,13 @@ import java.io.IOException;
 import org.junit.jupiter.api.Test;
 
 class SimMinimizeTest {
-    private static final Object[] TWO_LIARS = {
+    private static final Object[] TWO_BYZANTINE = {
         "sim", "--seed", "3", "--byzantine", "0=lie-reply", "--byzantine", "1=lie-reply,reorder", "--minimize"
     };
 
     @Test
-    void aFailingRunIsShrunkAndTheSmallerOneCanBeRunAgain() {
-        CommandRun run = CommandRun.of(TWO_LIARS);
+    void failingRunIsMinimizedAndReproducible() {
+        CommandRun run = CommandRun.of(TWO_BYZANTINE);
         assertThat(run.exit()).as(run.err()).isEqualTo(Exit.DOES_NOT_HOLD);
         assertThat(run.err()).contains("runs: still");
         assertThat(run.out()).contains("The smallest run found that fails in the same way");
@@ -28,10 +28,10 @@ class SimMinimizeTest {
     }
 
     @Test
-    void theJsonHasTheSmallerRun() throws IOException {
-        Object[] words = new Object[TWO_LIARS.length + 1];
-        System.arraycopy(TWO_LIARS, 0, words, 0, TWO_LIARS.length);
-        words[TWO_LIARS.length] = "--json";
+    void jsonIncludesTheMinimizedRun() throws IOException {
+        Object[] words = new Object[TWO_BYZANTINE.length + 1];
+        System.arraycopy(TWO_BYZANTINE, 0, words, 0, TWO_BYZANTINE.length);
+        words[TWO_BYZANTINE.length] = "--json";
         JsonNode json = new ObjectMapper().readTree(CommandRun.of(words).out());
         assertThat(json.path("verdict").asText()).isEqualTo("safety");
         JsonNode smaller = json.path("minimized");
@@ -42,7 +42,7 @@ class SimMinimizeTest {
     }
 
     @Test
-    void aRunThatHoldsStaysAsItIs() {
+    void passingRunIsNotMinimized() {
         CommandRun run = CommandRun.of("sim", "--seed", "1", "--ops", "3", "--minimize");
         assertThat(run.exit()).isEqualTo(Exit.OK);
         assertThat(run.out()).doesNotContain("smallest");

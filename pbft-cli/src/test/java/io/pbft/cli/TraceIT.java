@@ -14,7 +14,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What real processes do, killed, started again and replaced under load, is what the model allows. */
+/** Checks traces of real processes against the model while replicas are killed, restarted and replaced under load. */
 class TraceIT {
     @TempDir
     private Path temp;
@@ -63,7 +63,7 @@ class TraceIT {
     }
 
     @Test
-    void killedAndReplacedReplicasKeepToTheModel() throws Exception {
+    void killedAndReplacedReplicasConformToTheModel() throws Exception {
         dir = temp.resolve("cluster");
         new ClusterFolder(dir).create(new ClusterFolder.Plan("127.0.0.1", FreePorts.on("127.0.0.1", 4), 2));
         for (int id = 0; id < 4; id++) {

@@ -31,8 +31,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * A cluster that version 1 left when it was killed, at sequence number 116 ({@code version-1.zip}), gets administrators. All that
- * it answered is there, and what came later as well.
+ * Upgrades a version 1 cluster that was killed at sequence number 116 ({@code version-1.zip}), and checks that earlier
+ * and later writes are preserved.
  */
 class UpgradeTest {
     @TempDir
@@ -93,8 +93,8 @@ class UpgradeTest {
     }
 
     @Test
-    void itsClientsChangeWhileItRunsAndWhatItAnsweredStays() {
-        assertThat(CommandRun.of("client", "add", "--dir", dir).err()).contains("names no administrators");
+    void offlineUpgradePreservesDataAndEnablesClientChanges() {
+        assertThat(CommandRun.of("client", "add", "--dir", dir).err()).contains("lists no administrators");
         assertThat(run("upgrade", "activate", "--dir", dir, "--dry-run")).contains("Nothing was changed");
         assertThat(run("upgrade", "activate", "--dir", dir)).contains("admin-0", "Then start all replicas again");
         assertThat(CommandRun.of("upgrade", "activate", "--dir", dir).err())
@@ -117,24 +117,24 @@ class UpgradeTest {
     }
 
     @Test
-    void itGetsAdministratorsWhileItRuns() {
+    void onlineUpgradeActivatesAdministrators() {
         for (int id = 0; id < 3; id++) {
             start(dir, id, ServerOptions.DEFAULT);
         }
         assertThat(run("incr", "--dir", dir, "--client", 1, "visits")).isEqualTo("43");
-        awaitThatOnlyTheMissingOneStandsInTheWay();
+        awaitOnlyMissingReplicaBlocks();
         start(dir, 3, ServerOptions.DEFAULT);
         awaitNoObstacle();
         assertThat(run("upgrade", "activate", "--dir", dir, "--dry-run")).contains("can be activated");
-        assertThat(run("upgrade", "activate", "--dir", dir)).contains("Version 2 is in force after", "admin-0");
+        assertThat(run("upgrade", "activate", "--dir", dir)).contains("Version 2 is active after", "admin-0");
         assertThat(run("client", "add", "--dir", dir, "--prefix", "new/")).isEqualTo("3");
         run("put", "--dir", dir, "--client", 3, "new/1", "one");
         assertThat(run("incr", "--dir", dir, "--client", 1, "visits")).isEqualTo("44");
         assertThat(Json.parse(run("upgrade", "status", "--dir", dir, "--json")).path("inForce"))
                 .hasToString("2");
-        assertThat(CommandRun.of("upgrade", "activate", "--dir", dir).err()).contains("version 2 is in force");
+        assertThat(CommandRun.of("upgrade", "activate", "--dir", dir).err()).contains("version 2 is already active");
 
-        // What was prepared is on the disk: a restart begins with it.
+        // The preparation is durable, so it survives a restart.
         servers.get(2).close();
         ReplicaServer again = start(dir, 2, ServerOptions.DEFAULT);
         servers.get(0).close();
@@ -178,13 +178,13 @@ class UpgradeTest {
         assertThat(lastReport).contains("All replicas are prepared", "administrator's key");
         assertThat(CommandRun.of("config", "--dir", dir).err()).contains("administrators are not active");
         awaitNoObstacle();
-        assertThat(run("upgrade", "activate", "--dir", dir)).contains("Version 2 is in force");
+        assertThat(run("upgrade", "activate", "--dir", dir)).contains("Version 2 is active");
         assertThat(run("client", "add", "--dir", dir)).isEqualTo("3");
         assertThat(run("get", "--dir", dir, "--client", 3, "greeting")).isEqualTo("goodbye");
     }
 
-    /** Those that have just started are named too until they are ready. */
-    private void awaitThatOnlyTheMissingOneStandsInTheWay() {
+    /** Replicas that have just started are also reported as obstacles until they are ready. */
+    private void awaitOnlyMissingReplicaBlocks() {
         long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(60);
         String refusal;
         do {
@@ -194,7 +194,7 @@ class UpgradeTest {
         } while (!refusal.contains("version 2 cannot be activated: replica 3: "));
     }
 
-    /** A replica that has just started is not ready at once. */
+    /** Waits until the newly started replicas are ready. */
     private void awaitNoObstacle() {
         awaitPrepared(dir, 0);
     }
@@ -210,9 +210,9 @@ class UpgradeTest {
                 || Collections.frequency(status.findValuesAsText("prepared"), "2") < count);
     }
 
-    /** The fourth replica is on a machine where nobody gave the command. */
+    /** The fourth replica is on a machine on which the upgrade command was never run. */
     @Test
-    void aMachineThatWasForgottenIsNamedAndCatchesUp() throws Exception {
+    void replicaThatMissedTheUpgradeHaltsAndCanBeRepaired() throws Exception {
         Path other = unpack("other");
         run("upgrade", "activate", "--dir", dir);
         for (int id = 0; id < 3; id++) {

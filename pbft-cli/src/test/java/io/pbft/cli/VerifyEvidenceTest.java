@@ -30,7 +30,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** {@code pbft verify} on evidence against a replica: what convicts, and what does not. */
+/** Tests {@code pbft verify} with valid and invalid evidence of equivocation. */
 class VerifyEvidenceTest {
     private static final int TAMPERED_EVERY = 7;
 
@@ -50,7 +50,7 @@ class VerifyEvidenceTest {
         return dir.resolve("cluster.json");
     }
 
-    /** What replica {@code id} signs with the key in its folder. */
+    /** Signs a statement with the key of replica {@code id}. */
     private <S extends Statement> Signed<S> signed(int id, S statement) {
         Ed25519 scheme = new Ed25519();
         Path key = config.resolveSibling("replica-" + id).resolve("key.pem");
@@ -82,9 +82,9 @@ class VerifyEvidenceTest {
         return CommandRun.of("verify", "--config", cluster, file);
     }
 
-    /** The replica has another key since, and nobody has told the files apart. */
+    /** The replica's key was rotated after the evidence was signed. */
     @Test
-    void whatWasSignedInAnEarlierEraIsCheckedWithTheKeysOfThen() throws Exception {
+    void evidenceIsVerifiedWithTheKeysOfItsEra() throws Exception {
         byte[] proof = proof();
         ClusterConfig first = ClusterConfig.read(config, new Ed25519());
         List<ClusterConfig.ReplicaInfo> replicas = new ArrayList<>(first.replicas());
@@ -108,12 +108,12 @@ class VerifyEvidenceTest {
     }
 
     @Test
-    void twoConflictingSignaturesConvict() throws Exception {
+    void conflictingSignaturesAreValidEvidence() throws Exception {
         CommandRun run = verify(config, file(proof()));
         assertThat(run.exit()).as(run.err()).isZero();
         assertThat(run.out())
                 .contains(
-                        "The evidence holds: replica-2",
+                        "The evidence is valid: replica-2",
                         "COMMIT of digest " + digest("one").toHex() + " for view 3, sequence number 17",
                         digest("other").toHex());
         CommandRun json = CommandRun.of("verify", "--json", "--config", config, file(proof()));
@@ -125,19 +125,19 @@ class VerifyEvidenceTest {
                         signed(0, new Checkpoint(128, digest("other"), 0)))
                 .encode()
                 .toByteArray();
-        assertThat(verify(config, file(checkpoints)).out()).contains("The evidence holds: replica-0");
+        assertThat(verify(config, file(checkpoints)).out()).contains("The evidence is valid: replica-0");
     }
 
     @Test
-    void noByteOfItCanBeChanged() throws Exception {
+    void tamperedEvidenceIsRejected() throws Exception {
         byte[] proof = proof();
-        // The magic is left alone: without it the file is no evidence at all, which is refused as well.
+        // Skip the magic number, because without it the file is not parsed as evidence at all.
         for (int i = 8; i < proof.length; i += TAMPERED_EVERY) {
             byte[] tampered = proof.clone();
             tampered[i] ^= 1;
             CommandRun run = verify(config, file(tampered));
             assertThat(run.exit()).as("byte %d: %s", i, run.out()).isEqualTo(1);
-            assertThat(run.out()).startsWith("This evidence proves nothing: ");
+            assertThat(run.out()).startsWith("The evidence is invalid: ");
         }
         CommandRun cut = verify(config, file(Arrays.copyOf(proof, proof.length - 1)));
         assertThat(cut.exit()).isEqualTo(1);
@@ -146,7 +146,7 @@ class VerifyEvidenceTest {
     }
 
     @Test
-    void nobodyIsConvictedByAnothersKeyOrOfAnotherCluster() throws Exception {
+    void evidenceWithTheWrongKeyOrClusterIsRejected() throws Exception {
         Path elsewhere = cluster("elsewhere");
         CommandRun foreign = verify(elsewhere, file(proof()));
         assertThat(foreign.exit()).isEqualTo(1);
@@ -162,7 +162,7 @@ class VerifyEvidenceTest {
     }
 
     @Test
-    void aMissingFileOrConfigurationIsWrongUsage() throws Exception {
+    void missingFileOrConfigurationIsAUsageError() throws Exception {
         assertThat(verify(config, temp.resolve("none")).exit()).isEqualTo(2);
         assertThat(verify(temp.resolve("none.json"), file(proof())).exit()).isEqualTo(2);
     }

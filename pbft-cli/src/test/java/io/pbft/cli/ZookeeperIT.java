@@ -18,7 +18,7 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A program with a lock, two front ends as processes, and a replica that lies. */
+/** Tests a ZooKeeper lock with two front-end processes and one Byzantine replica. */
 class ZookeeperIT {
     private static final int CREATE = 1;
     private static final int EXISTS = 3;
@@ -29,7 +29,7 @@ class ZookeeperIT {
     @TempDir
     private Path temp;
 
-    /** A program that speaks ZooKeeper's protocol by hand. */
+    /** A minimal client for the ZooKeeper wire protocol. */
     private static final class Program implements AutoCloseable {
         private final Socket socket;
         private final DataInputStream in;
@@ -51,7 +51,7 @@ class ZookeeperIT {
             password = greeting.buffer().orElseThrow();
         }
 
-        /** Tries until the front end listens. */
+        /** Retries until the front end is listening. */
         private static Socket connect(int port) throws IOException {
             long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(PbftProcess.PATIENCE_SECONDS);
             while (true) {
@@ -71,7 +71,7 @@ class ZookeeperIT {
             return new JuteReader(in.readNBytes(in.readInt()));
         }
 
-        /** The error that a call is answered with. */
+        /** Sends a request and returns the error code of the reply. */
         private int call(JuteWriter request) throws IOException {
             JuteReader answer = ask(request);
             answer.i32();
@@ -103,7 +103,7 @@ class ZookeeperIT {
     }
 
     @Test
-    void aLockOutlivesItsFrontEnd() throws Exception {
+    void lockSurvivesTheLossOfItsFrontEnd() throws Exception {
         List<Integer> ports = FreePorts.on("127.0.0.1", 2);
         try (ReplicaProcesses cluster = new ReplicaProcesses(temp.resolve("cluster"))) {
             cluster.start(0, 1, 2);
@@ -116,8 +116,8 @@ class ZookeeperIT {
                 try (Program after = new Program(ports.get(1), before.session, before.password);
                         Program other = new Program(ports.get(1), 0, NO_PASSWORD)) {
                     assertThat(after.session).isEqualTo(before.session);
-                    assertThat(after.find()).as("the lock is there still").isZero();
-                    assertThat(other.lock()).as("nobody else gets it").isEqualTo(NODE_EXISTS);
+                    assertThat(after.find()).as("the lock still exists").isZero();
+                    assertThat(other.lock()).as("a second session cannot acquire the lock").isEqualTo(NODE_EXISTS);
                 }
                 assertThat(second.handle().isAlive()).as(second.err()).isTrue();
             }

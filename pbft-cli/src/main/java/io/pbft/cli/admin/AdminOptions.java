@@ -10,10 +10,11 @@ import java.util.List;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
-/** What all commands take that change a cluster while it runs. */
+/** Options shared by the commands that reconfigure a running cluster. */
 public final class AdminOptions {
     static final String KEYS =
-            "The key file of an administrator; repeat it where several must sign (D/admin-0/key.pem).";
+            "An administrator's private key file. Repeat if several signatures are required"
+                    + " (default: D/admin-0/key.pem).";
 
     static final String PUBLIC_KEY = "The public key that 'pbft key generate' printed on the node's own machine, or a"
             + " PEM file with it. By default, a private key is generated in D.";
@@ -24,7 +25,7 @@ public final class AdminOptions {
     @Option(names = "--admin", paramLabel = "FILE", description = KEYS)
     private List<Path> admins = new ArrayList<>();
 
-    @Option(names = "--dry-run", description = "Only say what would be done.")
+    @Option(names = "--dry-run", description = "Check the change without applying it.")
     private boolean dryRun;
 
     @Option(names = "--json", description = "Print one JSON document.")

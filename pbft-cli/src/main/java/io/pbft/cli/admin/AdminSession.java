@@ -42,7 +42,10 @@ import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Administrators that ask a running cluster who its clients are, and change that. Closed by whoever opened it. */
+/**
+ * A connection that reads and changes the configuration of a running cluster with administrator keys. The caller must
+ * close it.
+ */
 public final class AdminSession implements KeyRotation.Replicas {
     private static final Logger LOG = LoggerFactory.getLogger(AdminSession.class);
     private static final Duration TIMEOUT = Duration.ofSeconds(30);
@@ -50,15 +53,15 @@ public final class AdminSession implements KeyRotation.Replicas {
     private static final Duration READ_TIMEOUT = Duration.ofSeconds(2);
     private static final Duration PROBE_TIMEOUT = Duration.ofSeconds(5);
 
-    /** A window of numbers is used up until then, on a busy machine too. */
+    /** Long enough for a busy cluster to advance by a full log window. */
     private static final Duration BEGIN_PATIENCE = Duration.ofSeconds(60);
 
     private static final Duration CLOSE_TIMEOUT = Duration.ofMillis(200);
 
-    /** Beside an administrator's or client's key: the one that is to take its place. */
+    /** File name of a pending new key, which is stored next to the administrator's or client's current key. */
     static final String NEXT_KEY = "next.pem";
 
-    /** How long a signed change may be made, so that nobody makes it next year. */
+    /** Validity period of a signed change, which prevents it from being submitted much later. */
     private static final long VALID_MILLIS = 3_600_000;
 
     private final ClusterFolder folder;
@@ -67,7 +70,7 @@ public final class AdminSession implements KeyRotation.Replicas {
     private final ClientConfig identity;
     private final PbftClient client;
 
-    /** The era in force, from before this administrator's own key was replaced: nobody answers to the old one. */
+    /** The active era as read before this session rotated its own key, after which the replicas reject its requests. */
     private Optional<AdminResult.Standing> lastHeard = Optional.empty();
 
     private AdminSession(
@@ -87,8 +90,9 @@ public final class AdminSession implements KeyRotation.Replicas {
             ClusterFolder folder, ClusterConfig cluster, List<Path> keyFiles, Duration timeout) {
         if (!cluster.administrators().exist()) {
             throw CliException.usage(
-                    folder.configFile() + " names no administrators: the clients of this cluster are those"
-                            + " in the file. docs/how-to/reconfigure.md says how to change them");
+                    folder.configFile() +
+                            " lists no administrators, so the cluster serves only the clients in that file."
+                            + " See docs/how-to/reconfigure.md for how to change them");
         }
         List<Signer> signers = new ArrayList<>();
         int first = 0;
@@ -102,7 +106,8 @@ public final class AdminSession implements KeyRotation.Replicas {
                         "--admin: " + file + " is not the key of an administrator in " + folder.configFile());
             }
             if (signers.stream().anyMatch(other -> other.publicKey().equals(signer.publicKey()))) {
-                throw CliException.usage("--admin: " + file + " is given twice; each signature counts once");
+                throw CliException.usage("--admin: " + file +
+                        " is listed twice. Each administrator can sign only once");
             }
             if (signers.isEmpty()) {
                 first = place;
@@ -117,8 +122,8 @@ public final class AdminSession implements KeyRotation.Replicas {
     }
 
     /**
-     * Where an administrator's new key was made and nobody could tell whether the replicas have it, they are asked with
-     * that key: if they answer, it is the one from now on.
+     * Completes an interrupted rotation of an administrator's key. If the replicas accept the pending key, it replaces
+     * the key file.
      */
     static void endRotation(ClusterFolder folder, Path keyFile) {
         Path next = keyFile.resolveSibling(NEXT_KEY);
@@ -146,7 +151,7 @@ public final class AdminSession implements KeyRotation.Replicas {
             session.updateFile(session.configuration());
             Files.move(next, keyFile, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
         } catch (CliException e) {
-            // They do not know it: the one from before is still good.
+            // The replicas did not accept the pending key, so keep the current key.
         } catch (IOException e) {
             throw CliException.usage("cannot replace " + keyFile + " with " + next + ": " + e, e);
         }
@@ -168,22 +173,22 @@ public final class AdminSession implements KeyRotation.Replicas {
         } catch (RejectedException e) {
             throw e;
         } catch (OperationFailedException e) {
-            throw CliException.failed("all replicas refuse it: " + e.getMessage() + ". Nothing was changed");
+            throw CliException.failed("the cluster rejected the request: " + e.getMessage() + ". Nothing was changed");
         } catch (PbftException e) {
             throw CliException.unreachable(
-                    "no answer that enough replicas agree on: " + e.getMessage()
-                            + ". To see whether the change was made: pbft config --dir " + folder.path(),
+                    "too few replicas sent matching replies: " + e.getMessage()
+                            + ". To check whether the change was applied, run: pbft config --dir " + folder.path(),
                     e);
         }
     }
 
-    /** Who is registered now, and the configuration's number. */
+    /** A numbered snapshot of the registered clients and administrators. */
     public record Configuration(long number, int needed, List<Registration> registered) {
         Optional<Registration> find(int id) {
             return registered.stream().filter(one -> one.id() == id).findFirst();
         }
 
-        /** The next one, with this number and another entry for one of them. */
+        /** Returns a copy with the given configuration number and one registration replaced. */
         Configuration with(long made, Registration next) {
             return new Configuration(
                     made,
@@ -200,7 +205,7 @@ public final class AdminSession implements KeyRotation.Replicas {
                     .toList();
         }
 
-        /** The clients, served or not, in the order of their numbers. */
+        /** Returns all clients, including revoked ones, ordered by ID. */
         public List<Registration> clients() {
             return registered.stream().filter(one -> !one.isAdministrator()).toList();
         }
@@ -220,7 +225,7 @@ public final class AdminSession implements KeyRotation.Replicas {
         return new Configuration(1, cluster.administrators().needed(), registered);
     }
 
-    /** The one with this number; nobody is registered in it where there never was one. */
+    /** Returns the configuration with this number. It has no registrations if that number never existed. */
     Configuration configuration(long number) {
         return configuration(from -> new AdminOperation.RegisteredAt(number, from));
     }
@@ -240,27 +245,27 @@ public final class AdminSession implements KeyRotation.Replicas {
     }
 
     /**
-     * Lets the registrations hold in a cluster that runs without, and returns once they do.
+     * Activates administrators in a cluster that runs without them, and waits until they are active.
      *
-     * @return the sequence number after which they hold
+     * @return the sequence number after which they are active
      */
     long begin() {
         long after = ask(new AdminOperation.Begin(), AdminResult.Made.class).number();
         long deadline = System.nanoTime() + BEGIN_PATIENCE.toNanos();
         while (!isBegun()) {
             if (System.nanoTime() - deadline > 0) {
-                throw CliException.unreachable("version 2 will be in force after " + after
-                        + ", which the cluster has not reached within " + BEGIN_PATIENCE.toSeconds()
-                        + " s; what is missing says: pbft doctor --dir " + folder.path()
-                        + ". Then: pbft upgrade status --dir " + folder.path());
+                throw CliException.unreachable("version 2 becomes active after sequence number " + after
+                        + ", but the cluster did not reach it within " + BEGIN_PATIENCE.toSeconds()
+                        + " s. Find the cause with: pbft doctor --dir " + folder.path()
+                        + ". Then check with: pbft upgrade status --dir " + folder.path());
             }
         }
         return after;
     }
 
     /**
-     * Whoever asks before that is told that it is not possible, or not heard. What is not heard is sent again after longer and
-     * longer pauses, so each question is a new one.
+     * Before the activation, replicas reject or ignore this query. Each attempt uses a new client to avoid the growing
+     * retransmission backoff.
      */
     private boolean isBegun() {
         try (PbftClient asking = PbftClient.connect(identity.withDeadline(READ_TIMEOUT))) {
@@ -274,15 +279,15 @@ public final class AdminSession implements KeyRotation.Replicas {
         }
     }
 
-    /** The version of the service that is in force. */
+    /** Returns the active version of the service. */
     int serviceInForce(String service) {
         return serve(ServiceChange.query(service, validUntilMillis()));
     }
 
     /**
-     * Activates a version of the service in the place of another one.
+     * Upgrades the service from one version to another.
      *
-     * @return the one in force
+     * @return the active version
      */
     int serve(String service, int from, int to) {
         return serve(new ServiceChange(service, from, to, validUntilMillis()));
@@ -297,7 +302,10 @@ public final class AdminSession implements KeyRotation.Replicas {
         return Math.toIntExact(made.number());
     }
 
-    /** What made the configuration with this number: an {@link AdminResult.Proof} or {@link AdminResult.PlanProof}. */
+    /**
+     * Returns the signed change that created a configuration: an {@link AdminResult.Proof} or {@link
+     * AdminResult.PlanProof}.
+     */
     AdminResult proof(long number) {
         return ask(new AdminOperation.Proof(number), AdminResult.class);
     }
@@ -342,7 +350,7 @@ public final class AdminSession implements KeyRotation.Replicas {
         }
     }
 
-    /** The era in force. */
+    /** Returns the active era. */
     AdminResult.Standing standing() {
         try {
             return ask(new AdminOperation.Standing(), AdminResult.Standing.class);
@@ -371,8 +379,8 @@ public final class AdminSession implements KeyRotation.Replicas {
     }
 
     /**
-     * An era that was in force a moment ago; nothing: too few replicas say the same. Its members answer also where they
-     * cannot agree on anything yet, as they may need a new one that nobody has started.
+     * Reads the active era with a stale read, or returns empty if too few replicas agree. This works even if the
+     * members cannot order requests, for example because their quorum needs a new replica that has not been started.
      */
     Optional<AdminResult.Standing> standingLately() {
         try (PbftClient reader = PbftClient.connect(identity.withDeadline(READ_TIMEOUT))) {
@@ -383,8 +391,8 @@ public final class AdminSession implements KeyRotation.Replicas {
     }
 
     /**
-     * The cluster as it runs in the era in force. Where {@code cluster.json} is of that era it says more than the plan:
-     * addresses and timeouts change in it alone.
+     * Returns the configuration of the active era. Prefers {@code cluster.json} if it belongs to that era, because
+     * operators can edit addresses and timeouts there without a plan.
      */
     ClusterConfig inForce(AdminResult.Standing standing) {
         if (cluster.era().number() == standing.number()) {
@@ -407,24 +415,24 @@ public final class AdminSession implements KeyRotation.Replicas {
                 .orElse(cluster);
     }
 
-    /** Signs a plan and asks for it. The number in the answer is that of the configuration. */
+    /** Signs and submits a plan. The result contains the configuration number. */
     AdminResult.Made adopt(Plan plan) {
         return ask(new AdminOperation.Adopt(plan.approve(cluster.clusterId(), administrators)), AdminResult.Made.class);
     }
 
-    /** The same, for a plan that follows once the replicas that are new in it have the state. */
+    /** Like {@link #adopt}, but the plan takes effect only after its new replicas have copied the state. */
     AdminResult.Made await(Plan plan) {
         return ask(
                 new AdminOperation.Await(plan.approveWaiting(cluster.clusterId(), administrators)),
                 AdminResult.Made.class);
     }
 
-    /** Until when what is signed now may be made. */
+    /** Returns the expiry time for a change that is signed now. */
     static long validUntilMillis() {
         return System.currentTimeMillis() + VALID_MILLIS;
     }
 
-    /** @throws CliException when there is no answer */
+    /** @throws CliException if the cluster does not reply */
     @Override
     public AdminResult.Made make(Registration next) {
         if (next.id() == identity.clientId()) {
@@ -435,36 +443,38 @@ public final class AdminSession implements KeyRotation.Replicas {
                 new AdminOperation.Make(change.approve(cluster.clusterId(), administrators)), AdminResult.Made.class);
     }
 
-    /** Why a change was not made, as the user is told. */
+    /** Converts a rejection into an error for the user. */
     @Override
     public CliException refused(AdminResult.Verdict verdict, Configuration now) {
         return CliException.failed(
                 switch (verdict) {
-                    case DONE -> throw new IllegalStateException("a change that was made is not refused");
+                    case DONE -> throw new IllegalStateException("a successful change is not a rejection");
                     case OUTDATED ->
-                        "somebody else changed the same in the meantime: look with pbft config, then try again";
+                        "the change conflicts with a concurrent change. Check 'pbft config' and retry";
                     case TOO_LATE ->
-                        "this machine's clock is more than an hour behind that of the cluster: set it right";
+                        "the change has expired, because this machine's clock is more than an hour"
+                                + " behind the cluster's. Correct the clock and retry";
                     case NOT_APPROVED ->
-                        "a change needs the signatures of " + now.needed() + " administrators, " + administrators.size()
-                                + " signed: name their keys with --admin";
-                    case KEY_IN_USE -> "another client or a replica has this key";
-                    case NOT_POSSIBLE -> "there is no such thing to change, or no room for another client";
+                        "the change needs the signatures of " + now.needed() + " administrators, but has "
+                                + administrators.size() + ". Pass each key with --admin";
+                    case KEY_IN_USE -> "the key is already in use by another client or a replica";
+                    case NOT_POSSIBLE -> "the change is not possible, because its target does not exist or the client"
+                            + " limit is reached";
                     case BORDER_AHEAD ->
-                        "another change of the replicas or the parameters is under way: ask again in a moment";
+                        "another reconfiguration is in progress. Wait for it to finish and retry";
                     case TOO_FEW_STAY ->
-                        "too many replicas would change at once: a quorum of the next ones must be there already,"
-                                + " with the same keys. Change one after the other";
+                        "the change affects too many replicas. A quorum of the new configuration"
+                                + " must be current members with unchanged keys. Change one replica at a time";
                 });
     }
 
-    /** Takes the clients' and administrators' keys of {@code now} into {@code cluster.json}. */
+    /** Writes the client and administrator keys of {@code now} to {@code cluster.json}. */
     @Override
     public void updateFile(Configuration now) {
         updateFile(now, lastHeard.orElseGet(this::standing));
     }
 
-    /** The same with the replicas and parameters of this era. */
+    /** Updates {@code cluster.json} with the keys of {@code now} and the replicas and parameters of the given era. */
     void updateFile(Configuration now, AdminResult.Standing standing) {
         folder.replaceConfig(config(now, standing));
     }

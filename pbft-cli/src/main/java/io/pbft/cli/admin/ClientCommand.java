@@ -31,10 +31,10 @@ import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
-/** {@code pbft client}: who is served, changed while the cluster runs. */
+/** {@code pbft client}: adds and revokes clients while the cluster runs. */
 @Command(
         name = "client",
-        description = "Adds and revokes clients of a running cluster.",
+        description = "Add or revoke clients of a running cluster.",
         subcommands = {ClientCommand.Add.class, ClientCommand.Revoke.class})
 public final class ClientCommand implements Runnable {
     @Spec
@@ -42,7 +42,7 @@ public final class ClientCommand implements Runnable {
 
     @Override
     public void run() {
-        throw new ParameterException(spec.commandLine(), "a command is needed: add or revoke");
+        throw new ParameterException(spec.commandLine(), "missing command: expected add or revoke");
     }
 
     /** {@code pbft client add}. */
@@ -59,7 +59,7 @@ public final class ClientCommand implements Runnable {
                 "  pbft client add --dir D --read-only --prefix public/ --prefix shared/"
             })
     static final class Add implements Callable<Integer> {
-        /** Others may add clients at the same time: each takes the next number. */
+        /** Concurrent additions compete for the next client ID, so a conflict is retried. */
         private static final int ATTEMPTS = 10;
 
         @Spec
@@ -68,16 +68,17 @@ public final class ClientCommand implements Runnable {
         @Mixin
         private AdminOptions options;
 
-        @Option(names = "--name", paramLabel = "N", defaultValue = "", description = "A name that pbft config shows.")
+        @Option(names = "--name", paramLabel = "N", defaultValue = "", description =
+                "A label for the client, shown by 'pbft config'.")
         private String name;
 
-        @Option(names = "--read-only", description = "It may only read.")
+        @Option(names = "--read-only", description = "Allow only reads.")
         private boolean readOnly;
 
         @Option(
                 names = "--prefix",
                 paramLabel = "P",
-                description = "It may only use keys that begin with P; repeatable (all keys).")
+                description = "Allow only keys that start with P. Repeatable (default: all keys).")
         private List<String> prefixes = new ArrayList<>();
 
         @Option(
@@ -144,8 +145,8 @@ public final class ClientCommand implements Runnable {
                 key = publicKey.isPresent() ? publicKey.get() : ClusterFolder.newKey(own, new SecureRandom());
             } catch (IOException e) {
                 throw CliException.usage(
-                        "cannot make " + own + " for the key of the new client: " + e
-                                + "; if it is left from an attempt with an unknown outcome, move it away",
+                        "cannot create " + own + " for the new client's key: " + e
+                                + ". If it is left from an interrupted attempt, move it away",
                         e);
             }
             return session.make(new Registration(id, key, name, rights, true, 0));
@@ -177,9 +178,9 @@ public final class ClientCommand implements Runnable {
     @Command(
             name = "revoke",
             description = {
-                "Ends a client's access.",
-                "Nothing that it signed is executed from then on, and its connections are closed.",
-                "Its timers are cancelled, and its number is not used again."
+                "Revoke a client's access.",
+                "Replicas close the client's connections and execute no further requests from it.",
+                "Its timers are cancelled, and its ID is never reused."
             })
     static final class Revoke implements Callable<Integer> {
         @Spec
@@ -188,7 +189,7 @@ public final class ClientCommand implements Runnable {
         @Mixin
         private AdminOptions options;
 
-        @Parameters(paramLabel = "J", description = "The client's number.")
+        @Parameters(paramLabel = "J", description = "The client's ID.")
         private int id;
 
         @Override
@@ -228,8 +229,7 @@ public final class ClientCommand implements Runnable {
                 } else {
                     spec.commandLine()
                             .getOut()
-                            .println("client " + id + (options.dryRun() ? " would not be served" : " is not served")
-                                    + " any more");
+                            .println("client " + id + (options.dryRun() ? " would be revoked" : " is revoked"));
                 }
                 return Exit.OK;
             }

@@ -31,13 +31,13 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "config",
         description = {
-            "Shows the configuration in force: who is served, by which keys, with which rights.",
-            "The replicas agree on it; each change gives it the next number."
+            "Show the active replicas, clients, administrators, keys and permissions.",
+            "The configuration is replicated, and each change increments its number."
         },
         footer = {
             "Examples:",
             "  pbft config --dir D",
-            "  pbft config --dir D --at 7     as it was when its number was 7"
+            "  pbft config --dir D --at 7     show configuration number 7"
         })
 public final class ConfigCommand implements Callable<Integer> {
     @Spec
@@ -49,7 +49,7 @@ public final class ConfigCommand implements Callable<Integer> {
     @Option(
             names = "--at",
             paramLabel = "NUMBER",
-            description = "Show the configuration that had this number, and who signed the change that made it.")
+            description = "Show an earlier configuration and the signers of the change that created it.")
     private long at;
 
     @Override
@@ -61,12 +61,12 @@ public final class ConfigCommand implements Callable<Integer> {
         try (AdminSession session = options.connect()) {
             Configuration shown = at == 0 ? session.configuration() : session.configuration(at);
             if (shown.registered().isEmpty()) {
-                throw CliException.failed("there is no configuration with number " + at + " yet; the one in force has "
+                throw CliException.failed("configuration " + at + " does not exist. The latest is "
                         + session.configuration().number());
             }
             AdminResult.Standing standing = session.standing();
             Made made = at == 0 ? Made.NOT_ASKED : made(session);
-            // Who the replicas were between two plans nobody is asked.
+            // A past configuration lists replicas only if it was created by a plan or the cluster is still in era 0.
             List<ReplicaInfo> replicas = made.plan().isPresent()
                     ? made.plan().get().replicas()
                     : at == 0 || standing.number() == 0
@@ -88,7 +88,7 @@ public final class ConfigCommand implements Callable<Integer> {
         return Exit.OK;
     }
 
-    /** What made a configuration: a change of a client or administrator, or a plan for the replicas and parameters. */
+    /** The change that created a configuration: either a registration, or a plan for replicas and parameters. */
     private record Made(Optional<Change> change, Optional<Plan> plan, List<Change.Approval> approvals) {
         static final Made NOT_ASKED = new Made(Optional.empty(), Optional.empty(), List.of());
     }
@@ -156,21 +156,22 @@ public final class ConfigCommand implements Callable<Integer> {
             PrintWriter out) {
         out.println("configuration " + shown.number() + "; a change needs "
                 + Failures.count(shown.needed(), "signature") + " of administrators");
-        made.change().ifPresent(change -> out.println("made by a change of " + name(change.next())));
+        made.change().ifPresent(change -> out.println("created by a change to " + name(change.next())));
         made.plan()
-                .ifPresent(plan -> out.println("made by a change of the replicas or parameters, to era " + plan.era()));
+                .ifPresent(plan -> out.println("created by the reconfiguration that started era " + plan.era()));
         made.approvals().forEach(approval -> out.println("  signed with the key " + approval.by()));
         if (at == 0 && standing.number() > 0) {
             out.println("era " + standing.number() + ", from sequence number " + (standing.base() + 1) + " on");
         }
         if (at == 0 && standing.border() > 0) {
-            out.println("other replicas or parameters follow after sequence number " + standing.border());
+            out.println("a reconfiguration takes effect after sequence number " + standing.border());
         }
         replicas.forEach(replica -> out.println("replica-" + replica.id() + "  " + replica.address()));
         if (at == 0) {
             newcomers(standing, replicas)
                     .forEach(replica -> out.println("replica-" + replica.id() + "  " + replica.address()
-                            + ", is to join" + (standing.ready().contains(replica.id()) ? ", and has the state" : "")));
+                            + ", joining" + (standing.ready().contains(replica.id()) ?
+                                    ", state transfer complete" : "")));
         }
         shown.registered().forEach(one -> out.println(line(one)));
     }
@@ -190,7 +191,7 @@ public final class ConfigCommand implements Callable<Integer> {
         }
     }
 
-    /** Those who are members once they have the state. */
+    /** Returns the replicas that become members once they have copied the state. */
     private static List<ReplicaInfo> newcomers(AdminResult.Standing standing, List<ReplicaInfo> members) {
         return standing.awaited().stream()
                 .flatMap(approved -> approved.plan().replicas().stream())

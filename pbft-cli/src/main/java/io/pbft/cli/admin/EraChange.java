@@ -24,8 +24,8 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * Changes the replicas or the parameters of a running cluster: a plan is signed, the replicas agree on it, and it holds from a
- * sequence number on that they have not reached. Returns once it does.
+ * Reconfigures the replicas or parameters of a running cluster. It signs and submits a plan, which takes effect at a
+ * future sequence number once the replicas have agreed on it.
  */
 final class EraChange {
     private static final long PATIENCE_MILLIS = 60_000;
@@ -37,7 +37,7 @@ final class EraChange {
     private final AdminResult.Standing standing;
     private final ClusterConfig before;
 
-    /** Those that are to be there once all who are new have the state; as now where nobody is awaited. */
+    /** The members after the pending change completes, or the current members if no change is pending. */
     private final List<ReplicaInfo> awaited;
 
     EraChange(ClusterFolder folder, AdminSession session, PrintWriter err) {
@@ -50,12 +50,12 @@ final class EraChange {
                 standing.awaited().map(approved -> approved.plan().replicas()).orElse(before.replicas());
     }
 
-    /** The cluster as it is now. */
+    /** Returns the active configuration. */
     ClusterConfig before() {
         return before;
     }
 
-    /** The replicas as they will be, with those that are to join. */
+    /** Returns the future members, including joining replicas. */
     List<ReplicaInfo> awaited() {
         return awaited;
     }
@@ -70,20 +70,22 @@ final class EraChange {
     }
 
     /**
-     * Whether the cluster could go on with these replicas.
+     * Checks a change without submitting it.
      *
-     * @return what that would mean, for people
-     * @throws CliException when it could not
+     * @return a description of the resulting fault tolerance
+     * @throws CliException if the change would be rejected or stall the cluster
      */
     String look(List<ReplicaInfo> replicas, ProtocolParameters parameters) {
         Quorum quorum = checkedPlan(replicas, parameters).members().quorum();
         return quorum.replicas() + " replicas, of which " + quorum.faulty()
-                + " may be faulty; the cluster goes on while " + quorum.quorum() + " work";
+                + " may be faulty. The cluster needs a quorum of " + quorum.quorum();
     }
 
     /**
-     * @return the number of the configuration that was made
-     * @throws CliException when it is refused, or nobody can tell whether it was made
+     * Submits a change and waits until it takes effect.
+     *
+     * @return the number of the new configuration
+     * @throws CliException if the change is rejected or its outcome is unknown
      */
     long make(List<ReplicaInfo> replicas, ProtocolParameters parameters) {
         Plan plan = checkedPlan(replicas, parameters);
@@ -93,7 +95,7 @@ final class EraChange {
         Configuration now = raisesResultLimit(parameters) ? session.configuration() : known;
         session.updateFile(new Configuration(number, now.needed(), now.registered()), next);
         if (standing.awaited().isPresent()) {
-            // Their plan was for the era that has just begun without them.
+            // The pending plan targeted the era that has just started, so submit it again for the next era.
             try {
                 requirePendingApproved(now);
                 Plan later = plan(plan.era() + 1, replicas, withNewcomers(replicas), parameters);
@@ -104,8 +106,8 @@ final class EraChange {
                     throw e;
                 }
                 throw CliException.failed(
-                        "the change holds, but the replicas that were to join are not awaited any more: "
-                                + e.getMessage() + ". Add them again: pbft member add");
+                        "the change took effect, but the pending membership change was dropped: " + e.getMessage()
+                                + ". Add the joining replicas again with 'pbft member add'");
             }
             session.updateFile(new Configuration(number, now.needed(), now.registered()), next);
         }
@@ -113,8 +115,8 @@ final class EraChange {
     }
 
     /**
-     * The same for replicas of which some are new: it holds once these have the state, and this returns at once. Where none is
-     * new any more, nobody is awaited.
+     * Submits a change that takes effect once its new replicas have copied the state, and returns without waiting. A
+     * list without new replicas clears the pending change.
      */
     long await(List<ReplicaInfo> replicas) {
         Plan plan = checkedPlan(replicas, before.parameters());
@@ -243,7 +245,7 @@ final class EraChange {
         return made.number();
     }
 
-    /** The members as they are now, without those whom somebody new is to replace, and with the new ones. */
+    /** Applies the pending additions and replacements to {@code members}. */
     private List<ReplicaInfo> withNewcomers(List<ReplicaInfo> members) {
         List<ReplicaInfo> all = new ArrayList<>();
         for (ReplicaInfo replica : awaited) {
@@ -256,7 +258,7 @@ final class EraChange {
         return all;
     }
 
-    /** Those that answer now. */
+    /** Returns the IDs of the replicas that currently serve requests. */
     private List<Integer> working() {
         List<ReplicaRow> rows = ReplicaRow.askHere(folder, before);
         Stream<ReplicaRow> remote = rows.stream().allMatch(row -> row.status() != null)
@@ -282,17 +284,18 @@ final class EraChange {
                 .toList();
     }
 
-    /** The new ones have no state yet, and those that do not answer now may not be there then. */
+    /** Counts only retained replicas that are available now, because new replicas have no state yet. */
     private static void requireQuorum(Quorum quorum, List<Integer> staying, List<Integer> working) {
         List<Integer> silent =
                 staying.stream().filter(id -> !working.contains(id)).toList();
         int ready = staying.size() - silent.size();
         if (ready < quorum.quorum()) {
-            throw CliException.failed("the cluster would stand still: of " + quorum.replicas() + " replicas "
-                    + quorum.quorum() + " have to work, and of those that stay only " + ready + " do"
+            throw CliException.failed("cannot reconfigure the cluster. The new configuration of " + quorum.replicas()
+                    + " replicas needs a quorum of " + quorum.quorum() + ", but only " + ready
+                    + " of the retained replicas are available"
                     + (silent.isEmpty()
                             ? ""
-                            : "; no answer from replica "
+                            : ". Retry after restoring replica "
                                     + silent.stream().map(String::valueOf).collect(Collectors.joining(", "))));
         }
     }
@@ -303,14 +306,16 @@ final class EraChange {
         while (now.isEmpty() || now.get().number() < era) {
             if (System.nanoTime() - deadlineNanos > 0) {
                 throw CliException.unreachable(
-                        "the change was adopted, but does not hold yet. To see what is missing: pbft doctor --dir "
-                                + folder.path() + ". Then: pbft config --dir " + folder.path());
+                        "the change was committed but has not taken effect yet. Find the cause with:"
+                                + " pbft doctor --dir " + folder.path()
+                                + ". Then check with: pbft config --dir " + folder.path());
             }
             try {
                 Thread.sleep(PAUSE_MILLIS);
             } catch (InterruptedException e) {
                 Thread.currentThread().interrupt();
-                throw CliException.unreachable("interrupted; to see whether the change holds: pbft config");
+                throw CliException.unreachable(
+                        "interrupted. Run 'pbft config' to check whether the change took effect");
             }
             now = session.standingLately();
         }

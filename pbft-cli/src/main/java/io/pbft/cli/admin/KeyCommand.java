@@ -42,7 +42,7 @@ public final class KeyCommand implements Runnable {
 
     @Override
     public void run() {
-        throw new ParameterException(spec.commandLine(), "a command is needed: generate, install or rotate");
+        throw new ParameterException(spec.commandLine(), "missing command: expected generate, install or rotate");
     }
 
     /** {@code pbft key generate}. */

@@ -108,15 +108,15 @@ final class KeyRotateCommand implements Callable<Integer> {
     private void rotateRegistered(boolean admin, int index, ObjectNode document) {
         Path directory = options.folder().path().resolve(node);
         if (publicKey.isEmpty() && !Files.isDirectory(directory)) {
-            throw CliException.usage("there is no folder " + directory + " for the new key. If " + node
+            throw CliException.usage("there is no directory " + directory + " for the new key. If " + node
                     + " is on another machine, run 'pbft key generate' there and pass the result with --public-key");
         }
         try (AdminSession session = options.connect()) {
             Configuration now = session.configuration();
             Registration before = now.find(admin ? Administrators.FIRST_ID + index : index)
                     .filter(one -> one.active() && one.isAdministrator() == admin)
-                    .orElseThrow(() -> CliException.usage("there is no " + node + " that is served; see: pbft config"
-                            + " --dir " + options.folder().path()));
+                    .orElseThrow(() -> CliException.usage("cannot rotate the key, because " + node
+                            + " does not exist or is revoked. See: pbft config --dir " + options.folder().path()));
             session.requireSignatures(now);
             if (publicKey.equals(Optional.of(before.key()))) {
                 // A repeated command: the earlier attempt took effect.

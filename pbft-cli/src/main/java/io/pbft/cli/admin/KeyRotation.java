@@ -16,11 +16,12 @@ import java.security.SecureRandom;
 import java.util.function.Supplier;
 
 /**
- * Gives a node a new key. It is on the disk before anybody knows it, and stays there until it is the node's key: a change
- * that was sent may be made later, also after the command was given again, and the key must not be lost then.
+ * Rotates the key of a client or administrator. The new key is written to disk before it is submitted, and it is
+ * retained until the rotation succeeds. A submitted change can still execute after a timeout or a retry, so discarding
+ * the key could lock the node out.
  */
 public final class KeyRotation {
-    /** What a rotation needs of the cluster. */
+    /** The cluster operations that a rotation uses. */
     public interface Replicas extends AutoCloseable {
         Configuration configuration();
 
@@ -40,7 +41,7 @@ public final class KeyRotation {
 
     /**
      * @param file the node's private key
-     * @param connect asks the replicas anew, with the administrators' keys of then
+     * @param connect opens a new connection with the administrator keys that are current at that time
      */
     public KeyRotation(Path file, Supplier<? extends Replicas> connect) {
         this.file = file;
@@ -49,8 +50,8 @@ public final class KeyRotation {
     }
 
     /**
-     * @param before what {@code now} says of the node
-     * @return the number of the configuration that has the new key
+     * @param before the node's registration in {@code now}
+     * @return the number of the configuration that contains the new key
      */
     public long rotate(Replicas replicas, Configuration now, Registration before) {
         if (!Files.exists(next)) {
@@ -70,8 +71,8 @@ public final class KeyRotation {
             } else if (made.verdict() == Verdict.OUTDATED) {
                 number = madeBefore(wanted);
             } else if (made.verdict() == Verdict.KEY_IN_USE) {
-                throw CliException.failed("another client or a replica has the key in " + next
-                        + ": move that file away, and give the same command again");
+                throw CliException.failed("the key in " + next
+                        + " is already in use by another client or a replica. Move that file away and retry");
             } else {
                 throw replicas.refused(made.verdict(), now);
             }
@@ -80,7 +81,10 @@ public final class KeyRotation {
         return number;
     }
 
-    /** An earlier attempt's change may have come first. An administrator's own key from before is not served then. */
+    /**
+     * Checks whether an earlier attempt took effect. Reconnects, because that attempt may have retired this session's
+     * key.
+     */
     private long madeBefore(Registration wanted) {
         try (Replicas replicas = connect.get()) {
             Configuration now = replicas.configuration();
@@ -94,13 +98,13 @@ public final class KeyRotation {
 
     private void replaceFile() {
         try {
-            // Connecting anew has already done it where the key is the one that was connected with.
+            // Reconnecting has already moved the file if the session used the rotated key.
             if (Files.exists(next)) {
                 Files.move(next, file, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
             }
         } catch (IOException e) {
             throw CliException.usage(
-                    "cannot write " + file + ": " + e + "; make it writable, and give the same command again", e);
+                    "cannot write " + file + ": " + e + ". Make it writable and retry", e);
         }
     }
 }

@@ -33,10 +33,10 @@ import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
-/** {@code pbft member}: the replicas of a cluster, changed while it runs. */
+/** {@code pbft member}: changes the membership of a running cluster. */
 @Command(
         name = "member",
-        description = "Adds, replaces and removes replicas of a running cluster.",
+        description = "Add, replace or remove replicas of a running cluster.",
         subcommands = {
             MemberCommand.Add.class,
             MemberCommand.Replace.class,
@@ -53,7 +53,8 @@ public final class MemberCommand implements Runnable {
 
     @Override
     public void run() {
-        throw new ParameterException(spec.commandLine(), "a command is needed: add, replace, remove, cancel or wait");
+        throw new ParameterException(spec.commandLine(),
+                "missing command: expected add, replace, remove, cancel or wait");
     }
 
     /** Computes and submits the next set of replicas. */
@@ -73,7 +74,7 @@ public final class MemberCommand implements Runnable {
             this.replicas = new ArrayList<>(change.awaited());
         }
 
-        /** One that is there, or is to join. */
+        /** Returns the member or joining replica with this ID. */
         ReplicaInfo find(int id) {
             return Stream.concat(change.before().replicas().stream(), replicas.stream())
                     .filter(replica -> replica.id() == id)
@@ -82,22 +83,22 @@ public final class MemberCommand implements Runnable {
                             "there is no replica " + id + "; expected " + ClusterFolder.numbers(change.before())));
         }
 
-        /** The first number above all that are in use, whose folder is not there. */
+        /** Returns the first ID above those in use that has no directory or pack here. */
         private int nextId() {
             int id = change.before().era().members().end();
             while (isTaken(id)) {
                 id++;
             }
             if (id >= Limits.REPLICAS_MAX) {
-                // Those that have left are free again.
+                // Reuse the IDs of replicas that have left.
                 id = 0;
                 while (isTaken(id)) {
                     id++;
                 }
             }
             if (id >= Limits.REPLICAS_MAX) {
-                throw CliException.usage("all numbers up to " + (Limits.REPLICAS_MAX - 1)
-                        + " are taken: move the folders and packs of replicas that have left out of "
+                throw CliException.usage("all replica IDs up to " + (Limits.REPLICAS_MAX - 1)
+                        + " are in use. Move the directories and packs of removed replicas out of "
                         + options.folder().path());
             }
             return id;
@@ -152,15 +153,16 @@ public final class MemberCommand implements Runnable {
                 ReplicaFolder.of(options.folder().path(), id).markNew();
                 return key;
             } catch (IOException e) {
-                throw CliException.usage("cannot make " + folder + " for the key of the new replica: " + e, e);
+                throw CliException.usage("cannot create " + folder + " for the new replica's key: " + e, e);
             }
         }
 
-        /** One that another is to replace already leaves once: a second one in its place would come in beside the first. */
+        /** Rejects a second replacement of the same member, which would add two replicas in place of one. */
         private void requireStays(ReplicaInfo leaving) {
             if (replicas.stream().noneMatch(replica -> replica.id() == leaving.id())) {
-                throw CliException.usage("another replica is to take the place of " + leaving.id()
-                        + " already: start it, or put one in its place: pbft member replace, with one of "
+                throw CliException.usage("a replacement for replica " + leaving.id()
+                        + " is already pending. Start the new replica, or replace it with 'pbft member"
+                        + " replace'. Joining replicas: "
                         + newcomers().stream().map(ReplicaInfo::id).toList());
             }
         }
@@ -236,7 +238,7 @@ public final class MemberCommand implements Runnable {
                     Files.delete(path);
                 }
             } catch (IOException e) {
-                throw CliException.usage("cannot remove " + path + ", whose replica is no member: " + e, e);
+                throw CliException.usage("cannot remove " + path + ", which belongs to the rejected replica: " + e, e);
             }
         }
 
@@ -263,10 +265,11 @@ public final class MemberCommand implements Runnable {
         @Mixin
         private AdminOptions options;
 
-        @Option(names = "--host", paramLabel = "H", required = true, description = "Where the others find it.")
+        @Option(names = "--host", paramLabel = "H", required = true, description =
+                "The new replica's host name or IP address.")
         private String host;
 
-        @Option(names = "--port", paramLabel = "P", required = true, description = "And on which port.")
+        @Option(names = "--port", paramLabel = "P", required = true, description = "The new replica's port.")
         private int port;
 
         @Option(
@@ -290,15 +293,15 @@ public final class MemberCommand implements Runnable {
     @Command(
             name = "replace",
             description = {
-                "Puts a new replica in the place of another, in one step, and prints its ID.",
-                "For a machine that is gone, a disk that is lost, or a key that may be known to others.",
-                "The other stays a member until the new one has the state.",
+                "Replace a replica with a new one in a single step, and print the new ID.",
+                "Use this after a machine or disk is lost, or if a key may be compromised.",
+                "The old replica remains a member until the new one has copied the state.",
                 OLD_CLIENTS
             },
             footer = {
                 "Examples:",
                 "  pbft member replace --dir D 2 --host 10.0.0.9   another machine",
-                "  pbft member replace --dir D 2                   the same address: stop 2 first"
+                "  pbft member replace --dir D 2                   same address; stop 2 first"
             })
     static final class Replace implements Callable<Integer> {
         @Spec
@@ -307,13 +310,13 @@ public final class MemberCommand implements Runnable {
         @Mixin
         private AdminOptions options;
 
-        @Parameters(paramLabel = "I", description = "The replica that leaves.")
+        @Parameters(paramLabel = "I", description = "The ID of the departing replica.")
         private int id;
 
-        @Option(names = "--host", paramLabel = "H", description = "Where the new one is (where I was).")
+        @Option(names = "--host", paramLabel = "H", description = "The new replica's host (default: the host of I).")
         private Optional<String> host = Optional.empty();
 
-        @Option(names = "--port", paramLabel = "P", description = "On which port (that of I).")
+        @Option(names = "--port", paramLabel = "P", description = "The new replica's port (default: the port of I).")
         private Optional<Integer> port = Optional.empty();
 
         @Option(
@@ -351,7 +354,7 @@ public final class MemberCommand implements Runnable {
         @Mixin
         private AdminOptions options;
 
-        @Parameters(paramLabel = "I", description = "The replica that leaves.")
+        @Parameters(paramLabel = "I", description = "The ID of the departing replica.")
         private int id;
 
         @Override

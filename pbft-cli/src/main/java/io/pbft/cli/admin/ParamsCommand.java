@@ -25,7 +25,7 @@ import picocli.CommandLine.Spec;
 /** {@code pbft params}. */
 @Command(
         name = "params",
-        description = "Changes the parameters of a cluster.",
+        description = "Change the parameters of a cluster.",
         subcommands = ParamsCommand.SetCommand.class)
 public final class ParamsCommand implements Runnable {
     @Spec
@@ -33,24 +33,25 @@ public final class ParamsCommand implements Runnable {
 
     @Override
     public void run() {
-        throw new ParameterException(spec.commandLine(), "a command is needed: set");
+        throw new ParameterException(spec.commandLine(), "missing command: expected set");
     }
 
     /** {@code pbft params set}. */
     @Command(
             name = "set",
             description = {
-                "Changes parameters. The new values hold from a sequence number on that no replica has reached,"
-                        + " so that no operation that was answered changes its result.",
-                "The cluster goes on. In one without administrators all replicas have to be stopped."
+                "Set protocol parameters. New values take effect at a sequence number that no"
+                        + " replica has reached, so completed operations keep their results.",
+                "The cluster keeps running. If it has no administrators, stop all replicas first."
             },
             footer = {
                 "Examples:",
                 "  pbft params set --dir D sessionWindow=8192 window=512",
                 "  pbft params set --dir D sessionWindow=8192 --after 640",
                 "",
-                "Without administrators, and with replicas on several machines, first ask each with --dry-run, and give"
-                        + " the greatest number to all."
+                "If a cluster without administrators spans several machines, first run with"
+                        + " --dry-run on each machine. Then pass the highest reported number to --after on all"
+                        + " of them."
             })
     static final class SetCommand implements Callable<Integer> {
         @Spec
@@ -59,7 +60,8 @@ public final class ParamsCommand implements Runnable {
         @Mixin
         private ClusterDirOption dir;
 
-        @Parameters(arity = "1..*", paramLabel = "NAME=VALUE", description = "A parameter, as in cluster.json.")
+        @Parameters(arity = "1..*", paramLabel = "NAME=VALUE", description =
+                "A parameter name from cluster.json and its new value.")
         private List<String> assignments;
 
         @Option(names = "--admin", paramLabel = "FILE", description = AdminOptions.KEYS)
@@ -80,9 +82,9 @@ public final class ParamsCommand implements Runnable {
             if (next.parameters().checkpointInterval() != before.parameters().checkpointInterval()
                     || next.parameters().window() < before.parameters().window()) {
                 throw CliException.usage(
-                        "checkpointInterval cannot change in a cluster without administrators, and window"
-                                + " cannot become smaller, since the replicas' promises depend on them;"
-                                + " nothing was changed");
+                        "cannot change checkpointInterval or reduce window in a cluster without"
+                                + " administrators, because the replicas' journaled votes depend on them."
+                                + " Nothing was changed");
             }
             long from = terms.change(folder, before, next);
             if (!terms.dryRun()) {
@@ -95,7 +97,8 @@ public final class ParamsCommand implements Runnable {
         private void changeWhileItRuns(ClusterFolder folder) {
             if (terms.after() != 0) {
                 throw CliException.usage(
-                        "--after: the replicas of this cluster agree themselves from when on it holds");
+                        "--after does not apply to a cluster with administrators, because its"
+                                + " replicas choose the sequence number");
             }
             PrintWriter out = spec.commandLine().getOut();
             long number = 0;
@@ -107,10 +110,10 @@ public final class ParamsCommand implements Runnable {
                 ClusterConfig next = changed(folder.configFile(), before);
                 if (terms.dryRun()) {
                     change.look(before.replicas(), next.parameters());
-                    said = "They could hold as soon as the replicas agree. Nothing was changed.";
+                    said = "The new values can be applied. Nothing was changed.";
                 } else {
                     number = change.make(before.replicas(), next.parameters());
-                    said = "Changed: they hold now, and stand in " + folder.configFile() + ".";
+                    said = "The new values are active and saved in " + folder.configFile() + ".";
                 }
             }
             if (terms.json()) {
@@ -152,9 +155,10 @@ public final class ParamsCommand implements Runnable {
                 document.put("changed", !terms.dryRun());
                 Json.print(out, document);
             } else if (terms.dryRun()) {
-                out.println("They could hold after sequence number " + from + ". Nothing was changed.");
+                out.println("The new values can take effect after sequence number " + from + ". Nothing was changed.");
             } else {
-                out.println("Changed in " + folder.configFile() + ". The new values hold after sequence number " + from
+                out.println("Updated " + folder.configFile()
+                        + ". The new values take effect after sequence number " + from
                         + ". Start the replicas again.");
             }
         }

@@ -17,25 +17,26 @@ import java.time.Duration;
 import java.util.List;
 
 /**
- * Gives a cluster of version 1 administrators while it runs: prepares the replicas of this machine, one after the other, and
- * activates version 2 once all replicas are prepared. What was cut short goes on when it is begun again.
+ * Upgrades a running cluster from protocol version 1 to version 2, which adds administrators. It prepares the local
+ * replicas one at a time and activates version 2 once all replicas are prepared. Running it again resumes an
+ * interrupted upgrade.
  */
 final class RunningUpgrade {
     private static final Duration PATIENCE = Duration.ofSeconds(60);
     private static final long PAUSE_MILLIS = 100;
 
     /**
-     * What came of it.
+     * The outcome of an attempt.
      *
-     * @param after the sequence number after which version 2 is in force; 0: it is not yet
-     * @param waitsFor replicas on other machines that have to be prepared there
-     *     (if it is empty and {@code after} is 0, only the administrator's key is missing on this machine)
+     * @param after the sequence number after which version 2 is active, or 0 if it was not activated
+     * @param waitsFor replicas that must still be prepared on other machines. If this is empty and {@code after} is 0,
+     *     only the administrator's key is missing on this machine.
      */
     record Done(long after, List<Integer> waitsFor) {}
 
     private final ClusterFolder folder;
 
-    /** With administrators. */
+    /** The target configuration, which includes administrators. */
     private final ClusterConfig next;
 
     RunningUpgrade(ClusterFolder folder, ClusterConfig next) {
@@ -45,7 +46,7 @@ final class RunningUpgrade {
 
     /**
      * @param admins the key files given with {@code --admin}
-     * @throws CliException when a replica does not come back
+     * @throws CliException if a prepared replica does not become ready
      */
     Done run(List<Path> admins) {
         for (ReplicaInfo replica : next.replicas()) {
@@ -65,7 +66,7 @@ final class RunningUpgrade {
         }
     }
 
-    /** No other replica is touched before this one is back: a quorum goes on. */
+    /** Prepares a replica and waits until it is ready again, so that the cluster never loses its quorum. */
     private void prepare(int id, ReplicaFolder own) {
         try {
             ProtocolUpgradeWatcher.prepare(own, next);
@@ -75,9 +76,8 @@ final class RunningUpgrade {
         long end = System.nanoTime() + PATIENCE.toNanos();
         while (!isBack(id)) {
             if (System.nanoTime() > end) {
-                throw CliException.unreachable("replica " + id + " did not come back within " + PATIENCE.toSeconds()
-                        + " s after it was prepared; its log says why. The cluster goes on as before. Then give the"
-                        + " same command again");
+                throw CliException.unreachable("replica " + id + " did not become ready within " + PATIENCE.toSeconds()
+                        + " s after it was prepared. Version 1 remains active. Check the replica's log and" + " retry");
             }
             pause();
         }
@@ -98,7 +98,7 @@ final class RunningUpgrade {
             Thread.sleep(PAUSE_MILLIS);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            throw CliException.failed("interrupted; the cluster goes on as before. Give the same command again");
+            throw CliException.failed("interrupted. Version 1 remains active. Run the command again to resume");
         }
     }
 }

@@ -9,12 +9,12 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.IntStream;
 
-/** Activates another version of the application's state machine, once every replica has it. */
+/** Activates a newer version of the application's state machine if every replica has it installed. */
 final class ServiceUpgrade {
     private final String service;
     private final int version;
 
-    /** @throws CliException when {@code wanted} is not of the form NAME=VERSION */
+    /** @throws CliException if {@code wanted} does not have the form NAME=VERSION */
     ServiceUpgrade(String wanted) {
         int end = wanted.indexOf('=');
         try {
@@ -33,10 +33,10 @@ final class ServiceUpgrade {
     }
 
     /**
-     * Does it, or with {@code dryRun} only looks whether it could be done.
+     * Activates the version, or only checks the preconditions if {@code dryRun} is set.
      *
-     * @return the version that was in force before
-     * @throws CliException when a replica lacks the version, by name
+     * @return the previously active version
+     * @throws CliException if a replica lacks the version; the message names that replica
      */
     int run(ClusterFolder folder, List<Path> admins, UpgradeSight sight, boolean dryRun) {
         try (AdminSession session = AdminOptions.connect(folder, admins)) {
@@ -44,8 +44,9 @@ final class ServiceUpgrade {
             require(sight, List.of());
             int before = session.serviceInForce(service);
             if (version <= before) {
-                throw CliException.usage("version " + before + " of " + service + " is in force, and none before it"
-                        + " comes back: what was executed since may need it");
+                throw CliException.usage("version " + before + " of " + service +
+                        " is active. Only a newer version can be activated, because the state may depend on"
+                        + " the active version");
             }
             require(sight, IntStream.rangeClosed(before + 1, version).boxed().toList());
             if (!dryRun) {
@@ -80,9 +81,9 @@ final class ServiceUpgrade {
 
     String done(int before, boolean dryRun) {
         return dryRun
-                ? "Version " + version + " of " + service + " can be activated in the place of " + before
+                ? "Version " + version + " of " + service + " can replace version " + before
                         + ". Nothing was changed."
-                : "Version " + version + " of " + service + " is in force on all replicas, in the place of " + before
+                : "Version " + version + " of " + service + " is active on all replicas and replaces version " + before
                         + ".";
     }
 

@@ -12,15 +12,18 @@ import java.util.ArrayList;
 import java.util.List;
 import picocli.CommandLine.Option;
 
-/** What commands take that change what operations are executed under, while all replicas are stopped. */
+/** Options of the commands that change execution parameters while all replicas are stopped. */
 final class TermsOptions {
     @Option(
             names = "--after",
             paramLabel = "NUMBER",
-            description = "The sequence number after which it holds; needed if not all replicas are here.")
+            description = "Apply the change after this sequence number. Required if the stopped replicas are on"
+                    + " several machines.")
     private long after;
 
-    @Option(names = "--dry-run", description = "Only say after which number it could hold.")
+    @Option(names = "--dry-run", description =
+            "Check the change without applying it. For a stopped cluster, print the lowest possible"
+            + " value of --after.")
     private boolean dryRun;
 
     @Option(names = "--json", description = "Print one JSON document.")
@@ -38,7 +41,7 @@ final class TermsOptions {
         return json;
     }
 
-    /** The folders of this machine's replicas. */
+    /** Returns the directories of the replicas on this machine. */
     static List<ReplicaFolder> here(ClusterFolder folder, ClusterConfig cluster) {
         List<ReplicaFolder> here = new ArrayList<>();
         for (ReplicaInfo replica : cluster.replicas()) {
@@ -50,12 +53,13 @@ final class TermsOptions {
     }
 
     /**
-     * Lets {@code next} hold for all replicas of this machine after a number that none can have reached; with {@code --dry-run}
-     * nothing is written.
+     * Applies {@code next} to all local replicas, starting after a sequence number that none of them can have reached.
+     * Writes nothing with {@code --dry-run}.
      *
-     * @param before what they ran under last
-     * @return that number
-     * @throws CliException when one of them runs, when others are elsewhere and no number is given, or it is too low
+     * @param before the configuration that the replicas last ran with
+     * @return the sequence number after which the change applies
+     * @throws CliException if a replica is running, if {@code --after} is too low, or if it is missing although some
+     *     replicas are on other machines
      */
     long change(ClusterFolder folder, ClusterConfig before, ClusterConfig next) {
         if (after < 0) {
@@ -69,8 +73,8 @@ final class TermsOptions {
         if (here.size() < before.replicas().size() && after == 0) {
             throw CliException.usage("only " + here.size() + " of "
                     + before.replicas().size() + " replicas are in "
-                    + folder.path() + ": ask each machine with --dry-run, then give the greatest number to all with"
-                    + " --after; the lowest for this one is " + change.lowest());
+                    + folder.path() + ". Run with --dry-run on each machine, then pass the highest number to --after"
+                            + " on all of them. The minimum for this machine is " + change.lowest());
         }
         try {
             if (dryRun) {
@@ -87,7 +91,7 @@ final class TermsOptions {
         try {
             return new TermsChange(cluster, here);
         } catch (StorageFailure e) {
-            throw CliException.usage(e.getMessage() + ". This changes while all replicas are stopped", e);
+            throw CliException.usage(e.getMessage() + ". Stop all replicas before making this change", e);
         }
     }
 }

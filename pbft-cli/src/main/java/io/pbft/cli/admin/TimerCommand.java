@@ -32,7 +32,7 @@ import picocli.CommandLine.Spec;
 /** Implements {@code pbft timer}, with which administrators list and cancel the timers that clients have set. */
 @Command(
         name = "timer",
-        description = "Lists and cancels the timers that clients have set.",
+        description = "List or cancel the timers that clients have set.",
         subcommands = {TimerCommand.ListTimers.class, TimerCommand.Cancel.class})
 public final class TimerCommand implements Runnable {
     private static final Duration TIMEOUT = Duration.ofSeconds(30);
@@ -42,7 +42,7 @@ public final class TimerCommand implements Runnable {
 
     @Override
     public void run() {
-        throw new ParameterException(spec.commandLine(), "a command is needed: list or cancel");
+        throw new ParameterException(spec.commandLine(), "missing command: expected list or cancel");
     }
 
     /** Runs {@code work} on a connection with the administrators' keys. */
@@ -71,7 +71,7 @@ public final class TimerCommand implements Runnable {
     @Command(
             name = "list",
             description = {
-                "Lists the timers that are waiting or have failed.",
+                "List the timers that are waiting or have failed.",
                 "Each line has the client, the name, the phase, the due time and the named service, if any, separated"
                         + " by tabs."
             },
@@ -126,7 +126,7 @@ public final class TimerCommand implements Runnable {
     @Command(
             name = "cancel",
             description = {
-                "Cancels one timer of a client, or all of them, without executing their operations.",
+                "Cancel one or all timers of a client without executing their operations.",
                 "Exits with 1 if a name is given and the client has no such timer."
             },
             footer = {"Examples:", "  pbft timer cancel --dir D 3", "  pbft timer cancel --dir D 3 rent"})

@@ -30,10 +30,10 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
 
-/** {@code pbft upgrade}: the version of the protocol that a cluster runs by. */
+/** {@code pbft upgrade}: shows and activates protocol and service versions. */
 @Command(
         name = "upgrade",
-        description = "Brings a cluster of version 1 to version 2, with which it has administrators.",
+        description = "Upgrade a cluster's protocol or service version. Protocol version 2 adds administrators.",
         subcommands = {UpgradeCommand.Status.class, UpgradeCommand.Activate.class})
 public final class UpgradeCommand implements Runnable {
     @Spec
@@ -41,15 +41,15 @@ public final class UpgradeCommand implements Runnable {
 
     @Override
     public void run() {
-        throw new ParameterException(spec.commandLine(), "a command is needed: status or activate");
+        throw new ParameterException(spec.commandLine(), "missing command: expected status or activate");
     }
 
     /** {@code pbft upgrade status}. */
     @Command(
             name = "status",
             description = {
-                "Shows which versions of the protocol the replicas speak, and whether the next can be activated.",
-                "Exits with 3 if no replica answers."
+                "Show each replica's protocol versions and whether the next version can be activated.",
+                "Exits with 3 if no replica responds."
             },
             footer = {"Examples:", "  pbft upgrade status --dir D", "  pbft upgrade status --dir D --json"})
     static final class Status implements Callable<Integer> {
@@ -81,9 +81,11 @@ public final class UpgradeCommand implements Runnable {
     @Command(
             name = "activate",
             description = {
-                "Gives a cluster of version 1 an administrator, while it runs or while all replicas are stopped.",
-                "Its clients, replicas and parameters then change without a stop. All that was answered stays, and its"
-                        + " clients go on. It is refused while a replica is missing or runs an earlier build."
+                "Activate protocol version 2 and create an administrator. The replicas must be all"
+                        + " running or all stopped.",
+                "Afterwards, clients, replicas and parameters can be changed without downtime."
+                        + " Existing data and clients are preserved. The command fails if a replica is missing"
+                        + " or runs an older build."
             },
             footer = {
                 "Examples:",
@@ -128,9 +130,10 @@ public final class UpgradeCommand implements Runnable {
                 return whileItRuns(folder, found, running.get());
             }
             if (found.administrators().configuration() > 1) {
-                throw CliException.usage(folder.configFile() + " shows that administrators have changed this cluster"
-                        + " already. Where replicas here have run without them, copy the files cluster.first.json and"
-                        + " terms from the folder of a replica that has run with them into the folder of each");
+                throw CliException.usage(folder.configFile() +
+                        " shows that administrators have already changed this cluster. If a local replica"
+                        + " missed the upgrade, copy the files 'cluster.first.json' and 'terms' into its"
+                        + " directory from an upgraded replica");
             }
             ClusterConfig before = new ClusterConfig(
                     found.clusterId(), found.replicas(), found.clients(), found.parameters(), Administrators.NONE);
@@ -138,7 +141,8 @@ public final class UpgradeCommand implements Runnable {
             if (found.administrators().exist()
                     && !here.isEmpty()
                     && here.stream().allMatch(replica -> Files.exists(replica.firstCluster()))) {
-                throw CliException.usage("this cluster has administrators: " + folder.configFile() + " names them");
+                throw CliException.usage("this cluster has administrators already. They are listed in "
+                        + folder.configFile());
             }
             ClusterConfig next = found;
             if (!found.administrators().exist()) {
@@ -173,7 +177,7 @@ public final class UpgradeCommand implements Runnable {
             return Exit.OK;
         }
 
-        /** What the replicas say; nothing: none runs, as far as can be seen from here. */
+        /** Returns the replicas' version reports, or empty if no replica appears to be running. */
         private static Optional<UpgradeSight> running(ClusterFolder folder, ClusterConfig cluster) {
             boolean here = ReplicaRow.askHere(folder, cluster).stream().anyMatch(row -> row.status() != null);
             boolean elsewhere =
@@ -186,10 +190,10 @@ public final class UpgradeCommand implements Runnable {
         private Integer whileItRuns(ClusterFolder folder, ClusterConfig found, UpgradeSight sight) {
             if (sight.isActive()) {
                 throw CliException.usage(
-                        "version " + sight.inForce() + " is in force: this cluster has administrators");
+                        "version " + sight.inForce() + " is already active, and this cluster has administrators");
             }
             if (terms.after() != 0) {
-                throw CliException.usage("--after is for a cluster that is stopped, and this one runs");
+                throw CliException.usage("--after applies only to a stopped cluster, but this cluster is running");
             }
             if (!sight.mayActivate()) {
                 throw CliException.failed("version 2 cannot be activated: " + sight.why() + ". Nothing was changed");
@@ -211,7 +215,7 @@ public final class UpgradeCommand implements Runnable {
             } else if (terms.dryRun()) {
                 out.println("Version 2 can be activated. Nothing was changed.");
             } else if (done.after() > 0) {
-                out.println("Version 2 is in force after sequence number " + done.after()
+                out.println("Version 2 is active after sequence number " + done.after()
                         + ". The administrator's key is "
                         + AdminOptions.keyFiles(folder, admins).get(0) + ".");
             } else if (done.waitsFor().isEmpty()) {
@@ -237,7 +241,7 @@ public final class UpgradeCommand implements Runnable {
             }
         }
 
-        /** With a new administrator, or the one of an attempt that was cut short. */
+        /** Adds an administrator to the configuration. Reuses the key of an interrupted attempt if there is one. */
         private static ClusterConfig administered(ClusterFolder folder, ClusterConfig before) {
             Path own = folder.admin(0);
             PublicKey key;
@@ -248,7 +252,7 @@ public final class UpgradeCommand implements Runnable {
                                 .publicKey()
                         : ClusterFolder.newKey(own, new SecureRandom());
             } catch (IOException e) {
-                throw CliException.usage("cannot make " + own + " for the administrator's key: " + e, e);
+                throw CliException.usage("cannot create " + own + " for the administrator's key: " + e, e);
             }
             return new ClusterConfig(
                     before.clusterId(),
@@ -267,12 +271,12 @@ public final class UpgradeCommand implements Runnable {
                 document.put("changed", !terms.dryRun());
                 Json.print(out, document);
             } else if (terms.dryRun()) {
-                out.println("There could be administrators after sequence number " + after + ". Nothing was changed.");
+                out.println("Version 2 can be activated after sequence number " + after + ". Nothing was changed.");
             } else {
-                out.println("There are administrators after sequence number " + after + "; the key of the first is "
+                out.println("Version 2 becomes active after sequence number " + after + ". The administrator's key is "
                         + folder.admin(0).resolve("key.pem") + ".");
-                out.println("Where replicas are on other machines: take " + folder.configFile() + " there, and give"
-                        + " this command with --after " + after + ". Then start all replicas again.");
+                out.println("If replicas run on other machines, copy " + folder.configFile()
+                        + " there and run this command with --after " + after + ". Then start all replicas again.");
             }
         }
     }

@@ -17,15 +17,15 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * Which versions of the protocol the replicas of a running cluster can speak, and who keeps the next from being activated.
+ * The protocol versions that a running cluster's replicas support, and the obstacles to an upgrade.
  *
- * @param inForce the version that the cluster runs by
- * @param obstacles for each replica that keeps version {@link Versions#PROTOCOL} away: why
+ * @param inForce the active protocol version
+ * @param obstacles the reason why a replica blocks version {@link Versions#PROTOCOL}, by replica ID
  */
 record UpgradeSight(int inForce, List<ProbeResult> replicas, Map<Integer, String> obstacles) {
-    private static final String ROW = "%-8s %-15s %-7s %-9s %-9s %-20s %s";
+    private static final String ROW = "%-8s %-15s %-8s %-9s %-9s %-20s %s";
 
-    /** @throws io.pbft.cli.support.CliException when nobody here may ask */
+    /** @throws io.pbft.cli.support.CliException if this machine has no way to query the replicas */
     static UpgradeSight of(ClusterFolder folder, ClusterConfig cluster) {
         List<ProbeResult> all = ClusterSight.of(folder, cluster).replicas();
         Map<Integer, String> obstacles = new TreeMap<>();
@@ -73,12 +73,12 @@ record UpgradeSight(int inForce, List<ProbeResult> replicas, Map<Integer, String
         return !isActive() && obstacles.isEmpty();
     }
 
-    /** Whether any replica runs. */
+    /** Returns whether any replica is running. */
     boolean anyRuns() {
         return replicas.stream().anyMatch(seen -> seen.silent() || seen.news() != null);
     }
 
-    /** Those that have not been prepared for the next version. */
+    /** Returns the replicas that are not known to be prepared for the next version. */
     List<Integer> unprepared() {
         return replicas.stream()
                 .filter(seen -> seen.news() == null || seen.news().versions().prepared() < Versions.PROTOCOL)
@@ -121,7 +121,8 @@ record UpgradeSight(int inForce, List<ProbeResult> replicas, Map<Integer, String
     }
 
     void print(PrintWriter out) {
-        out.println(String.format(Locale.ROOT, ROW, "replica", "build", "speaks", "prepared", "in force", "service", "")
+        out.println(String.format(Locale.ROOT, ROW, "replica", "build",
+                "supports", "prepared", "active", "service", "")
                 .strip());
         for (ProbeResult seen : replicas) {
             ReplicaNews news = seen.news();
@@ -141,11 +142,11 @@ record UpgradeSight(int inForce, List<ProbeResult> replicas, Map<Integer, String
                     .stripTrailing());
         }
         if (isActive()) {
-            out.println("Version " + inForce + " of the protocol is in force. There is no newer one.");
+            out.println("Version " + inForce + " of the protocol is active. It is the latest version.");
         } else if (mayActivate()) {
-            out.println("Version 1 of the protocol is in force. Version 2 can be activated: pbft upgrade activate");
+            out.println("Version 1 of the protocol is active. Activate version 2 with: pbft upgrade activate");
         } else {
-            out.println("Version 1 of the protocol is in force. Version 2 cannot be activated now: " + why());
+            out.println("Version 1 of the protocol is active. Version 2 cannot be activated yet: " + why());
         }
     }
 }

@@ -1,2 +1,2 @@
-/** Support for the administrative commands: pending membership changes and keys generated on their own machines. */
+/** Commands that administer a cluster: membership, clients, keys, parameters, timers and upgrades. */
 package io.pbft.cli.admin;

@@ -21,7 +21,10 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 
-/** Reads a backup whole and holds it against what the replicas signed: for {@code pbft verify} and {@code pbft restore}. */
+/**
+ * Reads a complete backup and verifies it against the signed checkpoint, for {@code pbft verify} and {@code pbft
+ * restore}.
+ */
 public final class BackupCheck {
     private static final int BEGINNING_BYTES = 8;
 
@@ -47,15 +50,15 @@ public final class BackupCheck {
         return BackupFile.isOne(start);
     }
 
-    /** What is in a backup, once all of it has been checked. */
+    /** The summary of a fully verified backup. */
     record Whole(BackupFile.Head head, BackupFile.Passed passed) {}
 
     /**
-     * Reads a backup to its end.
+     * Reads and verifies a backup to its end.
      *
-     * @param known the cluster that it should be of; empty: the one that it names
-     * @param sink takes the entries
-     * @throws BackupFile.NotWhole when it is none, or not what was certified
+     * @param known the trusted cluster; if empty, the configuration inside the backup is used
+     * @param sink receives the entries
+     * @throws BackupFile.NotWhole if the input is not a backup or does not match its certificate
      */
     static Whole read(InputStream input, Optional<KnownEras> known, PrintWriter err, String doing, BackupFile.Sink sink)
             throws IOException {
@@ -85,19 +88,19 @@ public final class BackupCheck {
         return new VerifyCommand.Finding(
                 true,
                 List.of(
-                        "The backup is whole.",
+                        "The backup is valid.",
                         sentence(whole.head(), whole.passed()),
                         known.isPresent()
                                 ? "Replicas " + signers(whole.head())
-                                        + " of the cluster signed that this was its state."
+                                        + " of the cluster signed this state."
                                 : "Replicas " + signers(whole.head())
-                                        + " signed it, by the keys that the file itself names."
-                                        + " To see whether they are yours: --config cluster.json"),
+                                        + " signed it, according to the keys in the backup itself. To check"
+                                        + " that it comes from your cluster, add --config cluster.json"),
                 document);
     }
 
     static String sentence(BackupFile.Head head, BackupFile.Passed passed) {
-        return "It holds the state of checkpoint " + head.checkpoint().seq() + ", at the agreed time "
+        return "It contains the state of checkpoint " + head.checkpoint().seq() + ", at the agreed time "
                 + Instant.ofEpochMilli(passed.timeMillis())
                 + String.format(Locale.ROOT, ": %,d entries, ", passed.entries())
                 + PlainText.megabytes(passed.bytes()) + ".";

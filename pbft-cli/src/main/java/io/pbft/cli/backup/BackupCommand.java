@@ -37,9 +37,10 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "backup",
         description = {
-            "Copies the whole state, as it is at one moment, while the cluster works.",
-            "It has everything that was executed before the command began, and is checked against the signatures of a"
-                    + " quorum of the replicas while it is written. Run it on the machine of a replica, as its user.",
+            "Write a consistent backup of the whole state while the cluster runs.",
+            "The backup includes all operations executed before the command started, and is verified"
+                    + " against the signatures of a quorum as it is written. Run this on a replica's machine,"
+                    + " as the replica's user.",
             "If the replica is stopped, the backup ends at its last certified checkpoint and may lack recent writes."
         },
         footer = {
@@ -47,9 +48,9 @@ import picocli.CommandLine.Spec;
             "  pbft backup --dir D monday.backup",
             "  pbft backup --dir D - | zstd > monday.backup.zst",
             "  pbft verify --config D/cluster.json monday.backup",
-            "  pbft restore --dir NEW monday.backup          makes a new cluster from it",
+            "  pbft restore --dir NEW monday.backup          create a new cluster from it",
             "",
-            "A backup holds all data and no private key. FILE is never overwritten."
+            "A backup contains all data but no private keys. FILE is never overwritten."
         })
 public final class BackupCommand implements Callable<Integer> {
     private static final int BUFFER_BYTES = 1 << 20;
@@ -63,20 +64,21 @@ public final class BackupCommand implements Callable<Integer> {
     @Option(
             names = "--id",
             paramLabel = "I",
-            description = "Of which replica's state; by default of one that runs here.")
+            description = "The replica to back up (default: a local replica, preferably a running one).")
     private @Nullable Integer id;
 
     @Option(names = "--json", description = "Print one JSON document.")
     private boolean json;
 
-    @Parameters(index = "0", paramLabel = "FILE", description = "Where to write it; -: to standard output.")
+    @Parameters(index = "0", paramLabel = "FILE", description = "The output file, or - for standard output.")
     private Path file;
 
     @Override
     public Integer call() {
         boolean toOutput = file.toString().equals("-");
         if (toOutput && json) {
-            throw CliException.usage("--json: standard output takes the backup; name a file");
+            throw CliException.usage(
+                    "--json cannot be used if the backup is written to standard output. Specify a file");
         }
         if (!toOutput && Files.exists(file)) {
             throw CliException.usage(file + " exists and is not overwritten; name another file");
@@ -98,12 +100,13 @@ public final class BackupCommand implements Callable<Integer> {
             }
             return Exit.OK;
         } catch (BackupFile.NotWhole e) {
-            throw CliException.failed("the state of replica " + source.replica() + " is not what was certified: "
-                    + e.getMessage() + "; take another replica, with --id");
+            throw CliException.failed("the state of replica " + source.replica() +
+                    " does not match its certified checkpoint: " + e.getMessage()
+                    + ". Select another replica with --id");
         }
     }
 
-    /** Writes a backup. */
+    /** Writes a backup to a stream. */
     private interface Writing {
         BackupFile.Passed to(OutputStream out) throws IOException;
     }
@@ -119,7 +122,9 @@ public final class BackupCommand implements Callable<Integer> {
         }
     }
 
-    /** For its owner alone, since it has all data; under its name only when it is whole and durable. */
+    /**
+     * Writes a file that only its owner can read. The file gets its final name once it is complete and synced to disk.
+     */
     private BackupFile.Passed toFile(Writing writing) {
         Path unfinished = file.resolveSibling(file.getFileName() + ".unfinished");
         var owner = PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------"));
@@ -141,8 +146,7 @@ public final class BackupCommand implements Callable<Integer> {
         } catch (IOException e) {
             throw CliException.usage(
                     "cannot write " + file + ": " + Failures.reason(e)
-                            + "; the folder must be writable and its disk must have room; " + unfinished
-                            + " may be deleted",
+                            + ". Check the directory's permissions and free space. You can delete " + unfinished,
                     e);
         }
     }
@@ -157,8 +161,8 @@ public final class BackupCommand implements Callable<Integer> {
             BackupCheck.describe(document, source.head(), passed);
             Json.print(out, document);
         } else {
-            out.println("The backup is in " + file + ". " + BackupCheck.sentence(source.head(), passed));
-            out.println("Check it anywhere with: pbft verify --config " + folder.configFile() + " " + file);
+            out.println("Wrote the backup to " + file + ". " + BackupCheck.sentence(source.head(), passed));
+            out.println("Verify it with: pbft verify --config " + folder.configFile() + " " + file);
             out.flush();
         }
     }

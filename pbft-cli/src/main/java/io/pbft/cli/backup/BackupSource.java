@@ -24,15 +24,15 @@ import java.util.OptionalInt;
 import java.util.concurrent.TimeUnit;
 
 /**
- * The replica of this machine whose state is backed up, and the checkpoint that it is taken at.
+ * The local replica and the checkpoint from which a backup is taken.
  *
- * @param state to be closed
+ * @param state the snapshot, which the caller must close
  * @param upToDate whether the checkpoint is known to include everything that the replica had executed
  */
 record BackupSource(int replica, BackupFile.Head head, StateSnapshot state, boolean upToDate) {
     private static final Duration PATIENCE = Duration.ofSeconds(5);
 
-    /** A cluster that executes little, but is never quiet, takes its time until the next checkpoint. */
+    /** A cluster with light but continuous traffic can take a long time to reach its next checkpoint. */
     private static final long CHECKPOINT_SECONDS_MAX = 60;
 
     private static final long POLL_MILLIS = 100;
@@ -40,16 +40,16 @@ record BackupSource(int replica, BackupFile.Head head, StateSnapshot state, bool
     /**
      * Opens the state of one replica.
      *
-     * @param chosen which one; empty: one that runs here, or else any whose folder is here
-     * @param err told what takes long, and what the backup will lack
-     * @throws CliException when no backup can be taken here, with what to do
+     * @param chosen the replica; if empty, a running local replica, or else any replica whose directory is here
+     * @param err receives progress messages and warnings about missing writes
+     * @throws CliException if no backup can be taken on this machine
      */
     static BackupSource open(ClusterFolder folder, ClusterConfig cluster, OptionalInt chosen, PrintWriter err) {
         int id = chosen.orElseGet(() -> choose(folder, cluster));
         ReplicaFolder own = ReplicaFolder.of(folder.path(), id);
         if (!Files.isDirectory(own.state())) {
-            throw CliException.usage("there is no state of a replica in " + own.path()
-                    + "; a backup is taken on the machine of a replica, by who may read its folder");
+            throw CliException.usage("no replica state found in " + own.path()
+                    + ". Run the backup on a replica's machine, as a user who can read its directory");
         }
         OptionalInt port = port(own);
         return port.isPresent() ? ofRunning(cluster, id, own, port.getAsInt(), err) : ofStopped(cluster, id, own, err);
@@ -67,8 +67,8 @@ record BackupSource(int replica, BackupFile.Head head, StateSnapshot state, bool
             }
         }
         if (found < 0) {
-            throw CliException.usage("there is no state of a replica in " + folder.path()
-                    + "; a backup is taken on the machine of a replica, by who may read its folder");
+            throw CliException.usage("no replica state found in " + folder.path()
+                    + ". Run the backup on a replica's machine, as a user who can read its directory");
         }
         return found;
     }
@@ -78,7 +78,7 @@ record BackupSource(int replica, BackupFile.Head head, StateSnapshot state, bool
             AdminEndpoint.Address address = AdminEndpoint.locate(own.admin());
             return ProcessHandle.of(address.pid()).isPresent() ? OptionalInt.of(address.port()) : OptionalInt.empty();
         } catch (IOException e) {
-            // It does not run.
+            // The replica is not running.
             return OptionalInt.empty();
         }
     }
@@ -92,32 +92,34 @@ record BackupSource(int replica, BackupFile.Head head, StateSnapshot state, bool
             boolean whole = stable.seq() >= first.executed();
             boolean late = System.nanoTime() - deadline >= 0;
             if (whole && stable.seq() == 0) {
-                throw CliException.failed("nothing was ever executed in this cluster: there is nothing to back up");
+                throw CliException.failed(
+                        "there is nothing to back up, because the cluster has not executed any operation");
             }
-            // Where it is not there, the replica has gone on since it was asked.
+            // The snapshot is missing if the replica has reached a later checkpoint since the query.
             Optional<StateSnapshot> state = whole || late
                     ? StateSnapshot.open(own.path(), true, stable.seq(), stable.state())
                     : Optional.empty();
             if (state.isPresent()) {
                 BackupFile.Head head = BackupHeads.of(own, cluster, stable, state.get());
                 if (!late && !BackupFile.isCertified(head)) {
-                    // The replica has gone on to another era since it named the checkpoint.
+                    // The replica has entered a new era since it reported the checkpoint.
                     state.get().close();
                     continue;
                 }
                 if (!whole) {
-                    err.println("pbft: the replicas certify no later checkpoint than " + stable.seq()
-                            + ", and what was executed from there up to " + first.executed()
-                            + " is not in this backup; see: pbft doctor");
+                    err.println("pbft: warning: the latest certified checkpoint is " + stable.seq()
+                            + ", so the backup lacks the later operations up to sequence number " + first.executed()
+                            + ". Run 'pbft doctor' to find the cause");
                 }
                 return new BackupSource(id, head, state.get(), whole);
             }
             if (late) {
-                throw CliException.unreachable("replica " + id + " holds no certified checkpoint; see: pbft doctor");
+                throw CliException.unreachable("replica " + id +
+                        " has no certified checkpoint. Run 'pbft doctor' to find the cause");
             }
             if (!whole && !told) {
                 told = true;
-                err.println("waiting for a checkpoint that has all up to " + first.executed() + " ...");
+                err.println("waiting for a checkpoint that includes sequence number " + first.executed() + " ...");
                 err.flush();
             }
             pause();
@@ -138,8 +140,8 @@ record BackupSource(int replica, BackupFile.Head head, StateSnapshot state, bool
             return Loopback.get(port, "/checkpoint", PATIENCE, CertifiedCheckpoint.class);
         } catch (IOException e) {
             throw CliException.unreachable(
-                    "replica " + id + " runs, and does not say which checkpoint is certified (" + e.getMessage()
-                            + "): it is busy, or of an earlier version; restart it with this one, or stop it",
+                    "replica " + id + " is running but did not report its certified checkpoint (" + e.getMessage()
+                            + "). It is busy or runs an older release. Restart it with this release, or stop it",
                     e);
         }
     }
@@ -148,12 +150,12 @@ record BackupSource(int replica, BackupFile.Head head, StateSnapshot state, bool
         FolderInspection inspection = FolderInspection.of(cluster, id, own);
         CheckpointCertificate stable = inspection.stable();
         if (stable.seq() == 0) {
-            throw CliException.failed("replica " + id + " has no certified checkpoint: start it, and ask again");
+            throw CliException.failed("replica " + id + " has no certified checkpoint. Start it and retry");
         }
         StateSnapshot state = StateSnapshot.open(own.path(), false, stable.seq(), stable.state())
                 .orElseThrow(() ->
-                        new StorageFailure("replica " + id + " does not hold the state of checkpoint " + stable.seq()
-                                + ", which is the last one that it has a proof of; take another replica, with --id"));
+                        new StorageFailure("replica " + id + " lacks the state of its last certified checkpoint, "
+                                + stable.seq() + ". Select another replica with --id"));
         err.println("pbft: warning: replica " + id + " is not running, so the backup ends at its last certified"
                 + " checkpoint, " + stable.seq() + ", and may lack acknowledged writes." + journalAfter(inspection)
                 + " For a complete backup, start the cluster and back up a running replica.");

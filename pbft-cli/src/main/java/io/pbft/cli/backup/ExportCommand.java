@@ -37,8 +37,8 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "export",
         description = {
-            "Prints all keys with their values, a JSON document a line: text as text, other bytes as Base64.",
-            "What is written meanwhile may be in it or not. What --backup reads is of one moment."
+            "Print all keys and values as JSON, one object per line. Binary data is encoded in" + " Base64.",
+            "A live export may or may not include concurrent writes. Use --backup for a consistent" + " snapshot."
         },
         footer = {
             "Examples:",
@@ -72,7 +72,7 @@ public final class ExportCommand implements Callable<Integer> {
             paramLabel = "PREFIX",
             arity = "0..1",
             defaultValue = "",
-            description = "Only keys that begin so; every key by default.")
+            description = "Export only keys with this prefix (default: all keys).")
     private String prefix;
 
     private long printed;
@@ -113,7 +113,7 @@ public final class ExportCommand implements Callable<Integer> {
         } catch (BackupFile.NotWhole e) {
             out.flush();
             throw CliException.failed(
-                    "this backup cannot be used: " + e.getMessage() + "; nothing that was printed is certain");
+                    "this backup cannot be used: " + e.getMessage() + ". Discard any output, because it is unverified");
         } catch (IOException e) {
             throw file.unreadable(e);
         }

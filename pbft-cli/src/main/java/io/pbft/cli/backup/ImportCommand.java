@@ -31,7 +31,7 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "import",
         description = {
-            "Imports keys and values from JSON objects, as pbft export prints them. Other keys are not changed.",
+            "Import keys and values from JSON objects, as 'pbft export' prints them. Other keys are" + " not changed.",
             "The objects may be on one line each, pretty-printed or in an array, in UTF-8 or UTF-16. The import stops"
                     + " at the first invalid or rejected entry, and can safely be repeated."
         },
@@ -39,7 +39,7 @@ import picocli.CommandLine.Spec;
 public final class ImportCommand implements Callable<Integer> {
     private static final Duration DEADLINE = Duration.ofSeconds(60);
 
-    /** What may wait for its answers. */
+    /** The maximum number of writes in flight. */
     private static final int OUTSTANDING_MAX = 500;
 
     private static final long OUTSTANDING_BYTES_MAX = 8L << 20;
@@ -58,7 +58,7 @@ public final class ImportCommand implements Callable<Integer> {
             description = "The file to import; standard input by default.")
     private Path file;
 
-    /** A put that was sent. */
+    /** A write in flight. */
     private record Sent(long line, int bytes, CompletableFuture<Reply> reply) {}
 
     private final Deque<Sent> outstanding = new ArrayDeque<>();

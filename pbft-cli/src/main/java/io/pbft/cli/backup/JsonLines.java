@@ -7,8 +7,8 @@ import io.pbft.cli.text.Encoding;
 import io.pbft.crypto.Bytes;
 
 /**
- * Keys with their values, a JSON document a line: {@code {"key":"greeting","value":"hello"}}. What is no text is in Base64,
- * and its name says so: {@code keyBase64}, {@code valueBase64}.
+ * Formats an entry as one line of JSON: {@code {"key":"greeting","value":"hello"}}. Data that is not UTF-8 is encoded
+ * in Base64 and stored in {@code keyBase64} or {@code valueBase64}.
  */
 final class JsonLines {
     private static final ObjectMapper MAPPER = new ObjectMapper();

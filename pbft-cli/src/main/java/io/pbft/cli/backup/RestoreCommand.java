@@ -36,9 +36,9 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "restore",
         description = {
-            "Makes a new cluster that begins with the state of a backup.",
-            "Its replicas, clients and administrators have new keys: nobody from the former cluster can use it. All"
-                    + " data of the application is there, and the agreed time goes on."
+            "Create a new cluster from a backup.",
+            "All replicas, clients and administrators get new keys, so the old cluster's keys do not"
+                    + " work. All application data is restored, and the agreed time continues from the backup."
         },
         footer = {
             "Examples:",
@@ -48,12 +48,12 @@ import picocli.CommandLine.Spec;
             "      --replica a.example:7000 --replica b.example:7000 \\",
             "      --replica c.example:7000 --replica d.example:7000",
             "",
-            "For several machines, copy to each NEW/cluster.json and the folder replica-I of its own replica."
+            "For several machines, copy NEW/cluster.json and the matching NEW/replica-I directory to" + " each machine."
         })
 public final class RestoreCommand implements Callable<Integer> {
     private static final int BUFFER_BYTES = 1 << 20;
 
-    /** So much takes a while to copy. */
+    /** From this size on, copying the state is slow enough to warrant a progress message. */
     private static final long COPY_TOLD_BYTES = 100_000_000;
 
     @Spec
@@ -68,7 +68,8 @@ public final class RestoreCommand implements Callable<Integer> {
     @Option(
             names = "--config",
             paramLabel = "cluster.json",
-            description = "The cluster that the backup must come from; without it the file's own word counts.")
+            description = "Require the backup to come from this cluster. By default, the keys in the backup itself"
+                    + " are trusted.")
     private Optional<Path> config = Optional.empty();
 
     @Option(names = "--json", description = "Print one JSON document.")
@@ -77,7 +78,7 @@ public final class RestoreCommand implements Callable<Integer> {
     @Parameters(index = "0", paramLabel = "FILE", description = "The backup: a file, a pipe, or - for standard input.")
     private Path file;
 
-    /** What was restored, and where the new cluster begins. */
+    /** The restored backup and the sequence number at which the new cluster starts. */
     private record Restored(BackupCheck.Whole backup, long begins) {}
 
     @Override
@@ -85,7 +86,7 @@ public final class RestoreCommand implements Callable<Integer> {
         InputFile input = new InputFile(file);
         try (BufferedInputStream in = input.open()) {
             if (!BackupCheck.isBackup(input, in)) {
-                throw CliException.usage(input + " is no backup; pbft backup makes one");
+                throw CliException.usage(input + " is not a backup. Create one with 'pbft backup'");
             }
             Optional<KnownEras> known = config.map(KnownEras::read);
             ClusterFolder folder = dir.folder();
@@ -150,8 +151,8 @@ public final class RestoreCommand implements Callable<Integer> {
         } catch (IOException e) {
             throw CliException.usage(
                     "cannot write to " + folder.path() + ": " + Failures.reason(e)
-                            + "; its disk must have room for the state of each replica. Delete what was begun there,"
-                            + " then try again",
+                            + ". The disk needs space for one copy of the state per replica. Delete the"
+                            + " incomplete cluster and retry",
                     e);
         }
     }
@@ -166,8 +167,8 @@ public final class RestoreCommand implements Callable<Integer> {
             document.set("backup", backup(restored.backup()));
             Json.print(out, document);
         } else {
-            out.println("A new cluster of " + InitCommand.describe(cluster.quorum()) + " is in " + folder.path()
-                    + ", with the state of the backup. Start it with: pbft up --dir " + folder.path());
+            out.println("Restored the backup to a new cluster of " + InitCommand.describe(cluster.quorum()) + " in "
+                    + folder.path() + ". Start it with: pbft up --dir " + folder.path());
             out.flush();
         }
     }

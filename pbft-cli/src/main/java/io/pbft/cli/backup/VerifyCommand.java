@@ -40,22 +40,23 @@ import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
-/** {@code pbft verify}. Everything in it is computed from two files; nobody is asked. */
+/** {@code pbft verify}: checks a receipt, evidence or a backup using only local files. */
 @Command(
         name = "verify",
         description = {
-            "Checks a receipt, evidence against a replica, or a backup, offline.",
-            "It needs nothing but cluster.json. Receipts come from --receipt of put, get and so on; evidence lies in"
-                    + " replica-I/evidence/. Exits with 1 where the file does not prove what it says."
+            "Verify a receipt, a backup, or evidence of a replica's misbehavior, offline.",
+            "Only cluster.json is required. Commands such as put and get write receipts with"
+                    + " --receipt. Replicas store evidence in replica-I/evidence/. Exits with 1 if the file is"
+                    + " invalid."
         },
         footer = {
             "Examples:",
             "  pbft verify --config my-cluster/cluster.json put.receipt",
             "  pbft verify --config my-cluster/cluster.json monday.backup",
-            "  pbft verify monday.backup        is it whole? It says itself who signed it"
+            "  pbft verify monday.backup        check integrity only, with its own keys"
         })
 public final class VerifyCommand implements Callable<Integer> {
-    /** Two frames, and some. */
+    /** Two frames of the maximum size, plus a margin. */
     private static final int FILE_BYTES_MAX = 72 << 20;
 
     @Spec
@@ -64,7 +65,7 @@ public final class VerifyCommand implements Callable<Integer> {
     @Option(
             names = "--config",
             paramLabel = "cluster.json",
-            description = "The cluster's configuration; only a backup can do without.")
+            description = "The trusted cluster configuration. Optional only for a backup.")
     private Optional<Path> config = Optional.empty();
 
     @Option(names = "--json", description = "Print one JSON document.")
@@ -76,7 +77,7 @@ public final class VerifyCommand implements Callable<Integer> {
             description = "A receipt, evidence or a backup; - for standard input.")
     private Path file;
 
-    /** What was found: the sentences for a reader, and the document for a program. */
+    /** The result of a verification, as text and as JSON. */
     record Finding(boolean valid, List<String> sentences, ObjectNode document) {
         Finding {
             sentences = List.copyOf(sentences);
@@ -111,7 +112,7 @@ public final class VerifyCommand implements Callable<Integer> {
                     new ParameterException(spec.commandLine(), "Missing required option: '--config=cluster.json'"));
             Bytes content = Bytes.wrap(in.readNBytes(FILE_BYTES_MAX + 1));
             if (content.size() > FILE_BYTES_MAX) {
-                throw CliException.usage(input + " is larger than any receipt or evidence can be");
+                throw CliException.usage(input + " is too large to be a receipt or evidence");
             }
             return Equivocation.isOne(content)
                     ? evidence(eras, content)
@@ -144,7 +145,7 @@ public final class VerifyCommand implements Callable<Integer> {
         document.put("valid", verdict.valid());
         if (!verdict.valid()) {
             document.put("reason", verdict.reason());
-            return new Finding(false, List.of("This receipt proves nothing: " + verdict.reason() + "."), document);
+            return new Finding(false, List.of("The receipt is invalid: " + verdict.reason() + "."), document);
         }
         Receipt receipt = Receipt.decode(content);
         List<Integer> signed = new ArrayList<>();
@@ -161,13 +162,12 @@ public final class VerifyCommand implements Callable<Integer> {
         return new Finding(
                 true,
                 List.of(
-                        "The receipt holds.",
-                        "Client " + receipt.leaf().client() + " asked for: " + operation,
-                        "It was ordered as number " + receipt.leaf().seq() + ", at the agreed time "
+                        "The receipt is valid.",
+                        "Client " + receipt.leaf().client() + " requested: " + operation,
+                        "It was ordered at sequence number " + receipt.leaf().seq() + ", at the agreed time "
                                 + Instant.ofEpochMilli(receipt.leaf().timeMillis()) + ", and the result was: " + result,
-                        "Replicas " + signed + " signed this; "
-                                + cluster.quorum().weak() + " of "
-                                + cluster.quorum().replicas() + " suffice, as at most "
+                        "Replicas " + signed + " signed the result. Signatures from " + cluster.quorum().weak() + " of "
+                                + cluster.quorum().replicas() + " replicas suffice, because at most "
                                 + cluster.quorum().faulty() + " may be faulty."),
                 document);
     }
@@ -188,10 +188,10 @@ public final class VerifyCommand implements Callable<Integer> {
                 return new Finding(
                         true,
                         List.of(
-                                "The evidence holds: " + evidence.accused()
-                                        + " is faulty, or somebody else has its key.",
+                                "The evidence is valid: " + evidence.accused()
+                                        + " is faulty, or its key is compromised.",
                                 "It signed: " + describe(evidence.first().statement()),
-                                "It signed as well: "
+                                "It also signed: "
                                         + describe(evidence.second().statement()),
                                 "No correct replica signs both."),
                         document);
@@ -202,7 +202,7 @@ public final class VerifyCommand implements Callable<Integer> {
         }
         document.put("valid", false);
         document.put("reason", reason);
-        return new Finding(false, List.of("This evidence proves nothing: " + reason + "."), document);
+        return new Finding(false, List.of("The evidence is invalid: " + reason + "."), document);
     }
 
     private static String describe(Statement statement) {
@@ -213,7 +213,7 @@ public final class VerifyCommand implements Callable<Integer> {
         return statement.toString();
     }
 
-    /** In the words of the key-value service where it is one of its operations, otherwise in hexadecimal. */
+    /** Formats an operation as a key-value command if possible, and in hexadecimal otherwise. */
     private static String operation(Bytes payload) {
         try {
             KvOperation operation = KvOperation.decode(payload);

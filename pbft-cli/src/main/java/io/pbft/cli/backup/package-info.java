@@ -1,2 +1,2 @@
-/** Input and offline verification for the backup, restore, export, import and verify commands. */
+/** The backup, restore, export, import and verify commands, and their input formats. */
 package io.pbft.cli.backup;

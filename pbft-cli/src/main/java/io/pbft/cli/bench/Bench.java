@@ -18,7 +18,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.HdrHistogram.Histogram;
 
-/** {@link Load} on a running cluster, and what it cost the replicas that run on this machine. */
+/** Runs a {@link Load} against a cluster and measures the resource usage of the local replicas. */
 final class Bench implements AutoCloseable {
     static final int WRITE = 0;
     static final int READ = 1;
@@ -38,11 +38,11 @@ final class Bench implements AutoCloseable {
     private final Bytes read = new KvOperation.Get(READ_KEY).encode();
 
     /**
-     * @param outstanding of each client, in a closed loop
-     * @param size bytes of the value of a write
-     * @param replySize bytes of the value that reads return
-     * @param readShare of the operations that are reads, from 0 to 1
-     * @param perSecond 0: a closed loop
+     * @param outstanding operations in flight per client, in a closed loop
+     * @param size size of a written value in bytes
+     * @param replySize size of a read value in bytes
+     * @param readShare fraction of operations that are reads, from 0 to 1
+     * @param perSecond the open-loop rate, or 0 for a closed loop
      */
     record Plan(
             int outstanding,
@@ -54,7 +54,7 @@ final class Bench implements AutoCloseable {
             int warmUpSeconds,
             int seconds) {}
 
-    /** @param replicas those of this machine, for the measured time */
+    /** @param replicas resource usage of the local replicas during the measurement */
     record Result(Load.Measured measured, List<ReplicaCost> replicas, double clientCpuSeconds, StageTimes stages) {}
 
     Bench(

@@ -27,10 +27,10 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "bench",
         description = {
-            "Measures throughput and latencies of a running cluster, and what it costs the replicas.",
-            "Without --rate each client keeps some operations outstanding (a closed loop). With it operations begin at"
-                    + " that rate, whatever comes back, and latency counts from when they were due, so that a stall"
-                    + " shows."
+            "Measure the throughput, latency and resource usage of a running cluster.",
+            "By default, each client keeps a fixed number of operations in flight (closed loop)."
+                    + " With --rate, operations start on a fixed schedule (open loop). Latency is then"
+                    + " measured from the scheduled start, so it includes stalls."
         },
         footer = {
             "Examples:",
@@ -40,9 +40,9 @@ import picocli.CommandLine.Spec;
             "  pbft bench --dir D --rate 2000",
             "",
             "A write puts a value of B bytes; a read gets a value of R bytes. Progress goes to standard error.",
-            "For each replica on this machine it prints processor time for 1000 operations; bytes of frames,"
-                    + " synchronous writes and context switches for one operation; and resident memory at the end.",
-            "Then comes what an operation waited for, if the primary is on this machine: means over all operations."
+            "For each local replica, the report shows CPU time per 1000 operations; network bytes,"
+                    + " fsyncs and context switches per operation; and final resident memory.",
+            "If the primary is local, the report also shows the mean latency of each protocol stage."
         })
 public final class BenchCommand implements Callable<Integer> {
     private static final double RATE_MAX = 1e6;
@@ -57,28 +57,28 @@ public final class BenchCommand implements Callable<Integer> {
             names = "--clients",
             paramLabel = "C",
             defaultValue = "1",
-            description = "Clients of cluster.json (${DEFAULT-VALUE}).")
+            description = "Number of clients from cluster.json to use (${DEFAULT-VALUE}).")
     private int clients;
 
     @Option(
             names = "--outstanding",
             paramLabel = "O",
             defaultValue = "16",
-            description = "Operations that each client has outstanding (${DEFAULT-VALUE}).")
+            description = "Operations in flight per client (${DEFAULT-VALUE}).")
     private int outstanding;
 
     @Option(
             names = "--size",
             paramLabel = "B",
             defaultValue = "100",
-            description = "Bytes of a value written (${DEFAULT-VALUE}).")
+            description = "Size of written values in bytes (${DEFAULT-VALUE}).")
     private int size;
 
     @Option(
             names = "--reply-size",
             paramLabel = "R",
             defaultValue = "100",
-            description = "Bytes of a value read (${DEFAULT-VALUE}).")
+            description = "Size of read values in bytes (${DEFAULT-VALUE}).")
     private int replySize;
 
     @Option(
@@ -92,14 +92,14 @@ public final class BenchCommand implements Callable<Integer> {
             names = "--warm-up",
             paramLabel = "S",
             defaultValue = "3",
-            description = "Seconds of load before that (${DEFAULT-VALUE}).")
+            description = "Seconds of load before the measurement starts (${DEFAULT-VALUE}).")
     private int warmUp;
 
     @Option(
             names = "--read-share",
             paramLabel = "P",
             defaultValue = "0",
-            description = "The share of reads, from 0 to 1 (${DEFAULT-VALUE}).")
+            description = "Fraction of operations that are reads, from 0 to 1 (${DEFAULT-VALUE}).")
     private double readShare;
 
     @Mixin
@@ -110,15 +110,15 @@ public final class BenchCommand implements Callable<Integer> {
             paramLabel = "R",
             defaultValue = "0",
             description =
-                    "Operations that begin every second, of all clients together; 0: a closed loop (${DEFAULT-VALUE}).")
+                    "Total operations to start per second, or 0 for a closed loop (${DEFAULT-VALUE}).")
     private double rate;
 
     @Option(
             names = "--spread",
             paramLabel = "B",
             defaultValue = "0",
-            description = "Requests of B bytes or more go to all replicas, not through the primary; 0: none"
-                    + " (${DEFAULT-VALUE}).")
+            description = "Broadcast requests of B bytes or more to all replicas instead of sending them through"
+                    + " the primary; 0 disables this (${DEFAULT-VALUE}).")
     private int spread;
 
     @Option(names = "--json", description = "Print one JSON document.")
@@ -167,7 +167,7 @@ public final class BenchCommand implements Callable<Integer> {
         out.flush();
         if (!result.measured().errors().isEmpty()) {
             throw CliException.unreachable(
-                    "not every operation was answered: " + result.measured().errors());
+                    "some operations failed: " + result.measured().errors());
         }
         return Exit.OK;
     }

@@ -9,7 +9,7 @@ import java.io.PrintWriter;
 import java.util.Locale;
 import org.HdrHistogram.Histogram;
 
-/** What {@code pbft bench} prints, as a table and as a document. */
+/** Formats the result of {@code pbft bench} as a table or as JSON. */
 record BenchReport(int clients, Bench.Plan plan, Bench.Result result) {
     private static final String ROW = "%-14s %12s %12s %9s %9s %9s %9s %9s";
     private static final String COST_ROW = "%-14s %12s %12s %9s %9s %9s %9s";

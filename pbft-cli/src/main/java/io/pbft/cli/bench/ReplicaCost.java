@@ -18,16 +18,15 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * What a stretch of load cost one replica of this machine.
+ * The resources that a local replica used during a measurement.
  *
- * @param cpuSeconds processor time
- * @param residentBytes at the end
- * @param contextSwitches of all its threads
- * @param bytesIn frames from replicas and clients, before encryption
- * @param bytesOut frames to replicas and clients, before encryption
- * @param syncWrites the journal's group commits, which are waited for until they are on the disk; checkpoints come on top, one
- *     every so many sequence numbers
- * @param operations executed in that time, by all clients
+ * @param cpuSeconds CPU time
+ * @param residentBytes resident memory at the end
+ * @param contextSwitches the total for all threads
+ * @param bytesIn frame bytes received from replicas and clients, excluding encryption overhead
+ * @param bytesOut frame bytes sent to replicas and clients, excluding encryption overhead
+ * @param syncWrites synced group commits of the journal, excluding the periodic checkpoint writes
+ * @param operations operations that all clients completed during the measurement
  */
 record ReplicaCost(
         int id,
@@ -42,9 +41,9 @@ record ReplicaCost(
     private static final int TIMEOUT_MILLIS = 2_000;
     private static final int ANSWER_BYTES_MAX = 4 << 20;
 
-    /** A replica at one moment. */
+    /** A replica's counters at one point in time. */
     record Sample(int id, long pid, ProcessUsage usage, Map<String, Double> metrics) {
-        /** 0 where there is none. */
+        /** Returns the value of a series, or 0 if it is missing. */
         double metric(String series) {
             return metrics.getOrDefault(series, 0.0);
         }
@@ -54,7 +53,7 @@ record ReplicaCost(
         return operations == 0 ? 0 : value / operations;
     }
 
-    /** Those replicas of the cluster that run here and answer. */
+    /** Samples the local replicas that respond. */
     static List<Sample> sample(ClusterFolder folder, ClusterConfig cluster) {
         List<Sample> samples = new ArrayList<>();
         for (ClusterConfig.ReplicaInfo replica : cluster.replicas()) {
@@ -64,13 +63,13 @@ record ReplicaCost(
                 Map<String, Double> metrics = scrape(address.port());
                 samples.add(new Sample(replica.id(), address.pid(), ProcessUsage.of(address.pid()), metrics));
             } catch (IOException e) {
-                LOG.debug("replica {} runs elsewhere, or not at all: its cost is not known", replica.id(), e);
+                LOG.debug("cannot sample replica {}, because it is not running on this machine", replica.id(), e);
             }
         }
         return samples;
     }
 
-    /** @param operations how many it were, as the clients counted them */
+    /** @param operations the number of operations that the clients completed */
     static List<ReplicaCost> between(List<Sample> before, List<Sample> after, long operations) {
         List<ReplicaCost> costs = new ArrayList<>();
         for (Sample end : after) {
@@ -112,7 +111,7 @@ record ReplicaCost(
         }
     }
 
-    /** Prometheus' text format: "name{labels} value", and comments. */
+    /** Parses the Prometheus text format, which consists of "name{labels} value" lines and comments. */
     static Map<String, Double> parse(String metrics) {
         Map<String, Double> values = new HashMap<>();
         for (String line : metrics.split("\n", -1)) {

@@ -15,15 +15,18 @@ import java.util.OptionalDouble;
 import org.HdrHistogram.Histogram;
 
 /**
- * Where the time of an ordered operation went: the stages that the primary measured, and what is left of the latency that the
- * client measured. All are means over operations.
+ * Breaks down the latency of ordered operations into the stages that the primary measured and a remainder. All values
+ * are means over operations.
  *
- * @param notKnown why there is nothing to tell; otherwise empty
- * @param millis by stage
- * @param latencyMillis that of the client; none where the primary served others too, whose operations are in its means
+ * @param notKnown the reason why no breakdown is available, or an empty string
+ * @param millis the mean duration of each stage
+ * @param latencyMillis the latency that the client measured; empty if the primary's means include other clients'
+ *     operations
  */
 record StageTimes(String notKnown, int primary, Map<Stage, Double> millis, OptionalDouble latencyMillis) {
-    /** An operation more or less: samples are not taken at the very moment at which measuring begins and ends. */
+    /**
+     * Allows for a few extra operations, because samples are not taken exactly when the measurement starts and ends.
+     */
     private static final double TOLERANCE = 1.1;
 
     StageTimes {
@@ -35,8 +38,8 @@ record StageTimes(String notKnown, int primary, Map<Stage, Double> millis, Optio
     }
 
     /**
-     * @param latencyMicros of the client's ordered operations
-     * @param answered how many of them were answered between the samples, about
+     * @param latencyMicros latencies of the client's ordered operations
+     * @param answered the approximate number of these operations that completed between the samples
      */
     static StageTimes between(
             List<ReplicaCost.Sample> before, List<ReplicaCost.Sample> after, Histogram latencyMicros, double answered) {
@@ -70,7 +73,7 @@ record StageTimes(String notKnown, int primary, Map<Stage, Double> millis, Optio
                 alone ? OptionalDouble.of(latencyMicros.getMean() / 1e3) : OptionalDouble.empty());
     }
 
-    /** One that was replaced, and does not know it yet, is in an earlier view. */
+    /** Selects the primary of the latest view, because a deposed primary may still report itself as primary. */
     private static Optional<ReplicaCost.Sample> primary(List<ReplicaCost.Sample> samples) {
         return samples.stream()
                 .filter(sample -> sample.metric("pbft_primary") == 1)
@@ -91,7 +94,9 @@ record StageTimes(String notKnown, int primary, Map<Stage, Double> millis, Optio
         return stage.name().toLowerCase(Locale.ROOT);
     }
 
-    /** Nobody's at the primary; below 0 where the client had its result from others before the primary was through. */
+    /**
+     * Returns the latency outside the primary's stages. It is negative if backups replied before the primary finished.
+     */
     private OptionalDouble elsewhereMillis() {
         return latencyMillis.isEmpty()
                 ? latencyMillis
@@ -114,13 +119,13 @@ record StageTimes(String notKnown, int primary, Map<Stage, Double> millis, Optio
 
     void table(PrintWriter out) {
         if (!notKnown.isEmpty()) {
-            out.println("Where the time went is not known: " + notKnown + ".");
+            out.println("No latency breakdown is available: " + notKnown + ".");
             return;
         }
-        row(out, "", "mean ms", "what an operation waited for; replica " + primary + ", the primary, measured it");
+        row(out, "", "mean ms", "waiting for (measured by the primary, replica " + primary + ")");
         millis.forEach((stage, mean) -> row(out, name(stage), BenchReport.number(mean, 3), what(stage)));
         if (latencyMillis.isEmpty()) {
-            out.println("Operations of other clients are in these means.");
+            out.println("These means include operations of other clients.");
             return;
         }
         double rest = elsewhereMillis().getAsDouble();
@@ -131,12 +136,12 @@ record StageTimes(String notKnown, int primary, Map<Stage, Double> millis, Optio
                 rest < 0
                         ? "other replicas answered before the primary did"
                         : "this client, the network, f + 1 replies");
-        row(out, "in all", BenchReport.number(latencyMillis.getAsDouble(), 3), "the mean latency");
+        row(out, "total", BenchReport.number(latencyMillis.getAsDouble(), 3), "the mean latency");
     }
 
     private static String what(Stage stage) {
         return switch (stage) {
-            case QUEUE -> "its turn to be proposed";
+            case QUEUE -> "the proposal of its batch";
             case PREPARE -> "PREPAREs of other replicas";
             case JOURNAL -> "the primary's disk";
             case COMMIT -> "COMMITs of other replicas";

@@ -18,7 +18,7 @@ import java.util.stream.Collectors;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
-/** As which client of which cluster a command asks. */
+/** Options that select the cluster and the client identity for a command. */
 public final class ClientIdentity {
     private static final Duration PATIENCE = Duration.ofSeconds(2);
 
@@ -36,27 +36,31 @@ public final class ClientIdentity {
         return dir.folder();
     }
 
-    /** @throws CliException when the cluster does not know the client */
+    /** @throws CliException if the client is not in {@code cluster.json} or its key does not match */
     public ClientConfig config() {
         ClusterFolder folder = dir.folder();
         ClusterConfig cluster = folder.read();
         if (!cluster.has(NodeId.client(client))) {
             throw CliException.usage("--client: there is no client " + client + " in " + folder.configFile()
-                    + ", which knows " + Failures.count(cluster.clients().size(), "client") + ", counted from 0");
+                    + ", which lists " + Failures.count(cluster.clients().size(), "client") + " (IDs start at 0)");
         }
         Path key = folder.client(client).resolve("key.pem");
         try {
             return ClientConfig.of(cluster, client, key);
         } catch (NotAuthorisedException e) {
             throw CliException.usage(
-                    "the keys do not match: " + key + " is not the key by which " + folder.configFile()
-                            + " knows client " + client + "; copy both from the same cluster, or cluster.json from"
-                            + " where the client's key was changed",
+                    "the keys do not match: " + key + " is not the key that " + folder.configFile()
+                            + " lists for client " + client
+                            + ". Copy both files from the same cluster. If the key was rotated, copy the"
+                            + " current cluster.json",
                     e);
         }
     }
 
-    /** Why so many replicas give no answer that the others are too few; empty where they do, or each has its own reason. */
+    /**
+     * Returns a connection problem that affects enough replicas to prevent a quorum, or empty if no single problem
+     * does.
+     */
     public Optional<String> silence() {
         ClientConfig config = config();
         Map<String, Long> problems =
@@ -67,7 +71,8 @@ public final class ClientIdentity {
         return problems.entrySet().stream()
                 .filter(problem -> replicas - problem.getValue()
                         < config.cluster().quorum().quorum())
-                .map(problem -> "Of " + problem.getValue() + " of " + replicas + " replicas: " + problem.getKey())
+                .map(problem ->
+                        "Problem with " + problem.getValue() + " of " + replicas + " replicas: " + problem.getKey())
                 .findFirst();
     }
 }

@@ -3,13 +3,13 @@ package io.pbft.cli.cluster;
 import java.nio.file.Path;
 import picocli.CommandLine.Option;
 
-/** {@code --dir}, of every command that works on a cluster. */
+/** The {@code --dir} option of all commands that operate on a cluster. */
 public final class ClusterDirOption {
     @Option(
             names = "--dir",
             required = true,
             paramLabel = "D",
-            description = "The cluster's directory: cluster.json, replica-I/, client-J/.")
+            description = "The cluster directory, which contains cluster.json, replica-I/ and client-J/.")
     private Path dir;
 
     public ClusterFolder folder() {

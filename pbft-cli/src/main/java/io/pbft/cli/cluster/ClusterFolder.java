@@ -13,6 +13,7 @@ import io.pbft.protocol.ClusterConfig.ReplicaInfo;
 import io.pbft.protocol.ConfigException;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.ProtocolParameters;
+import io.pbft.protocol.wire.Addresses;
 import io.pbft.replica.server.ReplicaFolder;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -31,20 +32,20 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The directory of a cluster: {@code cluster.json}, and a folder for each replica and client of this machine with its
- * private key. Whoever holds a folder is that replica or client; {@code cluster.json} is for everybody.
+ * A cluster directory. It contains the public {@code cluster.json} and a subdirectory with the private key of each
+ * local replica and client. Access to a subdirectory is sufficient to act as that replica or client.
  */
 public record ClusterFolder(Path path) {
     private static final Logger LOG = LoggerFactory.getLogger(ClusterFolder.class);
     private static final int PORT_MAX = 65_535;
 
-    /** What a new cluster is to be. */
+    /** The replica addresses and client count of a new cluster. */
     public record Plan(List<InetSocketAddress> replicas, int clients) {
         public Plan {
             replicas = List.copyOf(replicas);
         }
 
-        /** All on one host. */
+        /** Places all replicas on one host. */
         public Plan(String host, List<Integer> ports, int clients) {
             this(
                     ports.stream()
@@ -53,24 +54,24 @@ public record ClusterFolder(Path path) {
                     clients);
         }
 
-        /** @throws CliException when there can be no such cluster */
+        /** @throws CliException if a count is out of range or an address is repeated */
         static Plan of(List<InetSocketAddress> replicas, int clients) {
             CliException.checkRange("--replica", replicas.size(), Limits.REPLICAS_MIN, Limits.REPLICAS_MAX);
             CliException.checkRange("--clients", clients, 1, Limits.CLIENTS_MAX);
             for (InetSocketAddress replica : replicas) {
                 if (replicas.indexOf(replica) != replicas.lastIndexOf(replica)) {
-                    throw CliException.usage("--replica: " + replica.getHostString() + ":" + replica.getPort()
-                            + " is given twice; each replica has an address of its own");
+                    throw CliException.usage("--replica: " + Addresses.format(replica)
+                            + " is listed twice. Each replica needs its own address");
                 }
             }
             return new Plan(replicas, clients);
         }
 
-        /** @throws CliException when there can be no such cluster */
+        /** @throws CliException if a count or port is out of range */
         public static Plan of(int replicas, int clients, String host, int basePort) {
             if (replicas < Limits.REPLICAS_MIN) {
                 throw CliException.usage("--replicas: expected at least " + Limits.REPLICAS_MIN + ", found " + replicas
-                        + "; to survive f faulty replicas takes 3f + 1 of them, so 4 for one");
+                        + ". Tolerating f faulty replicas requires 3f + 1 replicas");
             }
             CliException.checkRange("--replicas", replicas, Limits.REPLICAS_MIN, Limits.REPLICAS_MAX);
             CliException.checkRange("--clients", clients, 1, Limits.CLIENTS_MAX);
@@ -83,7 +84,7 @@ public record ClusterFolder(Path path) {
         }
     }
 
-    /** The numbers of a cluster's replicas, for a message. */
+    /** Formats the valid replica IDs for an error message. */
     public static String numbers(ClusterConfig cluster) {
         return cluster.era().number() == 0
                 ? "0 to " + (cluster.replicas().size() - 1)
@@ -116,20 +117,19 @@ public record ClusterFolder(Path path) {
     }
 
     /**
-     * The cluster as this machine knows it: by {@code cluster.json}, or by what replicas have come to since whose folders
-     * are here.
+     * Returns the newest configuration stored here, either in {@code cluster.json} or in a replica's directory.
      *
-     * @throws CliException when there is no cluster here
+     * @throws CliException if the directory contains no cluster
      */
     public ClusterConfig read() {
         requireDirectory();
         if (!Files.exists(path)) {
             throw CliException.usage(
-                    "there is no directory " + path + "; make a cluster with: pbft init --dir " + path);
+                    "there is no directory " + path + ". Create a cluster with: pbft init --dir " + path);
         }
         if (!hasConfig()) {
             throw CliException.usage(
-                    "there is no cluster.json in " + path + "; make a cluster with: pbft init --dir " + path);
+                    "there is no cluster.json in " + path + ". Create a cluster with: pbft init --dir " + path);
         }
         ClusterConfig newest = ClusterConfig.read(configFile(), new Ed25519());
         try (DirectoryStream<Path> replicas = Files.newDirectoryStream(path, "replica-*")) {
@@ -146,25 +146,26 @@ public record ClusterFolder(Path path) {
         try {
             return new ReplicaFolder(replica).newest(known);
         } catch (ConfigException e) {
-            // It is that replica's affair: the file is a hint here, and pbft doctor looks at its folder.
-            LOG.debug("{} says nothing of the cluster", replica, e);
+            // The replica's file is only a hint here. pbft doctor reports problems with its directory.
+            LOG.debug("Cannot read the configuration in {}", replica, e);
             return known;
         }
     }
 
     /**
-     * Makes a cluster: random id, keys with mode 0600 in folders with mode 0700, and at the end {@code cluster.json}.
+     * Creates a cluster with a random ID. Keys get mode 0600 and their directories 0700. {@code cluster.json} is
+     * written last, and nothing is overwritten.
      *
-     * @throws CliException when there is one already, or the directory cannot be written; nothing is ever overwritten
+     * @throws CliException if a cluster already exists or the directory is not writable
      */
     public ClusterConfig create(Plan plan) {
         return create(plan, config -> {});
     }
 
     /**
-     * The same.
+     * Creates a cluster with additional initial content.
      *
-     * @param prepare what has to be there before a replica can start: until it is done there is no {@code cluster.json}
+     * @param prepare runs before {@code cluster.json} is written, and therefore before any replica can start
      */
     public ClusterConfig create(Plan plan, Consumer<ClusterConfig> prepare) {
         return create(plan, List.of(), prepare);
@@ -215,18 +216,18 @@ public record ClusterFolder(Path path) {
             return config;
         } catch (FileAlreadyExistsException e) {
             throw CliException.usage(
-                    e.getFile() + " appeared while this cluster was being made; is another pbft init running in " + path
-                            + "? Nothing was overwritten",
+                    e.getFile() + " appeared while the cluster was being created. Check for another 'pbft init' in "
+                            + path + ". Nothing was overwritten",
                     e);
         } catch (IOException e) {
             throw CliException.usage(
-                    "cannot make a cluster in " + path + ": " + e
-                            + "; the directory must be writable and its disk must have room",
+                    "cannot create a cluster in " + path + ": " + e
+                            + ". Check the directory's permissions and free space",
                     e);
         }
     }
 
-    /** Puts another configuration in place of the one that is there; that of an era that has ended stays beside it. */
+    /** Atomically replaces {@code cluster.json}. If the era advances, a copy of the previous file is retained. */
     public void replaceConfig(ClusterConfig next) {
         Path temporary = path.resolve("cluster.json." + UUID.randomUUID() + ".new");
         try {
@@ -241,7 +242,7 @@ public record ClusterFolder(Path path) {
             Files.move(temporary, configFile(), StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
         } catch (IOException e) {
             throw CliException.usage(
-                    "cannot write " + configFile() + ": " + e + "; make it writable, and give the same command again",
+                    "cannot write " + configFile() + ": " + e + ". Make it writable and retry",
                     e);
         }
     }
@@ -273,7 +274,7 @@ public record ClusterFolder(Path path) {
         return new Ed25519().signer(Ed25519.newPrivateKey(new SecureRandom())).publicKey();
     }
 
-    /** Makes a folder with a new key in it, for its owner alone. */
+    /** Creates a directory with a new private key, accessible only to its owner. */
     public static PublicKey newKey(Path folder, SecureRandom random) throws IOException {
         Files.createDirectory(
                 folder, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
@@ -284,21 +285,22 @@ public record ClusterFolder(Path path) {
 
     private void requireDirectory() {
         if (Files.exists(path) && !Files.isDirectory(path)) {
-            throw CliException.usage(path + " is a file, not a directory; name the directory of a cluster");
+            throw CliException.usage(path + " is a file, not a directory. Specify a cluster directory");
         }
     }
 
     private void requireUnused() throws IOException {
         if (hasConfig()) {
             throw CliException.usage(
-                    "there is a cluster in " + path + " already, and it is not overwritten; run it with:"
-                            + " pbft up --dir " + path + ", or name another directory");
+                    "a cluster already exists in " + path + " and was not overwritten. Start it with: pbft up --dir "
+                            + path + ", or choose another directory");
         }
         try (DirectoryStream<Path> left = Files.newDirectoryStream(path, "{replica,client,admin}-*")) {
             for (Path folder : left) {
                 throw CliException.usage(
-                        folder + " is left from a cluster whose cluster.json is gone, and may hold a key;"
-                                + " restore cluster.json, or move the folders replica-*, client-* and admin-* away");
+                        folder + " may contain a key of a cluster whose cluster.json is missing. Either"
+                                + " restore cluster.json, or move the replica-*, client-* and admin-*"
+                                + " directories away");
             }
         }
     }

@@ -23,8 +23,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The cluster, from this machine: over the network where there is a client's key, otherwise as a replica sees it that runs here.
- * Stateless and thread-safe.
+ * Collects the status of all replicas. It queries them over the network if a client key is available, and otherwise
+ * uses a local replica's view of the cluster or an administrator key. Stateless and thread-safe.
  */
 public final class ClusterSight {
     private static final Logger LOG = LoggerFactory.getLogger(ClusterSight.class);
@@ -32,12 +32,12 @@ public final class ClusterSight {
 
     private ClusterSight() {}
 
-    /** @throws CliException when nobody here may ask */
+    /** @throws CliException if there is neither a usable key nor a running local replica */
     public static ClusterPicture of(ClusterFolder folder, ClusterConfig cluster) {
         return look(folder, cluster).orElseThrow(() -> nobodyAsks(folder));
     }
 
-    /** Empty when nobody here may ask. */
+    /** Returns empty if there is neither a usable key nor a running local replica. */
     public static Optional<ClusterPicture> look(ClusterFolder folder, ClusterConfig cluster) {
         Optional<ClientKey> client = client(folder, cluster);
         if (client.isPresent()) {
@@ -52,11 +52,12 @@ public final class ClusterSight {
     }
 
     public static CliException nobodyAsks(ClusterFolder folder) {
-        return CliException.usage("nothing here can ask the replicas: there is no client-J/key.pem of this cluster in "
-                + folder.path() + ", and no replica runs; copy a client's folder here, or start the replica");
+        return CliException.usage("cannot query the replicas, because " + folder.path()
+                + " has no client-J/key.pem for this cluster and no local replica is running. Copy a"
+                + " client directory here, or start the replica");
     }
 
-    /** What the replicas say over the network; empty where no client's key is here. */
+    /** Queries the replicas over the network. Returns an empty list if no client or administrator key is available. */
     static List<ProbeResult> overNetwork(ClusterFolder folder, ClusterConfig cluster, Duration patience) {
         return client(folder, cluster)
                 .or(() -> administrator(folder, cluster))
@@ -97,7 +98,7 @@ public final class ClusterSight {
         return Optional.empty();
     }
 
-    /** The first client whose key is here and is the cluster's. */
+    /** Returns the first local client key that matches the configuration. */
     private static Optional<ClientKey> client(ClusterFolder folder, ClusterConfig cluster) {
         Ed25519 scheme = new Ed25519();
         boolean other = false;
@@ -113,7 +114,7 @@ public final class ClusterSight {
         }
         if (other && administrator(folder, cluster).isEmpty()) {
             throw CliException.usage("the keys in " + folder.path() + "/client-* do not match " + folder.configFile()
-                    + ": that file is of another cluster; copy the one that the replicas have");
+                    + ", which appears to belong to a different cluster. Copy the replicas' cluster.json here");
         }
         return Optional.empty();
     }
@@ -126,7 +127,7 @@ public final class ClusterSight {
             int port = AdminEndpoint.locate(folder.admin()).port();
             return Optional.of(Loopback.get(port, "/cluster", PATIENCE, ClusterPicture.class));
         } catch (IOException e) {
-            // It does not run any more, or is of a version that has no such answer.
+            // The replica has stopped, or its release does not serve this route.
             return Optional.empty();
         }
     }

@@ -19,7 +19,7 @@ import picocli.CommandLine.Spec;
 /** {@code pbft init}. */
 @Command(
         name = "init",
-        description = {"Makes the keys and the configuration of a new cluster.", "It never overwrites anything."},
+        description = {"Create the keys and configuration of a new cluster.", "Existing files are never overwritten."},
         footer = {
             "Examples:",
             "  pbft init --dir my-cluster",
@@ -29,7 +29,8 @@ import picocli.CommandLine.Spec;
             "      --replica a.example:7000 --replica b.example:7000 \\",
             "      --replica c.example:7000 --replica d.example:7000",
             "",
-            "The replicas listen on --host, on --base-port and the ports above it, or where --replica says.",
+            "By default, replicas listen on --host, on consecutive ports from --base-port. Use"
+                    + " --replica to set each address.",
             "For several machines, run 'pbft key generate' on each and pass the results with --public-key."
         })
 public final class InitCommand implements Callable<Integer> {
@@ -71,7 +72,8 @@ public final class InitCommand implements Callable<Integer> {
         } else {
             spec.commandLine()
                     .getOut()
-                    .println("A cluster of " + describe(quorum) + " is in " + folder.path() + next(config, folder));
+                    .println("Created a cluster of " + describe(quorum)
+                            + " in " + folder.path() + next(config, folder));
         }
         return Exit.OK;
     }
@@ -96,11 +98,11 @@ public final class InitCommand implements Callable<Integer> {
                 .count();
         return hosts == 1
                 ? ". Start it with: pbft up --dir " + folder.path()
-                : ". Make the file that each machine needs with: pbft pack --dir " + folder.path()
-                        + " --id I, for 0 to " + (config.replicas().size() - 1);
+                : ". Create each machine's pack with: pbft pack --dir " + folder.path()
+                        + " --id I, for I from 0 to " + (config.replicas().size() - 1);
     }
 
-    /** "4 replicas, of which 1 may be faulty". */
+    /** Returns a phrase such as "4 replicas, of which 1 may be faulty,". */
     public static String describe(Quorum quorum) {
         return Failures.count(quorum.replicas(), "replica") + ", of which " + quorum.faulty() + " may be faulty,";
     }

@@ -9,7 +9,7 @@ import java.net.Proxy;
 import java.net.URI;
 import java.time.Duration;
 
-/** Asks a replica of this machine at its loopback endpoint. Stateless and thread-safe. */
+/** HTTP client for the admin endpoint of a local replica. Stateless and thread-safe. */
 public final class Loopback {
     private static final int ANSWER_BYTES_MAX = 16 << 20;
     private static final ObjectMapper JSON = new ObjectMapper()
@@ -19,9 +19,9 @@ public final class Loopback {
     private Loopback() {}
 
     /**
-     * @param path such as {@code /status}
-     * @param answer what its document is read as
-     * @throws IOException when it does not answer in time, or not so
+     * @param path a route such as {@code /status}
+     * @param answer the type to parse the JSON response into
+     * @throws IOException if the request fails or times out, or the response cannot be parsed
      */
     public static <T> T get(int port, String path, Duration patience, Class<T> answer) throws IOException {
         HttpURLConnection connection = open(port, path, patience);
@@ -32,7 +32,7 @@ public final class Loopback {
         }
     }
 
-    /** Whether it answers with 200: {@code /health/ready} and its like. */
+    /** Returns whether a route such as {@code /health/ready} responds with status 200. */
     public static boolean isWell(int port, String path, Duration patience) throws IOException {
         HttpURLConnection connection = open(port, path, patience);
         try {

@@ -18,8 +18,8 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "pack",
         description = {
-            "Writes the one file that a host needs to run a replica.",
-            "It holds the replica's private key: give it to that host alone, then delete it here."
+            "Write a single file with everything that a host needs to run a new replica.",
+            "The pack contains the replica's private key. Copy it only to that host, then delete the" + " local copy."
         },
         footer = {
             "Examples:",
@@ -33,10 +33,10 @@ public final class PackCommand implements Callable<Integer> {
     @Mixin
     private ClusterDirOption dir;
 
-    @Option(names = "--id", required = true, paramLabel = "I", description = "Which replica, counted from 0.")
+    @Option(names = "--id", required = true, paramLabel = "I", description = "The replica's ID. IDs start at 0.")
     private int id;
 
-    @Option(names = "--file", paramLabel = "FILE", description = "Where to write it (replica-I.pack).")
+    @Option(names = "--file", paramLabel = "FILE", description = "The output file (default: replica-I.pack).")
     private Optional<Path> file = Optional.empty();
 
     @Override
@@ -58,10 +58,8 @@ public final class PackCommand implements Callable<Integer> {
         ReplicaPack.write(target, folder, cluster, id);
         spec.commandLine()
                 .getOut()
-                .println("Replica " + id + ", for "
-                        + address.get() + ", is in " + target
-                        + ". Run it there with: pbft replica --dir D"
-                        + " --pack " + target.getFileName());
+                .println("Packed replica " + id + " for " + address.get() + " into " + target
+                        + ". Start it on that host with: pbft replica --dir D --pack " + target.getFileName());
         return Exit.OK;
     }
 }

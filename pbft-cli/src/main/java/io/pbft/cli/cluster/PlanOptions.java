@@ -7,7 +7,7 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Spec;
 
-/** What a new cluster is to be. */
+/** Options for the size and addresses of a new cluster. */
 public final class PlanOptions {
     private static final int DEFAULT_PORT = 7_000;
 
@@ -18,23 +18,24 @@ public final class PlanOptions {
             names = "--replicas",
             paramLabel = "N",
             defaultValue = "4",
-            description = "Replicas, at least 4 (${DEFAULT-VALUE}).")
+            description = "Number of replicas, at least 4 (${DEFAULT-VALUE}).")
     private int replicas;
 
-    @Option(names = "--clients", paramLabel = "N", defaultValue = "1", description = "Clients (${DEFAULT-VALUE}).")
+    @Option(names = "--clients", paramLabel = "N", defaultValue = "1", description =
+            "Number of clients (${DEFAULT-VALUE}).")
     private int clients;
 
     @Option(
             names = "--replica",
             paramLabel = "HOST[:PORT]",
-            description = "The address of a replica; repeat it for each, the first is replica 0.")
+            description = "A replica's address. Repeat for each replica, starting with replica 0.")
     private List<String> addresses = List.of();
 
     @Option(
             names = "--host",
             paramLabel = "HOST",
             defaultValue = "127.0.0.1",
-            description = "Where the replicas listen (${DEFAULT-VALUE}).")
+            description = "The host on which all replicas listen (${DEFAULT-VALUE}).")
     private String host;
 
     @Option(
@@ -44,14 +45,15 @@ public final class PlanOptions {
             description = "The port of replica 0 (${DEFAULT-VALUE}).")
     private int basePort;
 
-    /** @throws CliException when there can be no such cluster */
+    /** @throws CliException if the options are invalid or conflict */
     public ClusterFolder.Plan plan() {
         if (addresses.isEmpty()) {
             return ClusterFolder.Plan.of(replicas, clients, host, basePort);
         }
         for (String other : List.of("--replicas", "--host", "--base-port")) {
             if (spec.commandLine().getParseResult().hasMatchedOption(other)) {
-                throw CliException.usage(other + ": --replica says where each replica is; leave one of them out");
+                throw CliException.usage(other +
+                        " cannot be combined with --replica, which sets each replica's address");
             }
         }
         return ClusterFolder.Plan.of(

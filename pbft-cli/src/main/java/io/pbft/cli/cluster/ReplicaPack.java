@@ -7,6 +7,7 @@ import io.pbft.cli.support.CliException;
 import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.KeyFiles;
 import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.wire.Addresses;
 import io.pbft.replica.server.ReplicaFolder;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -22,23 +23,24 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.util.Set;
 
 /**
- * All that one host needs to run a replica, in one file: {@code cluster.json}, which replica, and its private key.
+ * A file with everything that a host needs to run a replica: {@code cluster.json}, the replica ID and the private key.
  *
- * <p>It says if the replica never ran. That is true once: where a host that lost its disk took the pack again and believed it,
- * the replica could vote twice. So the pack forgets it before anything is laid out; what is laid out of it later starts only with
- * {@code --rejoin}.
+ * <p>A new pack marks its replica as never started. If a host lost its disk and trusted that mark again, the replica
+ * could vote twice. Unpacking therefore clears the mark first, and a replica that is unpacked from the same file again
+ * starts only with {@code --rejoin}.
  */
 public final class ReplicaPack {
     private static final ObjectMapper JSON = new ObjectMapper();
 
     private ReplicaPack() {}
 
-    /** Writes the pack of a replica that never ran. */
+    /** Writes the pack of a replica that has never run. */
     static void write(Path file, ClusterFolder folder, ClusterConfig cluster, int id) {
         ReplicaFolder own = ReplicaFolder.of(folder.path(), id);
         if (!Files.exists(own.path().resolve("never-started"))) {
-            throw CliException.usage("replica " + id + " has run in " + own.path()
-                    + ", and its promises are there: stop it and move the whole folder; a pack is for a new replica");
+            throw CliException.usage("replica " + id + " has already run in " + own.path()
+                    + ", which contains its journal. A pack is only for a new replica. Stop the replica and"
+                    + " move its whole directory instead");
         }
         ObjectNode pack = JSON.createObjectNode();
         pack.put("replica", id).put("neverStarted", true);
@@ -60,21 +62,23 @@ public final class ReplicaPack {
     }
 
     static String address(InetSocketAddress joins) {
-        return joins.getHostString() + ":" + joins.getPort();
+        return Addresses.format(joins);
     }
 
-    /** Lays the pack into the cluster's directory, unless it is there already, and says which replica it is. */
+    /** Unpacks the replica into the cluster directory unless it already exists there, and returns its ID. */
     public static int take(Path file, ClusterFolder folder) {
         if (!Files.exists(file)) {
-            throw CliException.usage("--pack: there is no " + file + ", nor a cluster in " + folder.path()
-                    + "; where the cluster was made, pbft pack --dir D --id I writes it: copy it here");
+            throw CliException.usage("--pack: there is no " + file + " and no cluster in " + folder.path()
+                    + ". Run 'pbft pack --dir D --id I' on the machine that created the cluster, and copy the"
+                    + " pack here");
         }
         try {
             JsonNode pack = JSON.readTree(Files.readAllBytes(file));
             if (!pack.path("replica").isInt()
                     || !(pack.path("privateKey").isTextual() || PublicPack.isPublic(pack))
                     || !pack.path("cluster").isTextual()) {
-                throw CliException.usage("--pack: " + file + " is no pack; make one with: pbft pack --dir D --id I");
+                throw CliException.usage("--pack: " + file +
+                        " is not a pack. Create one with: pbft pack --dir D --id I");
             }
             int id = pack.get("replica").intValue();
             if (folder.hasConfig() && Files.exists(folder.replica(id))) {
@@ -84,7 +88,7 @@ public final class ReplicaPack {
             if (folder.hasConfig()) {
                 requireCompatible(file, cluster, folder);
             }
-            // A pack of an earlier build has only one.
+            // Packs from older builds contain only one configuration.
             ClusterConfig first = pack.has("firstCluster") ? cluster(file, pack, "firstCluster") : cluster;
             if (PublicPack.isPublic(pack)) {
                 PublicPack.requireGeneratedHere(file, pack, folder);
@@ -101,8 +105,9 @@ public final class ReplicaPack {
             return id;
         } catch (IOException e) {
             throw CliException.usage(
-                    "--pack: cannot take " + file + ": " + e
-                            + "; the file and its folder must be writable, as it may be used once",
+                    "--pack: cannot unpack " + file + ": " + e
+                            + ". The file and its directory must be writable, so that the pack can be marked"
+                            + " as used",
                     e);
         }
     }
@@ -158,7 +163,7 @@ public final class ReplicaPack {
         }
     }
 
-    /** Readable by its owner alone from the first byte on, and durable. */
+    /** Writes and syncs a file that only its owner can read from the moment it is created. */
     private static void save(Path file, ObjectNode pack, StandardOpenOption how) throws IOException {
         var owner = PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------"));
         try (FileChannel channel = FileChannel.open(file, Set.of(how, StandardOpenOption.WRITE), owner)) {

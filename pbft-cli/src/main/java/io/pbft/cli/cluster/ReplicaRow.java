@@ -16,33 +16,33 @@ import java.util.concurrent.Executors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What one replica of this machine said when it was asked.
+ * The result of querying one replica's status.
  *
- * @param status its answer; null: it gave none, and {@code problem} says why
+ * @param status the response, or null if there was none; {@code problem} then gives the reason
  */
 public record ReplicaRow(int id, @Nullable ReplicaStatus status, String problem) {
     private static final Duration NETWORK_PATIENCE = Duration.ofSeconds(3);
     private static final Duration PATIENCE = Duration.ofSeconds(2);
 
-    /** Whether it answered and is at work. */
+    /** Returns whether the replica responded and has not halted. */
     public boolean works() {
         return status != null && status.halted() == null;
     }
 
-    /** Whether it is at work and has others to work with. */
+    /** Returns whether the replica works, is still a member and can reach a quorum. */
     public boolean serves() {
         return works() && !List.of("NO_QUORUM", "REMOVED").contains(answer().state());
     }
 
-    /** Its answer, which it must have given. */
+    /** Returns the status. The replica must have responded. */
     public ReplicaStatus answer() {
         if (status == null) {
-            throw new IllegalStateException("replica " + id + " gave no answer: " + problem);
+            throw new IllegalStateException("replica " + id + " did not respond: " + problem);
         }
         return status;
     }
 
-    /** Asks all replicas: those of this machine on loopback, and the others over the network, where there is a client's key. */
+    /** Queries local replicas over loopback, and the remaining replicas over the network if a key is available. */
     public static List<ReplicaRow> askAll(ClusterFolder folder, ClusterConfig cluster) {
         List<ReplicaRow> here = askHere(folder, cluster);
         if (here.stream().allMatch(row -> row.status() != null)) {
@@ -52,7 +52,7 @@ public record ReplicaRow(int id, @Nullable ReplicaStatus status, String problem)
         return seen.isEmpty() ? here : here.stream().map(row -> row.or(seen)).toList();
     }
 
-    /** This row, or what the network says where it has no answer. */
+    /** Falls back to the network result if the local query failed. */
     private ReplicaRow or(List<ProbeResult> all) {
         if (status != null) {
             return this;
@@ -64,7 +64,7 @@ public record ReplicaRow(int id, @Nullable ReplicaStatus status, String problem)
                 : new ReplicaRow(id, seen.news().status(), "");
     }
 
-    /** Asks the replicas of this machine, all at the same time. */
+    /** Queries all local replicas concurrently. */
     public static List<ReplicaRow> askHere(ClusterFolder folder, ClusterConfig cluster) {
         ExecutorService threads =
                 Executors.newFixedThreadPool(cluster.replicas().size(), task -> {

@@ -23,7 +23,9 @@ import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.function.ToLongFunction;
 
-/** The story of the demonstration: load, a killed backup, a killed primary, and what had to hold all the while. */
+/**
+ * Runs the demo scenario. It applies load, kills and restarts a backup and then the primary, and checks the results.
+ */
 final class Demo {
     /** Longer than the stall timeout, so that one slow operation does not fail a run that is making progress. */
     private static final Duration OPERATION_DEADLINE = Duration.ofMinutes(5);
@@ -125,7 +127,7 @@ final class Demo {
         return identities;
     }
 
-    /** Kills a replica, goes on for a while without it, restarts it, and waits until it has caught up. */
+    /** Kills a replica, continues the load without it, restarts it, and waits until it has caught up. */
     private DemoReport.Kill kill(DemoWorkload load, String what, int id) {
         long viewBefore = view(awaitAllReplicas());
         long after = load.answered();
@@ -167,7 +169,7 @@ final class Demo {
                 optional(!forged.verify(cluster.config(), new Ed25519()).valid(), "a forged receipt was believed"));
     }
 
-    /** In a system at rest all replicas come to the same state, those that were away too. */
+    /** Waits until all replicas of the idle cluster, including the restarted ones, report the same state. */
     private DemoReport.Agreement agree() {
         List<ReplicaRow> rows;
         try {
@@ -213,7 +215,7 @@ final class Demo {
         return (int) (view % rows.size());
     }
 
-    /** The view that most of those at work are in: a quorum of them is in one view while the service runs. */
+    /** Returns the median view of the working replicas. While the service runs, a quorum shares that view. */
     private static long view(List<ReplicaRow> rows) {
         List<Long> views = new ArrayList<>();
         rows.stream()
@@ -247,7 +249,7 @@ final class Demo {
         checks.add(new DemoReport.Check(name, sentence, problems.isEmpty(), String.join("; ", problems)));
     }
 
-    /** A stage of the load. On a slow machine it ends early to keep the run short. */
+    /** Waits for one stage of the load. On a slow machine, the stage ends early to keep the demo short. */
     private void awaitAnswered(DemoWorkload load, long count) {
         long first = load.answered();
         long begunNanos = System.nanoTime();
@@ -335,7 +337,7 @@ final class Demo {
                 .isPresent();
     }
 
-    /** A replica that could not even start has said why. */
+    /** Fails if a replica exited by itself. Its log contains the reason. */
     private void requireNotRefused(int id) {
         Integer code = cluster.process(id).ended().getNow(null);
         if (code != null && code <= Exit.UNREACHABLE) {

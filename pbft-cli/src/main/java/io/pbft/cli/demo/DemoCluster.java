@@ -23,13 +23,16 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * A cluster of real processes that is gone without a trace when it is closed, and also when this process is told to end in the
- * middle of it. Thread-safe.
+ * A cluster of local replica processes. Closing it, or shutting down this JVM, stops the processes and deletes a
+ * temporary directory. Thread-safe.
  */
 public final class DemoCluster implements AutoCloseable {
     private static final int LINES_KEPT = 12;
 
-    /** Processes that live for half a minute have no use for the optimising compiler, which takes half of the processors. */
+    /**
+     * Disables the optimizing compiler, which would use half of the CPU time without benefiting such short-lived
+     * processes.
+     */
     static final List<String> SHORT_LIVED = List.of("-XX:TieredStopAtLevel=1");
 
     private final ClusterFolder folder;
@@ -62,18 +65,18 @@ public final class DemoCluster implements AutoCloseable {
         }
     }
 
-    /** Below the system's directory for temporary files; nothing of it is left. */
+    /** Creates a cluster in a temporary directory that is deleted on close. */
     public static DemoCluster temporary(int replicas, int clients, List<String> jvmOptions) {
         try {
             return new DemoCluster(
                     new ClusterFolder(Files.createTempDirectory("pbft-demo-")), true, replicas, clients, jvmOptions);
         } catch (IOException e) {
             throw CliException.usage(
-                    "cannot make a temporary directory: " + e + "; choose another place with --dir", e);
+                    "cannot create a temporary directory: " + e + ". Choose a directory with --dir", e);
         }
     }
 
-    /** In a directory that is kept. */
+    /** Creates a cluster in a directory that is retained. */
     static DemoCluster in(Path directory, int clients, List<String> jvmOptions) {
         return new DemoCluster(new ClusterFolder(directory), false, Limits.REPLICAS_MIN, clients, jvmOptions);
     }
@@ -108,7 +111,7 @@ public final class DemoCluster implements AutoCloseable {
         lines.addLast(line);
     }
 
-    /** SIGKILL: the replica gets no chance to finish anything. */
+    /** Kills a replica with SIGKILL, so that it cannot shut down gracefully. */
     void kill(int id) {
         ReplicaProcess replica = process(id);
         replica.kill();
@@ -126,14 +129,14 @@ public final class DemoCluster implements AutoCloseable {
         return ReplicaRow.askHere(folder, config);
     }
 
-    /** The last lines of all replicas' logs: what to look at when something went wrong. */
+    /** Returns the last log lines of all replicas, for diagnosing a failure. */
     synchronized List<String> lastLines() {
         List<String> all = new ArrayList<>();
         lastLines.forEach((id, lines) -> lines.forEach(line -> all.add("replica " + id + " | " + line)));
         return all;
     }
 
-    /** Stops the replicas in order and removes the files. */
+    /** Stops the replicas gracefully and deletes the directory if it is temporary. */
     @Override
     public void close() {
         List<ReplicaProcess> all;
@@ -146,7 +149,7 @@ public final class DemoCluster implements AutoCloseable {
         try {
             Runtime.getRuntime().removeShutdownHook(atExit);
         } catch (IllegalStateException e) {
-            // This process is ending, and the hook does, or did, the same.
+            // The JVM is shutting down, and the hook performs the same cleanup.
         }
     }
 

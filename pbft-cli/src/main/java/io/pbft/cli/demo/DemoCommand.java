@@ -19,7 +19,7 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "demo",
         description = {
-            "Shows a cluster that goes on working while its machines die.",
+            "Demonstrate that a cluster keeps working while replicas crash.",
             "Starts 4 replica processes, puts them under load, kills a backup and then the primary with SIGKILL,"
                     + " restarts them, and compares every result with a model. Removes its files afterwards.",
             "Runs for as long as it makes progress. Exits with 1 if a check failed, or with 3 if it made no progress"
@@ -44,7 +44,7 @@ public final class DemoCommand implements Callable<Integer> {
     @Option(
             names = "--dir",
             paramLabel = "D",
-            description = "Make the cluster there, and keep it, instead of a temporary directory.")
+            description = "Create the cluster in D and keep it (default: a temporary directory).")
     private @Nullable Path dir;
 
     @Option(names = "--operations", hidden = true, defaultValue = "6000")

@@ -9,7 +9,7 @@ import java.util.List;
 import java.util.Locale;
 import org.HdrHistogram.Histogram;
 
-/** What a demonstration found out. */
+/** The results of {@code pbft demo}. */
 record DemoReport(
         int replicas,
         int faulty,
@@ -19,7 +19,7 @@ record DemoReport(
         Kill primary,
         Agreement agreement,
         List<Check> checks) {
-    /** Times in milliseconds. */
+    /** Throughput and latency of the whole run. */
     record Load(long operations, double seconds, double medianMillis, double p99Millis, double longestMillis) {
         static Load of(long operations, double seconds, Histogram latencyMicros) {
             return new Load(
@@ -32,18 +32,19 @@ record DemoReport(
     }
 
     /**
-     * A replica that was killed with SIGKILL in the middle of the load.
+     * The effect of killing a replica with SIGKILL under load.
      *
-     * @param after how many operations had been answered
-     * @param pauseMillis the longest time in which no client got an answer to an operation, until the replica was back
-     * @param catchUpMillis from its restart until it had executed all that the others had when it was restarted
+     * @param after the number of operations completed before the kill
+     * @param pauseMillis the longest interval without a completed write while the replica was down
+     * @param catchUpMillis the time from the restart until the replica reached the position that its peers had at the
+     *     restart
      */
     record Kill(int replica, long after, long viewBefore, long viewAfter, double pauseMillis, long catchUpMillis) {}
 
-    /** Where all replicas stood at the end. */
+    /** The final state of the replicas. */
     record Agreement(long view, long lastExecuted, String stateRoot, boolean all) {}
 
-    /** One thing that had to hold. */
+    /** The result of one correctness check. */
     record Check(String name, String sentence, boolean passed, String detail) {}
 
     DemoReport {
@@ -147,7 +148,7 @@ record DemoReport(
         out.println(
                 passed()
                         ? "Replicas died and came back; to its clients the service was one machine that never failed."
-                        : "The service did not behave as it must.");
+                        : "At least one check failed.");
         out.flush();
     }
 

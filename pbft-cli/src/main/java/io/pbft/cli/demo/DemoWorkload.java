@@ -24,12 +24,12 @@ import org.HdrHistogram.Histogram;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The load of the demonstration, and the proof that its results are right. Every worker has keys that nobody else writes, so
- * it can predict each result to the byte: a compare-and-set that must succeed and one that must not, sums, reads and scans. All
- * of them increment one shared counter: an increment that was lost leaves a gap in the results, one that was executed twice
- * leaves a gap too, and one that saw an old state gives a number twice.
+ * Generates the demo's load and checks every result. Each worker owns its keys, so it can predict the exact results of
+ * its compare-and-sets, increments, reads and scans. All workers also increment one shared counter. A lost or repeated
+ * increment leaves a gap in the counter's results, and an increment of a stale value produces a duplicate.
  *
- * <p>{@link #start}, {@link #stop} and {@link #close} are one thread's; the rest is thread-safe.
+ * <p>{@link #start}, {@link #stop} and {@link #close} must be called from one thread. The other methods are
+ * thread-safe.
  */
 final class DemoWorkload implements AutoCloseable {
     static final Bytes COUNTER = Bytes.utf8("counter");
@@ -62,7 +62,7 @@ final class DemoWorkload implements AutoCloseable {
         workers.forEach(Worker::start);
     }
 
-    /** Lets every worker finish what it has begun. */
+    /** Waits until every worker has completed its current operation. */
     void stop() throws InterruptedException {
         stopping = true;
         for (Worker worker : workers) {
@@ -88,12 +88,12 @@ final class DemoWorkload implements AutoCloseable {
         return latencyMicros;
     }
 
-    /** What was not answered, or not in time. */
+    /** Returns the operations that failed or timed out. */
     List<String> unanswered() {
         return List.copyOf(unanswered);
     }
 
-    /** Results that are not what they must be. */
+    /** Returns the results that differed from the model. */
     List<String> mistakes() {
         return List.copyOf(mistakes);
     }
@@ -102,7 +102,7 @@ final class DemoWorkload implements AutoCloseable {
         return !unanswered.isEmpty() || !mistakes.isEmpty();
     }
 
-    /** After the end: what is wrong with the results of the shared counter. Empty: nothing. */
+    /** Checks the shared counter after the load has stopped. Returns the problem, if any. */
     Optional<String> checkCounter() {
         BitSet seen = new BitSet();
         long increments = 0;
@@ -123,7 +123,10 @@ final class DemoWorkload implements AutoCloseable {
         return Optional.empty();
     }
 
-    /** After the end: in what the service's state differs from what the workers wrote. Empty: in nothing. */
+    /**
+     * Compares the service's state with the workers' models after the load has stopped. Returns the first difference,
+     * if any.
+     */
     Optional<String> checkState() {
         for (Worker worker : workers) {
             Map<Bytes, Bytes> found = worker.scan(ReadMode.ORDERED);
@@ -134,7 +137,7 @@ final class DemoWorkload implements AutoCloseable {
         return Optional.empty();
     }
 
-    /** The receipt of one more operation. */
+    /** Executes one more operation and returns its receipt. */
     Receipt receipt() {
         return clients.get(0)
                 .call(new KvOperation.Put(Bytes.utf8("receipt"), Bytes.utf8("this was agreed on")).encode())
@@ -153,7 +156,7 @@ final class DemoWorkload implements AutoCloseable {
         }
     }
 
-    /** One closed loop: an operation, its result, the next. */
+    /** Executes one operation at a time in a closed loop. */
     private final class Worker extends Thread {
         private final PbftClient client;
         private final SplittableRandom random;

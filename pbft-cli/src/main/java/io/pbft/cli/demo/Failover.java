@@ -20,15 +20,14 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 
 /**
- * Kills primaries under steady load, time and again, and measures what clients saw: how long nobody got an answer, and
- * what the throughput was before and after. With several at a time, the next primaries in line die together with the
- * first, so that view changes fail in a row.
+ * Repeatedly kills the primary under steady load, and measures the outage and the throughput before and after it. It
+ * can also kill the primary's successors at the same time, so that consecutive view changes fail.
  */
 final class Failover implements AutoCloseable {
     private static final long POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
     private static final long STEP_SECONDS_MAX = 120;
 
-    /** What one kill cost. */
+    /** The measurements of one kill. */
     record Kill(
             List<Integer> replicas,
             long viewBefore,
@@ -52,7 +51,7 @@ final class Failover implements AutoCloseable {
         this.progress = progress;
     }
 
-    /** @param atOnce primaries in line that die together */
+    /** @param atOnce the number of consecutive primaries to kill together */
     List<Kill> run(int identities, int kills, int atOnce) throws InterruptedException {
         cluster.config().replicas().forEach(replica -> cluster.start(replica.id()));
         await("all replicas to be up", () -> cluster.ask().stream().allMatch(ReplicaRow::works));

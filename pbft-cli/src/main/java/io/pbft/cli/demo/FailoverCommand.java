@@ -21,13 +21,12 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "failover",
         description = {
-            "Measures how long clients wait when a primary dies, replicas are restarted, or the cluster changes.",
-            "It starts a cluster of its own, puts it under steady load, and kills the primary with SIGKILL again and"
-                    + " again.",
-            "With --changes it lives: the cluster grows from 4 replicas to 7, one is replaced, one gets a new key,"
-                    + " parameters change, and it shrinks again.",
-            "With --restarts each replica is stopped in order and started again, one after another, as for an upgrade.",
-            "Both exit with 1 if an operation was lost or executed twice."
+            "Measure client downtime during failovers, rolling restarts or reconfigurations.",
+            "Starts a temporary cluster under steady load and repeatedly kills the primary with" + " SIGKILL.",
+            "With --changes, it instead grows the cluster from 4 to 7 replicas, replaces a replica,"
+                    + " rotates a key, changes parameters and shrinks the cluster again.",
+            "With --restarts, it gracefully restarts one replica at a time, as in a rolling upgrade.",
+            "These two modes exit with 1 if an operation was lost or executed twice."
         },
         footer = {
             "Examples:",
@@ -45,17 +44,18 @@ public final class FailoverCommand implements Callable<Integer> {
             names = "--replicas",
             paramLabel = "N",
             defaultValue = "4",
-            description = "Replicas of the cluster (${DEFAULT-VALUE}).")
+            description = "Number of replicas (${DEFAULT-VALUE}).")
     private int replicas;
 
     @Option(
             names = "--clients",
             paramLabel = "C",
             defaultValue = "50",
-            description = "Clients with one operation outstanding each (${DEFAULT-VALUE}).")
+            description = "Number of clients, each with one operation in flight (${DEFAULT-VALUE}).")
     private int clients;
 
-    @Option(names = "--kills", paramLabel = "K", defaultValue = "20", description = "How often (${DEFAULT-VALUE}).")
+    @Option(names = "--kills", paramLabel = "K", defaultValue = "20", description =
+            "Number of failovers (${DEFAULT-VALUE}).")
     private int kills;
 
     @Option(
@@ -69,16 +69,16 @@ public final class FailoverCommand implements Callable<Integer> {
             names = "--seconds",
             paramLabel = "S",
             defaultValue = "3",
-            description = "Seconds of load before and after each kill that are measured (${DEFAULT-VALUE}).")
+            description = "Seconds to measure before and after each kill (${DEFAULT-VALUE}).")
     private int seconds;
 
-    @Option(names = "--changes", description = "Change the cluster, and kill nobody.")
+    @Option(names = "--changes", description = "Measure reconfigurations instead of failovers.")
     private boolean changes;
 
     @Option(
             names = "--restarts",
             paramLabel = "R",
-            description = "Restart all replicas R times over, one after another, and kill nobody.")
+            description = "Measure R rolling restarts instead of failovers.")
     private int restarts;
 
     @Option(names = "--json", description = "Print one JSON document.")
@@ -94,7 +94,7 @@ public final class FailoverCommand implements Callable<Integer> {
         int faulty = new Quorum(replicas).faulty();
         if (atOnce < 1 || atOnce > faulty) {
             throw CliException.usage(
-                    "--at-once: of " + replicas + " replicas 1 to " + faulty + " may fail at a time, found " + atOnce);
+                    "--at-once: with " + replicas + " replicas, expected 1 to " + faulty + ", found " + atOnce);
         }
         if (clients < 1 || kills < 1 || seconds < 1) {
             throw CliException.usage("--clients, --kills and --seconds: expected at least 1");
@@ -184,7 +184,7 @@ public final class FailoverCommand implements Callable<Integer> {
             JsonNode pauses = document.get("pauseMillis");
             out.println(String.format(
                     Locale.ROOT,
-                    "%d kills; no answer for: least %.0f ms, median %.0f ms, 90 %% within %.0f ms, most %.0f ms",
+                    "%d kills; downtime: min %.0f ms, median %.0f ms, p90 %.0f ms, max %.0f ms",
                     done.size(),
                     pauses.get("min").asDouble(),
                     pauses.get("median").asDouble(),

@@ -3,8 +3,8 @@ package io.pbft.cli.demo;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 
 /**
- * The longest time in which no client got an answer to an operation that changes something. Reads do not count: a quorum
- * answers them while a view changes too. Thread-safe.
+ * Measures the longest interval in which no write completed. Reads are excluded, because a quorum can answer them
+ * during a view change. Thread-safe.
  */
 final class PauseMeter {
     @GuardedBy("this")
@@ -13,7 +13,7 @@ final class PauseMeter {
     @GuardedBy("this")
     private long longestNanos;
 
-    /** Begins to measure anew, from now on. */
+    /** Starts a new measurement. */
     synchronized void reset() {
         lastNanos = System.nanoTime();
         longestNanos = 0;
@@ -25,7 +25,7 @@ final class PauseMeter {
         lastNanos = now;
     }
 
-    /** Since the reset. A pause that goes on counts. */
+    /** Returns the longest pause since the last reset, including a pause that is still in progress. */
     synchronized double longestMillis() {
         return Math.max(longestNanos, System.nanoTime() - lastNanos) / 1e6;
     }

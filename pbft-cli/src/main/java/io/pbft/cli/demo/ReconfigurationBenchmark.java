@@ -21,14 +21,14 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 
 /**
- * Changes a cluster under load in all ways there are, with the commands that an operator types: it grows from 4 replicas to 7,
- * one is replaced, one gets a new key, parameters change, and it shrinks again. Measures for each how long nobody got an
- * answer, and checks that no operation was lost or executed twice.
+ * Reconfigures a cluster under load with the same commands that an operator uses. It grows the cluster from 4 to 7
+ * replicas, replaces a replica, rotates a key, changes parameters and shrinks the cluster again. It measures the
+ * downtime of each step and checks that no operation was lost or executed twice.
  */
 final class ReconfigurationBenchmark {
     private static final int GROWN = 7;
 
-    /** One command, and the longest time without an answer from its start until its replicas have caught up. */
+    /** One command, and the longest downtime from its start until the replicas caught up. */
     record Step(String command, double pauseMillis, double seconds) {}
 
     private final DemoCluster cluster;
@@ -42,7 +42,7 @@ final class ReconfigurationBenchmark {
         this.progress = progress;
     }
 
-    /** @throws CliException when an operation failed, was lost or was executed twice, or a command did not do its work */
+    /** @throws CliException if a command failed, or an operation failed, was lost or was executed twice */
     List<Step> run(int clients, int workersPerClient) throws InterruptedException {
         ClusterConfig first = cluster.config();
         first.replicas().forEach(replica -> cluster.start(replica.id()));
@@ -75,7 +75,7 @@ final class ReconfigurationBenchmark {
         return cluster.folder().read();
     }
 
-    /** A command that prints the number of a new replica, which is then started. */
+    /** Runs a command that prints the ID of a new replica, and starts that replica. */
     private int bring(DemoWorkload load, String... command) throws InterruptedException {
         return step(load, true, command);
     }
@@ -120,7 +120,7 @@ final class ReconfigurationBenchmark {
                 && row.answer().state().equals("NORMAL");
     }
 
-    /** @return what the command printed */
+    /** Runs a command and returns its output. */
     private String type(String... command) {
         StringWriter out = new StringWriter();
         StringWriter err = new StringWriter();

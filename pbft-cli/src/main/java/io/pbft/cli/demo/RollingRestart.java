@@ -18,17 +18,17 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 
 /**
- * Restarts all replicas under load as an operator does for an upgrade: SIGTERM, a new process, and the next one when
- * {@code /health/ready} says so. Measures what that costs clients, and checks that no operation was lost or executed twice.
+ * Performs a rolling restart under load. It sends SIGTERM to each replica in turn, starts it again and waits for {@code
+ * /health/ready}. It measures the effect on clients and checks that no operation was lost or executed twice.
  */
 final class RollingRestart {
     private static final Duration PATIENCE = Duration.ofSeconds(2);
 
     /**
-     * What one restart cost, from the signal until a while after the replica was ready again.
+     * Measurements from the signal until shortly after the replica was ready again.
      *
-     * @param slowestMillis the longest that one operation took
-     * @param pauseMillis the longest time in which no client had an answer to a write
+     * @param slowestMillis the highest latency of an operation
+     * @param pauseMillis the longest interval in which no write completed
      */
     record Restart(int replica, boolean primary, double slowestMillis, double pauseMillis, double seconds) {}
 
@@ -42,7 +42,10 @@ final class RollingRestart {
         this.progress = progress;
     }
 
-    /** @throws io.pbft.cli.support.CliException when an operation failed, was lost or was executed twice, or a replica did not come back */
+    /**
+     * @throws io.pbft.cli.support.CliException if a replica did not become ready, or an operation failed, was lost or
+     *     was executed twice
+     */
     List<Restart> run(int clients, int rounds) throws InterruptedException {
         ClusterConfig config = cluster.config();
         config.replicas().forEach(replica -> cluster.start(replica.id()));
@@ -103,7 +106,7 @@ final class RollingRestart {
                     .port();
             return Loopback.isWell(port, "/health/ready", PATIENCE);
         } catch (IOException e) {
-            // It has not come that far.
+            // The replica has not opened its admin endpoint yet.
             return false;
         }
     }

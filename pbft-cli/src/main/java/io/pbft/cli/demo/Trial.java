@@ -11,13 +11,13 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 
-/** A cluster that something happens to while it serves: its load, and what is asked of its answers. */
+/** Runs a scenario against a cluster under load and checks all results. */
 final class Trial {
     private static final Duration OPERATION_DEADLINE = Duration.ofSeconds(60);
     private static final long POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
     private static final long STEP_SECONDS_MAX = 120;
 
-    /** What happens meanwhile. */
+    /** The actions to perform while the load runs. */
     interface Events {
         void happen(DemoWorkload load) throws InterruptedException;
     }
@@ -25,9 +25,9 @@ final class Trial {
     private Trial() {}
 
     /**
-     * Puts the cluster under load, warms it up for {@code warmUpSeconds}, and lets {@code events} happen.
+     * Starts the load, waits for {@code warmUpSeconds}, and runs {@code events}.
      *
-     * @throws CliException when an operation failed, was lost or was executed twice
+     * @throws CliException if an operation failed, was lost or was executed twice
      */
     static void run(
             DemoCluster cluster,
@@ -56,7 +56,7 @@ final class Trial {
         }
     }
 
-    /** @throws CliException when an operation was not answered, or not as it should be */
+    /** @throws CliException if an operation received no reply or an incorrect result */
     static void requireSound(DemoWorkload load) {
         require(load.unanswered());
         require(load.mistakes());
@@ -68,7 +68,7 @@ final class Trial {
         }
     }
 
-    /** @param standings where the replicas stand, for the message of who waited in vain */
+    /** @param standings describes the replicas' states for the timeout message */
     static void await(String what, BooleanSupplier condition, Supplier<String> standings) {
         long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(STEP_SECONDS_MAX);
         while (!condition.getAsBoolean()) {

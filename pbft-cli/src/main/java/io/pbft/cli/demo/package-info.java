@@ -1,2 +1,2 @@
-/** Support for {@code pbft demo}, which injects faults into a local cluster and checks every result. */
+/** The demo and failover commands, which inject faults into a local cluster and check the results. */
 package io.pbft.cli.demo;

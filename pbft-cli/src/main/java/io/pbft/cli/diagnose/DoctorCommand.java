@@ -35,16 +35,16 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "doctor",
         description = {
-            "Says what blocks the cluster's progress or soon will, how it knows, and what to do.",
-            "Exit code 0: nothing is wrong; 1: something is; 3: no replica answers."
+            "Diagnose problems that block the cluster or soon will, and suggest remedies.",
+            "Exits with 0 if the cluster is healthy, 1 if there are findings, and 3 if no replica" + " responds."
         },
         footer = {
             "Examples:",
             "  pbft doctor --dir D",
             "  pbft doctor --dir D --json",
             "",
-            "It asks all replicas over the network, with a key in D, and changes nothing in the cluster. It checks the"
-                    + " folders of stopped replicas that are on this machine."
+            "Queries all replicas over the network with a key in D, and checks the directories of"
+                    + " stopped local replicas. Does not modify the cluster."
         })
 public final class DoctorCommand implements Callable<Integer> {
     @Spec
@@ -97,7 +97,10 @@ public final class DoctorCommand implements Callable<Integer> {
                 .orElseThrow(() -> ClusterSight.nobodyAsks(folder));
     }
 
-    /** On the machine of a replica that does not run nobody can ask the others, and that one is what matters there. */
+    /**
+     * Reports the stopped local replicas. This is the fallback if there is no key or running replica to query the
+     * cluster with.
+     */
     private static Optional<ClusterPicture> stoppedHere(ClusterFolder folder, ClusterConfig cluster) {
         List<ProbeResult> here = cluster.replicas().stream()
                 .filter(replica -> Files.isDirectory(
@@ -116,7 +119,7 @@ public final class DoctorCommand implements Callable<Integer> {
         return here.isEmpty() ? Optional.empty() : Optional.of(new ClusterPicture(-1, headline, findings, here));
     }
 
-    /** One that forgot what it had promised learns it from the others. Of more than f nobody can tell any more. */
+    /** Up to f replicas that lost their journals can rejoin from their peers. With more than f, rejoining is unsafe. */
     private static Finding promisesLost(ClusterFolder folder, ClusterConfig cluster, List<Integer> replicas) {
         if (replicas.size() > cluster.quorum().faulty()) {
             return new Finding(
@@ -141,15 +144,15 @@ public final class DoctorCommand implements Callable<Integer> {
         try {
             return Files.getFileStore(own.path()).getUsableSpace();
         } catch (IOException e) {
-            // It is on another machine, or not to be read here.
+            // The directory is on another machine or is unreadable.
             return -1;
         }
     }
 
     /**
-     * Why a replica of this machine may not start.
+     * Checks a local replica's directory for problems that could prevent it from starting.
      *
-     * @param amnesiac takes it up where its promises are lost
+     * @param amnesiac receives the replica's ID if it has lost journaled votes
      */
     private static List<Finding> folderOf(ClusterFolder folder, ClusterConfig cluster, int id, List<Integer> amnesiac) {
         ReplicaFolder own = ReplicaFolder.of(folder.path(), id);
@@ -174,7 +177,7 @@ public final class DoctorCommand implements Callable<Integer> {
                             : "Start it as usual: it gets what is damaged from the others."));
         } catch (StorageFailure | ConfigException | KeyFiles.KeyFileException e) {
             if (String.valueOf(e.getMessage()).contains("in use")) {
-                // Its process lives: what is wrong with it was said.
+                // The replica's process is alive, so the earlier findings already cover it.
                 return List.of();
             }
             return List.of(new Finding(
@@ -207,11 +210,11 @@ public final class DoctorCommand implements Callable<Integer> {
             out.println();
             out.println(
                     (finding.blocks() ? "BLOCKED  " : "ATTENTION  ") + finding.what() + " [" + finding.code() + "]");
-            out.println("  known from " + finding.how());
-            out.println("  to do      " + finding.todo().replace("--dir D", "--dir " + folder.path()));
+            out.println("  evidence   " + finding.how());
+            out.println("  remedy     " + finding.todo().replace("--dir D", "--dir " + folder.path()));
         }
         if (findings.isEmpty()) {
-            out.println("Nothing is wrong.");
+            out.println("No problems found.");
         }
     }
 }

@@ -24,13 +24,13 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Spec;
 
-/** {@code pbft inspect}: what lies in the folder of a replica that does not run. */
+/** {@code pbft inspect}: shows and verifies the data directory of a stopped replica. */
 @Command(
         name = "inspect",
         description = {
-            "Shows and verifies what the folder of a stopped replica holds.",
-            "That is its view, its promises, its checkpoints with their proofs, and its state. It changes nothing."
-                    + " Exits with 1 if something is damaged."
+            "Show and verify the data directory of a stopped replica.",
+            "Reports the view, journaled votes, checkpoints, certificates and state without"
+                    + " modifying them. Exits with 1 if any data is corrupt."
         },
         footer = {"Examples:", "  pbft inspect --dir D --id 2", "  pbft inspect --dir D --id 2 --json"})
 public final class InspectCommand implements Callable<Integer> {
@@ -40,7 +40,7 @@ public final class InspectCommand implements Callable<Integer> {
     @Mixin
     private ClusterDirOption dir;
 
-    @Option(names = "--id", required = true, paramLabel = "I", description = "Which replica, counted from 0.")
+    @Option(names = "--id", required = true, paramLabel = "I", description = "The replica's ID. IDs start at 0.")
     private int id;
 
     @Option(names = "--json", description = "Print one JSON document.")
@@ -130,12 +130,12 @@ public final class InspectCommand implements Callable<Integer> {
                 signers(found));
         line(out, "window    above %d, up to %d", found.stable().seq(), high);
         for (Checkpoint own : found.checkpoints()) {
-            line(out, "vouched   %d, state root %s", own.seq(), own.state().toHex());
+            line(out, "signed    %d, state root %s", own.seq(), own.state().toHex());
         }
         found.promises()
                 .forEach((kind, range) -> line(
                         out,
-                        "promised  %-11s %6d, of sequence numbers %d to %d",
+                        "journaled %-11s %6d, sequence numbers %d to %d",
                         kind,
                         range.entries(),
                         range.first(),
@@ -146,7 +146,7 @@ public final class InspectCommand implements Callable<Integer> {
                 found.journal().bytes(),
                 found.journal().segments(),
                 found.journal().groups(),
-                found.journal().tornBytes() > 0 ? "; the last one was cut short, and is dropped" : "");
+                found.journal().tornBytes() > 0 ? "; the last write is truncated and will be discarded" : "");
         line(
                 out,
                 "state     %,d bytes, at %d, root %s, %,d entries",
@@ -156,9 +156,9 @@ public final class InspectCommand implements Callable<Integer> {
                 found.state().entries());
         found.damages().forEach(damage -> line(out, "DAMAGE    %s", damage));
         if (found.promisesLost()) {
-            line(out, "Promises may be lost: it starts only with --rejoin.");
+            line(out, "Journaled votes may be lost, so the replica starts only with --rejoin.");
         } else if (!found.damages().isEmpty()) {
-            line(out, "No promise is lost: it starts, and gets what is damaged from the others.");
+            line(out, "No journaled vote is lost. The replica can start and will repair its data from its" + " peers.");
         }
     }
 
@@ -166,7 +166,7 @@ public final class InspectCommand implements Callable<Integer> {
         if (found.neverStarted()) {
             return ", which never ran";
         }
-        return found.rejoining() ? ", which rejoins and may not vote yet" : "";
+        return found.rejoining() ? ", which is rejoining and cannot vote yet" : "";
     }
 
     @FormatMethod

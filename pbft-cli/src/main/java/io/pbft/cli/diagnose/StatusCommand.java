@@ -30,9 +30,9 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "status",
         description = {
-            "Shows the state of all replicas.",
-            "It asks those on this machine, and with a client's key the others, too.",
-            "Exits with 3 if fewer than a quorum work: then the cluster cannot make progress."
+            "Show the status of all replicas.",
+            "Queries local replicas directly, and remote replicas with a client or administrator key.",
+            "Exits with 3 if fewer than a quorum are available, in which case the cluster cannot" + " make progress."
         },
         footer = {
             "Examples:",
@@ -41,8 +41,8 @@ import picocli.CommandLine.Spec;
             "",
             "executed  the last sequence number executed",
             "stable    the last stable checkpoint",
-            "lag       how far it is behind the furthest replica",
-            "log       sequence numbers of which it holds messages"
+            "lag       sequence numbers behind the most advanced replica",
+            "log       sequence numbers with messages in the replica's log"
         })
 public final class StatusCommand implements Callable<Integer> {
     private static final String ROW = "%-8s %-8s %-12s %6s %10s %10s %6s %6s  %-16s %8s  %s";
@@ -78,8 +78,8 @@ public final class StatusCommand implements Callable<Integer> {
         if (work >= quorum.quorum()) {
             return Exit.OK;
         }
-        throw CliException.unreachable(work + " of " + quorum.replicas() + " replicas are at work, a quorum is "
-                + quorum.quorum() + "; to see what to do: pbft doctor --dir " + folder.path());
+        throw CliException.unreachable(work + " of " + quorum.replicas() + " replicas are available, but a quorum is "
+                + quorum.quorum() + ". Find the cause with: pbft doctor --dir " + folder.path());
     }
 
     private static ObjectNode document(Quorum quorum, List<ReplicaRow> rows) {
@@ -157,7 +157,7 @@ public final class StatusCommand implements Callable<Integer> {
         return node;
     }
 
-    /** The lines of a state transfer, below its replica's. */
+    /** Formats the progress of a state transfer for display below the replica's row. */
     private static String text(TransferReport transfer) {
         return "         " + PlainText.words(transfer.phase()) + " the state of checkpoint " + transfer.seq() + ": "
                 + PlainText.megabytes(transfer.bytesReceived()) + " of about "
@@ -210,14 +210,13 @@ public final class StatusCommand implements Callable<Integer> {
             }
             status.otherConfigurations()
                     .forEach((replica, differences) -> out.println("         replica " + replica
-                            + " is not like this one: " + String.join("; ", differences)));
+                            + " has a different configuration: " + String.join("; ", differences)));
             status.concerns().forEach(concern -> out.println("         " + concern.text()));
             if (status.disk().damaged() > 0) {
-                out.println("         its disk has damaged "
-                        + Failures.count(status.disk().damaged(), "record") + " of the state, of which "
-                        + status.disk().repaired() + " are repaired");
+                out.println("         found " + Failures.count(status.disk().damaged(), "record")
+                        + " corrupt in the state, " + status.disk().repaired() + " repaired");
             }
-            status.disk().journal().forEach(damage -> out.println("         damaged: " + damage));
+            status.disk().journal().forEach(damage -> out.println("         corrupt journal: " + damage));
             if (status.halted() != null) {
                 out.println("         halted: " + status.halted());
             }

@@ -17,22 +17,23 @@ import picocli.CommandLine.Parameters;
 /** {@code pbft cas}. */
 @Command(
         name = "cas",
-        description = {"Sets a key to NEW if its value is OLD.", "Otherwise it changes nothing, and exits with 1."},
+        description = {
+                "Set a key to NEW if its current value is OLD.", "Otherwise, change nothing and exit with 1."},
         customSynopsis = {"pbft cas [OPTIONS] --dir D KEY OLD NEW", "pbft cas [OPTIONS] --dir D --absent KEY NEW"},
         footer = {
             "Examples:",
             "  pbft cas --dir D leader alice bob",
-            "  pbft cas --dir D --absent leader alice     only if there is no such key"
+            "  pbft cas --dir D --absent leader alice     only if the key does not exist"
         })
 public final class CasCommand extends KvCommand {
-    @Option(names = "--absent", description = "Expect that there is no such key, instead of OLD.")
+    @Option(names = "--absent", description = "Require that the key does not exist. Omit OLD.")
     private boolean absent;
 
     @Parameters(
             arity = "2..3",
             paramLabel = "KEY [OLD] NEW",
             hideParamSyntax = true,
-            description = "Written as --encoding says.")
+            description = "The key and values, in the format set by --encoding.")
     private List<String> words;
 
     @Override
@@ -42,7 +43,7 @@ public final class CasCommand extends KvCommand {
             throw new ParameterException(
                     spec().commandLine(),
                     "expected " + (absent ? "KEY NEW after --absent" : "KEY OLD NEW") + ", found "
-                            + Failures.count(words.size(), "word"));
+                            + Failures.count(words.size(), "argument"));
         }
         Optional<Bytes> old = absent ? Optional.empty() : Optional.of(data().read("OLD", words.get(1)));
         return new KvOperation.CompareAndSet(key(), old, data().read("NEW", words.get(expected - 1)));
@@ -63,7 +64,7 @@ public final class CasCommand extends KvCommand {
             spec().commandLine()
                     .getErr()
                     .println("pbft: the value of " + data().show(key())
-                            + " is not what was expected; nothing was changed");
+                            + " does not match the expected value. Nothing was changed");
             return Exit.DOES_NOT_HOLD;
         }
         out.println("ok");

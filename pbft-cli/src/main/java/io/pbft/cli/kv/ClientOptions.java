@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
-/** What all commands of the key-value service take. */
+/** Options shared by the key-value commands. */
 final class ClientOptions {
     private static final BigDecimal SECONDS_MAX = BigDecimal.valueOf(1_000_000);
 
@@ -22,7 +22,7 @@ final class ClientOptions {
             names = "--timeout",
             paramLabel = "SECONDS",
             defaultValue = "10",
-            description = "How long to wait for the outcome, such as 2.5 (${DEFAULT-VALUE}).")
+            description = "Seconds to wait for the result, such as 2.5 (${DEFAULT-VALUE}).")
     private BigDecimal timeoutSeconds;
 
     @Option(
@@ -72,7 +72,7 @@ final class ClientOptions {
         return Duration.ofMillis(Math.max(1, timeoutSeconds.movePointRight(3).longValue()));
     }
 
-    /** @throws CliException when the cluster does not know the client */
+    /** @throws CliException if the client is not in {@code cluster.json} */
     ClientConfig config() {
         return identity.config().withDeadline(timeout());
     }

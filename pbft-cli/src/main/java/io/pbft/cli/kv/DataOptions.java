@@ -6,20 +6,23 @@ import io.pbft.cli.text.Encoding;
 import io.pbft.crypto.Bytes;
 import picocli.CommandLine.Option;
 
-/** How keys and values are written on the command line and in what is printed. */
+/** The encoding of keys and values in arguments and output. */
 final class DataOptions {
     @Option(
             names = "--encoding",
             paramLabel = "text|hex|base64",
             defaultValue = "text",
-            description = "How keys and values are written, as arguments and in the output (${DEFAULT-VALUE}).")
+            description = "Encoding of keys and values in arguments and output (${DEFAULT-VALUE}).")
     private Encoding encoding;
 
     Encoding encoding() {
         return encoding;
     }
 
-    /** @throws IllegalArgumentException when {@code word} is not written as announced, with its name */
+    /**
+     * @throws IllegalArgumentException if {@code word} is not valid in the selected encoding; the message includes
+     *     {@code name}
+     */
     Bytes read(String name, String word) {
         try {
             return encoding.read(word);
@@ -28,7 +31,9 @@ final class DataOptions {
         }
     }
 
-    /** Puts {@code bytes} into a document as asked for; where nothing was, as text if they are one. */
+    /**
+     * Adds {@code bytes} to a JSON object in the selected encoding. The text encoding uses hexadecimal for binary data.
+     */
     void put(ObjectNode object, String name, Bytes bytes) {
         switch (encoding) {
             case TEXT -> Json.put(object, name, bytes);
@@ -37,7 +42,7 @@ final class DataOptions {
         }
     }
 
-    /** For a sentence: quoted text, or what was asked for. */
+    /** Formats bytes for a message, as quoted text or in the selected encoding. */
     String show(Bytes bytes) {
         return encoding == Encoding.TEXT ? Json.show(bytes) : encoding.write(bytes);
     }

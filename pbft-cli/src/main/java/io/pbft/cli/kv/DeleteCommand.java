@@ -11,7 +11,7 @@ import picocli.CommandLine.Parameters;
 /** {@code pbft delete}. */
 @Command(
         name = "delete",
-        description = {"Deletes a key, and says whether it was there.", "Exits with 0 either way."},
+        description = {"Delete a key and report whether it existed.", "Exits with 0 either way."},
         footer = {"Example:", "  pbft delete --dir D greeting"})
 public final class DeleteCommand extends KvCommand {
     @Parameters(index = "0", paramLabel = "KEY", description = "Up to 4096 bytes.")

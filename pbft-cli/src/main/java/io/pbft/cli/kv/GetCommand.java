@@ -22,7 +22,7 @@ import picocli.CommandLine.Parameters;
 /** {@code pbft get}. */
 @Command(
         name = "get",
-        description = {"Prints the value of a key and a newline.", "Exits with 1 if there is none."},
+        description = {"Print the value of a key, followed by a newline.", "Exits with 1 if the key does not exist."},
         footer = {
             "Examples:",
             "  pbft get --dir D greeting",
@@ -86,7 +86,7 @@ public final class GetCommand extends KvCommand {
         } catch (IOException e) {
             throw CliException.usage(
                     "--file: the value cannot be written to " + file + ": " + e
-                            + "; the folder must be writable and its disk must have room",
+                            + ". Check the directory's permissions and free space",
                     e);
         }
     }

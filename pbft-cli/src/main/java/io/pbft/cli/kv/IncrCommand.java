@@ -13,7 +13,8 @@ import picocli.CommandLine.Parameters;
 /** {@code pbft incr}. */
 @Command(
         name = "incr",
-        description = {"Adds to the number at a key and prints the sum.", "A key that is missing counts as 0."},
+        description = {
+                "Increment the integer stored at a key and print the new value.", "A missing key counts as 0."},
         footer = {"Examples:", "  pbft incr --dir D visits", "  pbft incr --dir D stock -5"})
 public final class IncrCommand extends KvCommand {
     @Parameters(index = "0", paramLabel = "KEY", description = "Up to 4096 bytes.")
@@ -24,7 +25,7 @@ public final class IncrCommand extends KvCommand {
             paramLabel = "BY",
             arity = "0..1",
             defaultValue = "1",
-            description = "A whole number of 64 bits, may be negative (${DEFAULT-VALUE}).")
+            description = "The amount to add, a signed 64-bit integer (${DEFAULT-VALUE}).")
     private String by;
 
     @Override
@@ -33,7 +34,7 @@ public final class IncrCommand extends KvCommand {
             return new KvOperation.Increment(data().read("KEY", key), Long.parseLong(by));
         } catch (NumberFormatException e) {
             throw new ParameterException(
-                    spec().commandLine(), "BY: expected a whole number of 64 bits, found '" + Words.shown(by) + "'", e);
+                    spec().commandLine(), "BY: expected a 64-bit integer, found '" + Words.shown(by) + "'", e);
         }
     }
 

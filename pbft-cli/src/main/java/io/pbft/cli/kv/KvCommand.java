@@ -32,9 +32,9 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Spec;
 
-/** One operation of the key-value service: connect, ask, print, and say by the exit code how it went. */
+/** Base class of the commands that execute one key-value operation, print its result and return an exit code. */
 public abstract class KvCommand implements Callable<Integer> {
-    /** An operation that was given up is not waited for any longer. */
+    /** Keeps the command from waiting on close for an operation that has already timed out. */
     private static final Duration CLOSE_TIMEOUT = Duration.ofMillis(200);
 
     @Spec
@@ -46,18 +46,17 @@ public abstract class KvCommand implements Callable<Integer> {
     @Mixin
     private DataOptions data;
 
-    /** @throws IllegalArgumentException when there is no such operation */
+    /** @throws IllegalArgumentException if the arguments do not form a valid operation */
     abstract KvOperation operation();
 
-    /** How to ask: {@link ReadMode#ORDERED} for whatever changes something. */
+    /** Returns how to submit the operation. Writes must use {@link ReadMode#ORDERED}. */
     ReadMode mode(boolean withReceipt) {
         return ReadMode.ORDERED;
     }
 
-    /** Prints a result in the words of the command, or puts it into {@code document}, and returns the exit code. */
+    /** Prints the result to {@code out}, adds it to {@code document}, and returns the exit code. */
     abstract int show(KvResult result, PrintWriter out, ObjectNode document);
 
-    /** How keys and values are written. */
     DataOptions data() {
         return data;
     }
@@ -84,7 +83,7 @@ public abstract class KvCommand implements Callable<Integer> {
             reply = mode == ReadMode.FAST ? client.query(payload, mode) : client.call(payload);
         } catch (OperationFailedException e) {
             write(e.receipt(), config, fromEra);
-            throw CliException.failed("the service refused it: " + e.getMessage());
+            throw CliException.failed("the service rejected the operation: " + e.getMessage());
         } catch (RejectedException e) {
             write(e.receipt(), config, fromEra);
             if (e.reason() == RejectedException.Reason.SESSION_IN_FUTURE
@@ -93,12 +92,13 @@ public abstract class KvCommand implements Callable<Integer> {
             }
             throw e;
         } catch (NotSentException e) {
-            throw CliException.unreachable(notReached("it was not sent and will not be executed"), e);
+            throw CliException.unreachable(notReached("The request was not sent and will not be executed"), e);
         } catch (ReadTimeoutException e) {
-            throw CliException.unreachable(notReached("a read changes nothing, so try again"), e);
+            throw CliException.unreachable(notReached("Reads have no side effects, so it is safe to retry"), e);
         } catch (OutcomeUnknownException e) {
             throw CliException.unreachable(
-                    notReached("the outcome is unknown: it may have been executed, or may still be, at most once"), e);
+                    notReached("The outcome is unknown. The operation may have been executed or may still be"
+                            + " executed, at most once"), e);
         }
         write(reply.receipt(), config, fromEra);
         ObjectNode document = Json.object();
@@ -122,14 +122,14 @@ public abstract class KvCommand implements Callable<Integer> {
     private static String clockAhead(long agreedMillis) {
         Instant here = Instant.now().truncatedTo(ChronoUnit.SECONDS);
         Instant agreed = Instant.ofEpochMilli(agreedMillis).truncatedTo(ChronoUnit.SECONDS);
-        return "the replicas refused it, and nothing was changed: this machine's clock says " + here + ", "
-                + Duration.between(agreed, here).toSeconds() + " s ahead of the time that the cluster agreed on, "
-                + agreed + "; set the clock (timedatectl shows whether it is synchronised), then try again";
+        return "the replicas rejected the request, because this machine's clock reads " + here + ", which is "
+                + Duration.between(agreed, here).toSeconds() + " s ahead of the cluster's agreed time, " + agreed
+                + ". Nothing was changed. Synchronize the clock (check with timedatectl) and retry";
     }
 
     private String notReached(String certain) {
-        return "no answer that enough replicas agree on within "
-                + options.timeout().toMillis() / 1000.0 + " s; " + certain + "."
+        return "too few replicas sent matching replies within " + options.timeout().toMillis() / 1000.0
+                + " s. " + certain + "."
                 + options.identity().silence().map(why -> " " + why + ".").orElse("") + " See: pbft status --dir "
                 + options.directory();
     }
@@ -142,14 +142,16 @@ public abstract class KvCommand implements Callable<Integer> {
         }
     }
 
-    /** A proof of something that was done is not thrown away because its file cannot be written: then it goes to the log. */
+    /**
+     * Saves the receipt. If the file cannot be written, the error message includes the receipt so that it is not lost.
+     */
     private void write(Optional<Receipt> receipt, ClientConfig config, long fromEra) {
         Optional<Path> file = options.receipt();
         if (file.isEmpty()) {
             return;
         }
         if (receipt.isEmpty()) {
-            throw CliException.unreachable("the operation was answered, but without a receipt");
+            throw CliException.unreachable("the operation completed, but the reply has no receipt");
         }
         try {
             Files.write(file.get(), receipt.get().encode().toByteArray());
@@ -166,12 +168,12 @@ public abstract class KvCommand implements Callable<Integer> {
                 spec.commandLine().getErr());
     }
 
-    /** For whoever mistyped {@code prefix}, and would see nothing at all. */
+    /** Returns a notice for an empty result, which helps the user spot a mistyped {@code prefix}. */
     public static String noKeys(Bytes prefix, Function<Bytes, String> show) {
         return "pbft: there is no key" + (prefix.isEmpty() ? "" : " that begins with " + show.apply(prefix));
     }
 
-    /** What the replicas agreed on is of another kind than was asked for: cannot be while f or fewer of them lie. */
+    /** Reports a result of the wrong type, which cannot occur while at most f replicas are faulty. */
     public static IllegalStateException unexpected(KvResult result) {
         return new IllegalStateException(
                 "the service answered with " + result.getClass().getSimpleName());

@@ -20,7 +20,7 @@ import picocli.CommandLine.Parameters;
 /** {@code pbft put}. */
 @Command(
         name = "put",
-        description = "Sets a key to a value.",
+        description = "Set a key to a value.",
         footer = {
             "Examples:",
             "  pbft put --dir D greeting 'hello world'",
@@ -38,10 +38,10 @@ public final class PutCommand extends KvCommand {
             index = "1",
             arity = "0..1",
             paramLabel = "VALUE",
-            description = "Up to 253952 bytes, may be empty; -: the bytes of standard input.")
+            description = "The value, of 0 to 253952 bytes. Use - to read it from standard input.")
     private @Nullable String value;
 
-    @Option(names = "--file", paramLabel = "FILE", description = "Take the value from FILE, byte for byte.")
+    @Option(names = "--file", paramLabel = "FILE", description = "Read the value from FILE, byte for byte.")
     private Optional<Path> file = Optional.empty();
 
     @Override
@@ -49,7 +49,7 @@ public final class PutCommand extends KvCommand {
         if (value == null && file.isEmpty()) {
             throw new ParameterException(
                     spec().commandLine(),
-                    "Missing required parameter: 'VALUE'; give it, or --file FILE, or - for input");
+                    "Missing required parameter: 'VALUE'. Pass a value, --file FILE, or - for" + " standard input");
         }
         if (value != null && file.isPresent()) {
             throw new ParameterException(
@@ -64,11 +64,11 @@ public final class PutCommand extends KvCommand {
             return data().read("VALUE", value);
         }
         try (InputStream in = file.isPresent() ? Files.newInputStream(file.get()) : System.in) {
-            // One byte more than fits tells that it does not.
+            // Read one extra byte to detect an oversized value.
             Bytes content = Bytes.wrap(in.readNBytes(KvOperation.VALUE_BYTES_MAX + 1));
             if (content.size() > KvOperation.VALUE_BYTES_MAX) {
                 throw new IllegalArgumentException(file.map(Path::toString).orElse("standard input")
-                        + ": value of more than " + KvOperation.VALUE_BYTES_MAX + " bytes: expected at most as many");
+                        + ": the value is too large, with more than " + KvOperation.VALUE_BYTES_MAX + " bytes");
             }
             return content;
         } catch (IOException e) {

@@ -22,14 +22,15 @@ import picocli.CommandLine.Parameters;
 /** {@code pbft scan}. */
 @Command(
         name = "scan",
-        description = "Prints the keys that begin with a prefix, with their values.",
+        description = "Print the keys that start with a prefix, and their values.",
         footer = {
             "Examples:",
             "  pbft scan --dir D",
             "  pbft scan --dir D user/ --limit 100",
             "  pbft scan --dir D user/ --limit 100 --after user/zoe",
             "",
-            "One scan sees one state. If there are more keys, standard error says so.",
+            "Each scan reads a consistent snapshot. If more keys remain, a notice on standard error"
+                    + " shows how to continue.",
             "Control characters and bytes that are not text are shown as \\n, \\t, \\x00;",
             "--encoding and --json show every byte."
         })
@@ -42,20 +43,20 @@ public final class ScanCommand extends KvCommand {
             paramLabel = "PREFIX",
             arity = "0..1",
             defaultValue = "",
-            description = "Text; every key by default.")
+            description = "The key prefix (default: all keys).")
     private String prefix;
 
     @Option(
             names = "--limit",
             paramLabel = "N",
             defaultValue = "1000",
-            description = "Keys at most, up to 1000 (${DEFAULT-VALUE}).")
+            description = "Maximum number of keys, up to 1000 (${DEFAULT-VALUE}).")
     private int limit;
 
-    @Option(names = "--after", paramLabel = "KEY", description = "Only keys that sort after this one.")
+    @Option(names = "--after", paramLabel = "KEY", description = "Return only keys that sort after KEY.")
     private @Nullable String after;
 
-    @Option(names = "--after-hex", paramLabel = "HEX", description = "The same, for any key: in hexadecimal.")
+    @Option(names = "--after-hex", paramLabel = "HEX", description = "Like --after, with the key in hexadecimal.")
     private @Nullable String afterHex;
 
     @Override
@@ -89,12 +90,12 @@ public final class ScanCommand extends KvCommand {
         document.put("more", found.more());
         if (found.more() && !found.entries().isEmpty()) {
             Bytes last = found.entries().get(found.entries().size() - 1).key();
-            spec().commandLine().getErr().println("pbft: there are more; go on with " + optionFor(last));
+            spec().commandLine().getErr().println("pbft: more keys remain. Continue with " + optionFor(last));
         }
         if (found.entries().isEmpty() && !found.more()) {
             KvOperation.Scan asked = operation();
             String behind =
-                    asked.after().map(key -> " behind " + data().show(key)).orElse("");
+                    asked.after().map(key -> " after " + data().show(key)).orElse("");
             spec().commandLine().getErr().println(noKeys(asked.prefix(), data()::show) + behind);
         }
         return Exit.OK;
@@ -104,7 +105,7 @@ public final class ScanCommand extends KvCommand {
         return Screen.line(data().encoding().write(bytes));
     }
 
-    /** The option that goes on behind {@code last}, as a shell takes it. */
+    /** Returns the shell-quoted option that continues the scan after {@code last}. */
     private String optionFor(Bytes last) {
         String words = data().encoding().write(last);
         boolean plain = !words.startsWith("-") && words.equals(Screen.line(words));

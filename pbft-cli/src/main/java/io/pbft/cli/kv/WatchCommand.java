@@ -34,20 +34,19 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "watch",
         description = {
-            "Prints what happens to the keys that begin with a prefix, as it happens, until it is stopped.",
-            "Each change comes once, in order, and only if enough replicas agree on it: its place, what was done,"
-                    + " the key and the value, with tabs between them."
+            "Stream changes to the keys that start with a prefix until interrupted.",
+            "Each change is printed once, in order, after enough replicas confirm it. A line has the"
+                    + " position, the action, the key and the value, separated by tabs."
         },
         footer = {
             "Examples:",
             "  pbft watch --dir D",
-            "  pbft watch --dir D user/ --after 17.0     begins behind that change",
+            "  pbft watch --dir D user/ --after 17.0     resume after that change",
             "  pbft watch --dir D --after 0 --limit 10   the first ten changes",
             "",
-            "To go on later, give --after the place in front of the last line that you dealt with: nothing is"
-                    + " missed, and nothing comes twice.",
-            "The command exits with 1 if those changes are no longer retained, if the place is from before a restore,"
-                    + " or if the client is revoked."
+            "To resume without gaps or duplicates, pass the position of the last processed line to" + " --after.",
+            "Exits with 1 if those changes are no longer retained, if the position predates a"
+                    + " restore, or if the client is revoked."
         })
 public final class WatchCommand implements Callable<Integer> {
     @Spec
@@ -64,27 +63,28 @@ public final class WatchCommand implements Callable<Integer> {
             paramLabel = "PREFIX",
             arity = "0..1",
             defaultValue = "",
-            description = "Text; every key by default.")
+            description = "The key prefix (default: all keys).")
     private String prefix;
 
     @Option(
             names = "--after",
-            paramLabel = "PLACE",
+            paramLabel = "POSITION",
             defaultValue = "now",
-            description = "Only changes behind this place; 0 for all that are kept (${DEFAULT-VALUE}).")
+            description = "Start after this position. Use 0 for all retained changes (${DEFAULT-VALUE}).")
     private String after;
 
-    @Option(names = "--limit", paramLabel = "N", description = "End after so many changes.")
+    @Option(names = "--limit", paramLabel = "N", description = "Exit after N changes.")
     private Optional<Long> limit = Optional.empty();
 
     @Override
     public Integer call() throws Exception {
         if (options.receipt().isPresent()) {
             throw CliException.usage(
-                    "--receipt: a change that is watched has none; that of the command that made it has");
+                    "--receipt does not apply to watch. Request the receipt with the command that"
+                            + " makes the change");
         }
         if (limit.orElse(1L) < 1) {
-            throw CliException.usage("--limit: expected a number from 1 on, found " + limit.get());
+            throw CliException.usage("--limit: expected at least 1, found " + limit.get());
         }
         Bytes watched = usage("", () -> data.read("PREFIX", prefix));
         Place from = usage("--after: ", () -> Place.parse(after));
@@ -110,12 +110,13 @@ public final class WatchCommand implements Callable<Integer> {
                 String keys = watched.isEmpty() ? "" : " keys that begin with " + data.show(watched);
                 spec.commandLine()
                         .getErr()
-                        .println("pbft: watching" + keys + ", behind " + begun.join() + "; Ctrl-C ends it");
+                        .println("pbft: watching" + keys + ", starting after " + begun.join()
+                                + ". Press Ctrl-C to stop");
             }
             return end.get();
         } catch (TimeoutException e) {
             throw CliException.unreachable(
-                    "no answer that enough replicas agree on within "
+                    "too few replicas sent matching replies within "
                             + options.timeout().toMillis() / 1000.0 + " s. See: pbft status --dir "
                             + options.directory(),
                     e);

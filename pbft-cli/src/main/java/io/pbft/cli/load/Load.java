@@ -16,19 +16,19 @@ import org.HdrHistogram.Histogram;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Keeps a service under load, and measures a part of that time.
+ * Generates load on a service and measures a chosen interval of it.
  *
- * <p><b>Closed loop</b>: each worker sends its next operation when the last one is answered. A service that stalls is asked less
- * often meanwhile, so the percentiles hide the stall; the throughput does not.
+ * <p><b>Closed loop</b>: each worker sends its next operation when the previous one completes. A stalled service
+ * receives fewer requests, so a stall reduces throughput but hardly affects the latency percentiles.
  *
- * <p><b>Open loop</b>: operations begin at a fixed rate, whatever comes back, and each one's latency counts from the moment at
- * which it was to begin. A stall delays everything that was to begin during it, and shows in every percentile. At most
- * {@value #OPEN_OUTSTANDING_MAX} operations are outstanding; those behind wait, and their waiting counts.
+ * <p><b>Open loop</b>: operations start at a fixed rate, and latency is measured from the scheduled start. A stall
+ * delays every operation scheduled during it, so the percentiles reflect it. At most {@value #OPEN_OUTSTANDING_MAX}
+ * operations are in flight. Further operations wait, and the wait counts as latency.
  *
- * <p>Only what is answered without an error within the measured time is counted. An operation that fails is counted by the
- * kind of its failure; in a closed loop its worker goes on after it, unless the load is being stopped.
+ * <p>Only operations that succeed within the interval are measured. Failures are counted by exception class. A
+ * closed-loop worker continues after a failure unless the load is stopping or too many operations have failed.
  *
- * <p>One thread starts, measures and stops; {@link #answered} is for any.
+ * <p>One thread must start, measure and stop the load. Any thread may call {@link #answered}.
  */
 public final class Load implements AutoCloseable {
     public static final int OPEN_OUTSTANDING_MAX = 16_384;
@@ -36,24 +36,24 @@ public final class Load implements AutoCloseable {
     private static final long LATENCY_MICROS_MAX = 120_000_000;
     private static final int ERRORS_MAX = 100;
 
-    /** What the load consists of. Called by many threads, for one worker by one at a time. */
+    /** Starts operations. It is called from many threads, but never concurrently for the same worker. */
     @FunctionalInterface
     public interface Source {
         Started begin(int worker);
     }
 
     /**
-     * An operation under way.
+     * An operation in flight.
      *
-     * @param kind from 0: each kind is counted on its own
+     * @param kind a zero-based category; each category is measured separately
      */
     public record Started(int kind, CompletableFuture<?> answer) {}
 
     /**
-     * What a stretch of time gave.
+     * The results of a measured interval.
      *
-     * @param latencyMicros by kind
-     * @param errors failed operations by the class of the failure
+     * @param latencyMicros one histogram per kind of operation
+     * @param errors the number of failed operations by exception class
      */
     public record Measured(double seconds, List<Histogram> latencyMicros, Map<String, Long> errors) {
         public Measured {
@@ -68,7 +68,7 @@ public final class Load implements AutoCloseable {
             return operations() / seconds;
         }
 
-        /** All kinds together. */
+        /** Returns the latencies of all kinds combined. */
         public Histogram all() {
             Histogram all = new Histogram(LATENCY_MICROS_MAX, 3);
             latencyMicros.forEach(all::add);
@@ -86,7 +86,7 @@ public final class Load implements AutoCloseable {
     private volatile boolean stopping;
     private long measuredFromNanos;
 
-    /** @param kinds how many kinds of operations {@code source} begins */
+    /** @param kinds the number of operation kinds that {@code source} produces */
     public Load(int kinds, Source source) {
         this.source = source;
         for (int i = 0; i < kinds; i++) {
@@ -94,7 +94,7 @@ public final class Load implements AutoCloseable {
         }
     }
 
-    /** Begins a closed loop of so many workers. */
+    /** Starts a closed loop with the given number of workers. */
     public void startClosed(int workers) {
         for (int i = 0; i < workers; i++) {
             ClosedLoop loop = new ClosedLoop(i);
@@ -104,10 +104,10 @@ public final class Load implements AutoCloseable {
     }
 
     /**
-     * Begins an open loop.
+     * Starts an open loop.
      *
-     * @param perSecond operations
-     * @param workers among whom the operations go round
+     * @param perSecond operations to start per second
+     * @param workers the number of workers, which are used round-robin
      */
     public void startOpen(double perSecond, int workers) {
         CompletableFuture<Void> ended = new CompletableFuture<>();
@@ -117,12 +117,12 @@ public final class Load implements AutoCloseable {
         thread.start();
     }
 
-    /** Operations answered so far, measured or not. */
+    /** Returns the number of successful operations so far, including those outside the measured interval. */
     public long answered() {
         return answered.sum();
     }
 
-    /** From here on what is answered counts. */
+    /** Starts the measured interval. */
     public void beginMeasuring() {
         latencyMicros.forEach(Histogram::reset);
         measuredFromNanos = System.nanoTime();
@@ -137,7 +137,7 @@ public final class Load implements AutoCloseable {
         return new Measured(seconds, latencyMicros.stream().map(Histogram::copy).toList(), counts);
     }
 
-    /** Begins nothing new and waits for what is outstanding. May be called twice. */
+    /** Stops starting operations and waits for those in flight. Idempotent. */
     @Override
     public void close() {
         stopping = true;
@@ -164,7 +164,7 @@ public final class Load implements AutoCloseable {
         }
     }
 
-    /** Told how an operation ended; null: well. */
+    /** Receives an operation's failure, or null on success. */
     private interface Ended {
         void accept(@Nullable Throwable failure);
     }
@@ -199,7 +199,7 @@ public final class Load implements AutoCloseable {
         }
 
         void next() {
-            // A service that fails at once would be asked without end, and each time from within the last answer.
+            // The error limit prevents unbounded recursion if every operation fails immediately.
             if (stopping || failed.sum() > ERRORS_MAX) {
                 ended.complete(null);
                 return;

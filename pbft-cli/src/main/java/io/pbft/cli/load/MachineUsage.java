@@ -6,11 +6,11 @@ import java.nio.file.Path;
 import java.util.List;
 
 /**
- * Processor time of the whole machine since its start, in ticks: what is left of it when one's own processes are taken away
- * tells whether a measurement was alone. All 0 on systems without {@code /proc/stat}.
+ * CPU time of the whole machine since boot, in ticks. Subtracting a benchmark's own processes shows whether other work
+ * disturbed it. Both values are 0 on systems without {@code /proc/stat}.
  *
- * @param busyTicks of all processors, spent on something, stolen time included
- * @param allTicks of all processors
+ * @param busyTicks non-idle time of all CPUs, including steal time
+ * @param allTicks total time of all CPUs
  */
 public record MachineUsage(long busyTicks, long allTicks) {
     private static final int IDLE = 3;
@@ -24,7 +24,8 @@ public record MachineUsage(long busyTicks, long allTicks) {
         } catch (IOException e) {
             return new MachineUsage(0, 0);
         }
-        // user nice system idle iowait irq softirq steal: guests' time, which follows, is in user's already.
+        // The fields are user, nice, system, idle, iowait, irq, softirq and steal. User time already includes guest
+        // time.
         String[] fields = lines.get(0).strip().split("\\s+", -1);
         long all = 0;
         long idle = 0;
@@ -36,7 +37,7 @@ public record MachineUsage(long busyTicks, long allTicks) {
         return new MachineUsage(all - idle, all);
     }
 
-    /** The share of the machine that was busy from {@code earlier} until this, 0 to 1. */
+    /** Returns the CPU utilization since {@code earlier}, from 0 to 1. */
     public double busySince(MachineUsage earlier) {
         long all = allTicks - earlier.allTicks;
         return all == 0 ? 0 : (double) (busyTicks - earlier.busyTicks) / all;

@@ -9,19 +9,19 @@ import java.time.Duration;
 import java.util.List;
 
 /**
- * What a process of this machine has used since its start. What the system does not tell is 0: on systems without {@code /proc}
- * that is everything but the processor time.
+ * The resources that a local process has used since it started. Unavailable values are 0. Without {@code /proc}, only
+ * the CPU time is available.
  *
- * @param cpuSeconds in user and kernel, of all threads, in steps of some 10 ms
- * @param residentBytes now
- * @param waits context switches because a thread waited for something
- * @param preemptions context switches because another thread was to run
- * @param writtenBytes handed to the disk
+ * @param cpuSeconds user and kernel time of all threads, with a resolution of about 10 ms
+ * @param residentBytes current resident memory
+ * @param waits voluntary context switches
+ * @param preemptions involuntary context switches
+ * @param writtenBytes bytes written to storage
  */
 public record ProcessUsage(double cpuSeconds, long residentBytes, long waits, long preemptions, long writtenBytes) {
     private static final ProcessUsage NONE = new ProcessUsage(0, 0, 0, 0, 0);
 
-    /** Of a process that may have ended: then all is 0. */
+    /** Returns the usage of a process. All values are 0 if it has exited. */
     public static ProcessUsage of(long pid) {
         double cpu = ProcessHandle.of(pid)
                         .flatMap(process -> process.info().totalCpuDuration())
@@ -45,18 +45,18 @@ public record ProcessUsage(double cpuSeconds, long residentBytes, long waits, lo
         return new ProcessUsage(cpu, resident, waits, preemptions, written);
     }
 
-    /** What was used from {@code earlier} until this; the resident memory is this one's. */
+    /** Returns the usage since {@code earlier}, with the resident memory of this sample. */
     public ProcessUsage since(ProcessUsage earlier) {
         return new ProcessUsage(
                 cpuSeconds - earlier.cpuSeconds,
                 residentBytes,
-                // Threads that ended took their counts along.
+                // The totals can decrease, because they omit threads that have exited.
                 Math.max(0, waits - earlier.waits),
                 Math.max(0, preemptions - earlier.preemptions),
                 writtenBytes - earlier.writtenBytes);
     }
 
-    /** The sum of two processes'. */
+    /** Returns the combined usage of two processes. */
     public ProcessUsage plus(ProcessUsage other) {
         return new ProcessUsage(
                 cpuSeconds + other.cpuSeconds,
@@ -66,7 +66,7 @@ public record ProcessUsage(double cpuSeconds, long residentBytes, long waits, lo
                 writtenBytes + other.writtenBytes);
     }
 
-    /** Of all of them together. */
+    /** Returns the combined usage of the given processes. */
     public static ProcessUsage ofAll(List<Long> pids) {
         return pids.stream().map(ProcessUsage::of).reduce(NONE, ProcessUsage::plus);
     }
@@ -75,7 +75,7 @@ public record ProcessUsage(double cpuSeconds, long residentBytes, long waits, lo
         try {
             return Files.readAllLines(file);
         } catch (IOException | UncheckedIOException e) {
-            // No such system, or no such process any more.
+            // The system has no /proc, or the process has exited.
             return List.of();
         }
     }

@@ -1,2 +1,2 @@
-/** Load on a service and what it costs: the loops behind {@code pbft bench} and behind the comparisons in {@code benchmarks}. */
+/** Load generation and resource measurement for {@code pbft bench} and the {@code benchmarks} module. */
 package io.pbft.cli.load;

@@ -2,9 +2,9 @@ package io.pbft.cli.probe;
 
 import io.pbft.crypto.Bytes;
 
-/** Who asks. */
+/** The identity that authenticates a status query. */
 public record ClientKey(int id, Bytes privateKey) {
-    /** Never the key. */
+    /** Omits the private key. */
     @Override
     public String toString() {
         return "client " + id;

@@ -10,14 +10,14 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 
-/** One look at all replicas, by asking each of them. Stateless and thread-safe. */
+/** Queries all replicas concurrently over the network. Stateless and thread-safe. */
 public final class ClusterLook {
-    /** So much longer nobody is called silent where nobody has spoken. */
+    /** The factor by which the timeout is extended if no replica has responded. */
     private static final int SLOW_HERE = 4;
 
     private ClusterLook() {}
 
-    /** What each replica says within {@code patience}, in the order of their ids. */
+    /** Returns each replica's status or the reason for its absence, ordered by ID. */
     public static List<ProbeResult> by(ClientKey client, ClusterConfig cluster, Duration patience) {
         List<ReplicaQuestion> questions = new ArrayList<>();
         try (TransportThreads threads = new TransportThreads("status", 1)) {
@@ -27,7 +27,7 @@ public final class ClusterLook {
                 }
                 questions.forEach(ReplicaQuestion::ask);
                 List<ProbeResult> seen = await(questions, patience);
-                // Where all are slow, it may be this machine that is.
+                // If every replica seems slow, this machine may be the cause, so wait longer.
                 return seen.stream().noneMatch(one -> one.news() != null)
                                 && seen.stream()
                                         .anyMatch(one -> one.problem().equals(ProbeResult.HELD_UP) || one.silent())
@@ -39,7 +39,7 @@ public final class ClusterLook {
         }
     }
 
-    /** The cluster as its replicas prove that it is now: {@code known} where none of these says that it has changed. */
+    /** Returns the newest configuration that the replicas can prove, or {@code known} if none proves a change. */
     public static ClusterConfig follow(ClientKey client, ClusterConfig known, Duration patience) {
         List<ReplicaQuestion> questions = new ArrayList<>();
         long deadline = System.nanoTime() + patience.toNanos();
@@ -63,7 +63,7 @@ public final class ClusterLook {
         return each(questions, question -> question.await(deadline));
     }
 
-    /** Each on a thread of its own, however few processors there are: who waits for one replica holds up no other. */
+    /** Runs each query on a dedicated thread, so that a slow replica cannot delay other queries even with few CPUs. */
     static <Q, T> List<T> each(List<Q> questions, Function<Q, T> asks) {
         List<CompletableFuture<T>> results = questions.stream()
                 .map(question -> CompletableFuture.supplyAsync(() -> asks.apply(question), ClusterLook::start))

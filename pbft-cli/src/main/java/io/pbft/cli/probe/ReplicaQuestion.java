@@ -32,21 +32,21 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 
-/** One question to one replica, over a connection of its own: what goes wrong with that is this replica's. Thread-safe. */
+/** Queries one replica over a dedicated connection, so that connection errors can be attributed to it. Thread-safe. */
 final class ReplicaQuestion implements FrameHandler, AutoCloseable {
     private static final int CONNECT_MILLIS = 1_000;
 
-    /** Whoever answers does so within this. Of the others some can be told to be down without more waiting. */
+    /** A healthy replica responds within this time. Afterwards, the connection is checked for a permanent failure. */
     private static final long USUAL_NANOS = TimeUnit.SECONDS.toNanos(1);
 
-    /** Nothing changes about these within a moment. */
+    /** Failures that further waiting will not resolve. */
     private static final Set<String> FINAL = Set.of(ProbeResult.NOBODY_LISTENS, ProbeResult.NO_SUCH_HOST);
 
     private final ClusterConfig.ReplicaInfo replica;
     private final Transport transport;
     private final CompletableFuture<ProbeResult> answer = new CompletableFuture<>();
 
-    /** The answer that was not read yet. Whoever sends more than it was asked for is not heard. */
+    /** The unread response. Additional, unsolicited responses are dropped. */
     private final BlockingQueue<EraProofChain.Answer> chain = new ArrayBlockingQueue<>(1);
 
     private final ClusterConfig known;
@@ -68,7 +68,7 @@ final class ReplicaQuestion implements FrameHandler, AutoCloseable {
         transport.start();
     }
 
-    /** The answer, or why there is none by {@code deadlineNanos}. */
+    /** Returns the replica's status, or the reason why it did not arrive by {@code deadlineNanos}. */
     ProbeResult await(long deadlineNanos) {
         try {
             long left = deadlineNanos - System.nanoTime();
@@ -89,7 +89,10 @@ final class ReplicaQuestion implements FrameHandler, AutoCloseable {
         }
     }
 
-    /** The cluster as far as this replica proves by {@code deadlineNanos} that it has changed, one answer after the other. */
+    /**
+     * Follows this replica's era transition proofs until {@code deadlineNanos}, and returns the newest proven
+     * configuration.
+     */
     ClusterConfig follow(long deadlineNanos) {
         ProbeResult seen = await(deadlineNanos);
         ClusterConfig newest = known;
@@ -165,7 +168,7 @@ final class ReplicaQuestion implements FrameHandler, AutoCloseable {
         return dial();
     }
 
-    /** The transport only counts; one more try says why. */
+    /** Opens a plain connection to find the cause of the failure, because the transport only counts failures. */
     private String dial() {
         try (Socket socket = new Socket()) {
             socket.connect(new InetSocketAddress(replica.host(), replica.port()), CONNECT_MILLIS);

@@ -1,2 +1,4 @@
-/** Asks the replicas of a cluster how they are, over the authenticated network, from any machine that has a client's key. */
+/**
+ * Queries the status and era history of replicas over authenticated connections, from any machine with a client key.
+ */
 package io.pbft.cli.probe;

@@ -7,13 +7,14 @@ import java.lang.management.MemoryUsage;
 import java.util.function.LongSupplier;
 
 /**
- * Keeps the memory of a replica near what it needs. The serial collector lets the old generation grow to its limit before it
- * looks at it for the first time, and what a log lives for, a second or two, is enough to get there: four fifths of a busy
- * replica's heap are garbage. So it is collected as soon as it has grown by half and {@link #ROOM_BYTES} since the last time.
- * A collection takes as long as what lives there takes, and would come anyway, only less often. NOT thread-safe.
+ * Keeps a replica's memory use close to its live data. The serial collector does not collect the old generation until
+ * it is full. Log entries live for a second or two, which is long enough to be promoted, so about 80% of a busy
+ * replica's heap would be garbage. This class triggers a collection whenever the old generation has grown by half plus
+ * {@link #ROOM_BYTES} since the last one. The pause depends only on the live data, so pauses become more frequent but
+ * not longer. Not thread-safe.
  */
 final class HeapKeeper {
-    /** How much may be garbage, whatever lives. */
+    /** The growth that is always allowed, regardless of the amount of live data. */
     static final long ROOM_BYTES = 32L << 20;
 
     private static final long INTERVAL_MILLIS = 1_000;
@@ -23,15 +24,15 @@ final class HeapKeeper {
     private long bound = ROOM_BYTES;
 
     /**
-     * @param used bytes in use in the old generation, garbage included
-     * @param collection collects it
+     * @param used returns the bytes used in the old generation, including garbage
+     * @param collection collects the old generation
      */
     HeapKeeper(LongSupplier used, Runnable collection) {
         this.used = used;
         this.collection = collection;
     }
 
-    /** Watches for as long as the process lives; does nothing where another collector is at work, which does this itself. */
+    /** Monitors the heap for the life of the process. Does nothing with other collectors, which do not need this. */
     static void start() {
         for (MemoryPoolMXBean pool : ManagementFactory.getMemoryPoolMXBeans()) {
             if (pool.getType() == MemoryType.HEAP && pool.getName().equals("Tenured Gen")) {
@@ -59,7 +60,7 @@ final class HeapKeeper {
         }
     }
 
-    /** Collects where too much may be garbage. */
+    /** Triggers a collection if the usage exceeds the current bound. */
     void look() {
         if (used.getAsLong() > bound) {
             collection.run();

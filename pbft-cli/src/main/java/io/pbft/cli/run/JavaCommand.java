@@ -9,18 +9,18 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 
-/** The command line of another process of this program: the same Java, the same jar. */
+/** Builds the command line of a child process that uses the same Java installation and jar as this process. */
 public final class JavaCommand {
     /**
-     * Room for what a busy replica keeps, since each step of growing would be a collection of the whole heap. It takes no memory
-     * before its first use, and {@link HeapKeeper} keeps garbage from using it.
+     * An initial heap that fits a busy replica's live data, because each heap expansion requires a full collection.
+     * Untouched pages use no memory, and {@link HeapKeeper} keeps garbage from filling them.
      */
     private static final String FIRST_HEAP = "-Xms176m";
 
     /**
-     * A replica of a cluster on one machine is light: it shares it with the others. What the log holds lives for a second or two,
-     * until a checkpoint is stable: the survivors' spaces are large enough for that to die in them under a moderate load, or it
-     * would fill the old generation, whose collection stops a replica ten times as long.
+     * A small heap, because the replicas share one machine. Log entries live for a second or two, until a checkpoint is
+     * stable. The survivor spaces are large enough that these entries are not promoted under moderate load, since
+     * collecting the old generation pauses a replica ten times as long.
      */
     private static final List<String> HEAP = List.of(
             "-XX:+IgnoreUnrecognizedVMOptions",
@@ -31,14 +31,15 @@ public final class JavaCommand {
             "-XX:MinHeapFreeRatio=25",
             "-XX:MaxHeapFreeRatio=45",
             "-XX:-ShrinkHeapInSteps",
-            // What the optimising compiler worked with; from 17.0.9 on.
+            // Releases native memory that the optimizing compiler has freed. Requires Java 17.0.9.
             "-XX:TrimNativeHeapInterval=10000");
 
     /**
-     * The optimising compiler has some thousand methods to compile until a replica is as fast as it gets, beside the work itself,
-     * and some of them again whenever the load is of another kind. So it gets small pieces, with little inlined, and gets them
-     * early: until then they run in code that counts its steps, which is slow. Loops over a batch are not compiled by themselves,
-     * since their methods soon are. Loading classes is no reason to collect the whole heap.
+     * Shortens JIT warm-up. The optimizing compiler must compile thousands of methods while the replica is serving, and
+     * recompiles some when the workload changes. Limited inlining keeps each compilation small, and low thresholds
+     * shorten the time spent in slow profiling code. On-stack replacement of batch loops is delayed, because their
+     * methods are soon compiled anyway. The metaspace is large enough that class loading does not trigger a full
+     * collection.
      */
     public static final List<String> COMPILER = List.of(
             "-XX:MaxInlineLevel=6",
@@ -51,16 +52,16 @@ public final class JavaCommand {
             "-XX:Tier4BackEdgeThreshold=400000",
             "-XX:MetaspaceSize=96m");
 
-    /** Buffers are pooled by the older of Netty's allocators, and none is watched for being lost: that looks at stack traces. */
+    /** Selects Netty's older pooled allocator, and disables leak detection because it captures stack traces. */
     private static final List<String> NETWORK =
             List.of("-Dio.netty.allocator.type=pooled", "-Dio.netty.leakDetection.level=disabled");
 
-    /** Where Linux says whether a process may ask for large pages. */
+    /** The Linux setting that controls whether a process can request transparent huge pages. */
     private static final Path HUGE_PAGES = Path.of("/sys/kernel/mm/transparent_hugepage/enabled");
 
     private JavaCommand() {}
 
-    /** @param options for the JVM, besides those of this one */
+    /** @param options JVM options in addition to those inherited from this process */
     static List<String> of(List<String> options, List<String> arguments) {
         List<String> command = new ArrayList<>();
         command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
@@ -72,7 +73,7 @@ public final class JavaCommand {
             command.add("-jar");
             command.add(classPath);
         } else {
-            // Classes from folders, as an IDE runs them.
+            // Running from class directories, for example in an IDE.
             command.add("-cp");
             command.add(classPath);
             command.add(Main.class.getName());
@@ -81,7 +82,7 @@ public final class JavaCommand {
         return command;
     }
 
-    /** Of the JVM that a replica runs in; those of this one are the last of them. */
+    /** Returns the JVM options for a replica. This JVM's options come last, so they take precedence. */
     public static List<String> replicaOptions() {
         return replicaOptions(inherited(ManagementFactory.getRuntimeMXBean().getInputArguments()));
     }
@@ -93,7 +94,7 @@ public final class JavaCommand {
         if (mayAskForLargePages()) {
             options.add("-XX:+UseTransparentHugePages");
         }
-        // No JVM starts where its first heap is larger than the limit that a user has set.
+        // The JVM fails to start if the initial heap exceeds a maximum that the user has set.
         if (own.stream().noneMatch(option -> option.matches("(-Xmx|-XX:MaxHeapSize=).*"))) {
             options.add(FIRST_HEAP);
         }
@@ -104,10 +105,7 @@ public final class JavaCommand {
         return options;
     }
 
-    /**
-     * Processes that take turns on few processors find their memory again faster with large pages. Where there are none, the JVM
-     * would warn.
-     */
+    /** Huge pages speed up memory access when processes share few CPUs. The JVM would warn if they are unavailable. */
     private static boolean mayAskForLargePages() {
         try {
             return !Files.readString(HUGE_PAGES).contains("[never]");
@@ -116,7 +114,7 @@ public final class JavaCommand {
         }
     }
 
-    /** The options of this JVM, but not those of which a machine has only one: a debugger's port, an agent. */
+    /** Omits agents, which may bind a debugger port, and the launcher's limit on the compiler tier. */
     private static List<String> inherited(List<String> options) {
         return options.stream()
                 .filter(option -> !option.startsWith("-agent") && !option.startsWith("-javaagent"))

@@ -48,10 +48,10 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
 
-/** {@code pbft replica}: one replica of the key-value service, until it is told to end. */
+/** {@code pbft replica}: runs one replica of the key-value service until it is stopped. */
 @Command(
         name = "replica",
-        description = {"Runs one replica in the foreground.", "SIGTERM or Ctrl-C stops it in an orderly way."},
+        description = {"Run one replica in the foreground.", "SIGTERM or Ctrl-C shuts it down gracefully."},
         footer = {
             "Examples:",
             "  pbft replica --dir my-cluster --id 2",
@@ -59,7 +59,7 @@ import picocli.CommandLine.Spec;
             "  pbft replica --dir /var/lib/pbft --pack replica-2.pack \\",
             "      --listen 0.0.0.0 --admin 0.0.0.0:9700",
             "",
-            "It logs to standard error; PBFT_LOG=debug shows more, PBFT_LOG=warn less."
+            "Logs go to standard error. Set the level with PBFT_LOG, for example to debug or warn."
         })
 public final class ReplicaCommand implements Callable<Integer> {
     private static final Logger LOG = LoggerFactory.getLogger(ReplicaCommand.class);
@@ -72,13 +72,13 @@ public final class ReplicaCommand implements Callable<Integer> {
     @Mixin
     private ClusterDirOption dir;
 
-    @Option(names = "--id", paramLabel = "I", description = "Which replica, counted from 0; not needed with --pack.")
+    @Option(names = "--id", paramLabel = "I", description = "The replica's ID. IDs start at 0. Not needed with --pack.")
     private @Nullable Integer chosenId;
 
     @Option(
             names = "--pack",
             paramLabel = "FILE",
-            description = "A file from pbft pack; the first start unpacks it into directory D.")
+            description = "A file from 'pbft pack', which is unpacked into D on the first start.")
     private Optional<Path> pack = Optional.empty();
 
     @Option(
@@ -90,43 +90,47 @@ public final class ReplicaCommand implements Callable<Integer> {
     @Option(
             names = "--admin",
             paramLabel = "HOST:PORT",
-            description = "Serve /ui, /health/ready, /health/live, /metrics, /status and /cluster there too.")
+            description = "Also serve /ui, /health/ready, /health/live, /metrics, /status and /cluster at this"
+                    + " address.")
     private Optional<String> admin = Optional.empty();
 
     @Option(
             names = "--rejoin",
-            description = "Start after its disk or journal was lost: it learns from the others what happened, and votes"
-                    + " only where it cannot have voted before.")
+            description = "Recover a replica that lost its disk or journal. The replica catches up from its peers"
+                    + " and votes only on sequence numbers that it cannot have voted on before. Never rejoin"
+                    + " more than f replicas at a time.")
     private boolean rejoin;
 
     @Option(
             names = "--scrub-hours",
             paramLabel = "H",
-            description = "Scan the whole disk for damage every H hours (24); 0: only at the start.")
+            description = "Check all stored data for corruption every H hours (default: 24). With 0, check only at"
+                    + " startup.")
     private double scrubHours = ServerOptions.SCRUB.toHours();
 
     @Option(
             names = "--log-format",
             paramLabel = "text|json",
-            description = "The form of the log; each event is one line in both (text).")
+            description = "The log format, with one line per event (default: text).")
     private Log.Format logFormat = Log.Format.TEXT;
 
     @Option(
             names = "--byzantine",
             paramLabel = "BEHAVIOUR",
-            description = "For tests: it lies, in the ways of 'pbft sim' except twin; several between commas.")
+            description = "For testing only: misbehave on purpose. Accepts a comma-separated list of the"
+                    + " behaviours of 'pbft sim', except twin.")
     private Optional<String> byzantine = Optional.empty();
 
-    @Option(names = "--byzantine-seed", paramLabel = "S", description = "The seed of the lies' random choices (0).")
+    @Option(names = "--byzantine-seed", paramLabel = "S", description = "The random seed for --byzantine (default: 0).")
     private long byzantineSeed;
 
-    @Option(names = "--i-know-this-is-a-test", description = "Without this, --byzantine is refused.")
+    @Option(names = "--i-know-this-is-a-test", description = "Confirm that --byzantine is intended.")
     private boolean test;
 
     @Option(
             names = "--trace",
             paramLabel = "FILE",
-            description = "Write each step of the protocol to FILE, for 'pbft trace'; appends to a file that exists.")
+            description = "Append each protocol step to FILE, for 'pbft trace'.")
     private Optional<Path> trace = Optional.empty();
 
     @Option(
@@ -144,7 +148,7 @@ public final class ReplicaCommand implements Callable<Integer> {
         NativeProvider.register();
         HeapKeeper.start();
         ClusterFolder folder = dir.folder();
-        // Once it is laid out, its file may be gone.
+        // The pack may have been deleted after it was unpacked.
         Integer packed = pack.filter(file -> Files.exists(file) || !folder.hasConfig())
                 .map(file -> ReplicaPack.take(file, folder))
                 .orElse(null);
@@ -153,7 +157,7 @@ public final class ReplicaCommand implements Callable<Integer> {
             throw new ParameterException(spec.commandLine(), "Missing required option: '--id=I'");
         }
         if (chosenId != null && !named.equals(chosenId)) {
-            throw CliException.usage("--id: the pack is of replica " + named + ", not " + chosenId);
+            throw CliException.usage("--id: the pack belongs to replica " + named + ", not " + chosenId);
         }
         int id = named;
         ClusterConfig cluster = folder.read();
@@ -208,7 +212,7 @@ public final class ReplicaCommand implements Callable<Integer> {
                 || (e instanceof ConfigException config && config.file().equals("--admin"));
     }
 
-    /** The key-value service, and beside it the tree for programs that speak ZooKeeper's protocol. */
+    /** Returns the key-value service combined with the ZooKeeper-compatible tree. */
     public static StateMachine services() {
         return Services.of(new KvStateMachine()).with(TreeRequest.SERVICE, new TreeMachine());
     }
@@ -226,24 +230,25 @@ public final class ReplicaCommand implements Callable<Integer> {
 
     private Corruption recording(Path file) {
         if (byzantine.isPresent()) {
-            throw CliException.usage("--trace: a replica that lies has no trace; leave out --trace or --byzantine");
+            throw CliException.usage("--trace cannot be combined with --byzantine");
         }
         Path folder = file.toAbsolutePath().getParent();
         if (Files.isDirectory(file) || folder == null || !Files.isWritable(Files.exists(file) ? file : folder)) {
-            throw CliException.usage("--trace: cannot write to " + file + "; name a file in a folder that is there");
+            throw CliException.usage("--trace: cannot write to " + file +
+                    ". Specify a writable file in an existing directory");
         }
         return new Recording(file);
     }
 
-    /** @throws CliException when the behaviours cannot be, or nobody said that this is a test */
+    /** @throws CliException if the behaviours are invalid or {@code --i-know-this-is-a-test} is missing */
     private Optional<Corruption> corruption() {
         if (byzantine.isEmpty()) {
             return Optional.empty();
         }
         if (!test) {
             throw CliException.usage(
-                    "--byzantine: a cluster tolerates at most f replicas that lie; if this is a test, add"
-                            + " --i-know-this-is-a-test");
+                    "--byzantine: a cluster tolerates at most f faulty replicas. If this is a test,"
+                            + " add --i-know-this-is-a-test");
         }
         List<BehaviourSpec> specs = SimCommand.options(
                 words -> BehaviourSpec.ofReplica("--byzantine", words.get(0)), List.of(byzantine.get()));
@@ -255,13 +260,13 @@ public final class ReplicaCommand implements Callable<Integer> {
         }
     }
 
-    /** Whoever started this process holds the other end of its standard input and is gone when that closes. */
+    /** Stops the replica when standard input closes, which indicates that the parent process has exited. */
     private void watchInput(CompletableFuture<Integer> end, CompletableFuture<Void> closed) {
         Thread watch = new Thread(
                 () -> {
                     try (InputStream in = System.in) {
                         while (in.read() >= 0) {
-                            // Nothing is ever said there.
+                            // Only the end of the input matters.
                         }
                     } catch (IOException e) {
                         LOG.debug("standard input failed", e);

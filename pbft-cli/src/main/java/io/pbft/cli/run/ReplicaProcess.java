@@ -13,8 +13,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 
 /**
- * A replica in a process of its own. That process ends when this one does, however this one ends: it reads its standard input,
- * a pipe that only this process holds, and stops at its end.
+ * A replica in a child process. The child stops when its standard input closes. Only this process holds that pipe, so
+ * the child exits even if this process is killed.
  *
  * <p>Thread-safe.
  */
@@ -29,11 +29,11 @@ public final class ReplicaProcess {
     }
 
     /**
-     * Starts one.
+     * Starts a replica.
      *
-     * @param jvmOptions for its JVM, besides those of this one
-     * @param lines takes what the process prints, line by line, on a thread of its own
-     * @param atEnd told on that thread when the process has ended
+     * @param jvmOptions JVM options in addition to those inherited from this process
+     * @param lines receives each line of output on a dedicated thread
+     * @param atEnd called on the same thread after the process has exited
      */
     public static ReplicaProcess start(
             Path dir, int id, List<String> jvmOptions, Consumer<String> lines, Consumer<ReplicaProcess> atEnd) {
@@ -60,7 +60,7 @@ public final class ReplicaProcess {
                 lines.accept(line);
             }
         } catch (IOException e) {
-            lines.accept("(its output cannot be read any more: " + e.getMessage() + ")");
+            lines.accept("(cannot read the replica's output: " + e.getMessage() + ")");
         }
         ended.complete(process.onExit().join().exitValue());
         atEnd.accept(this);
@@ -84,15 +84,15 @@ public final class ReplicaProcess {
         return ended;
     }
 
-    /** SIGKILL. Returns when the process is gone. */
+    /** Sends SIGKILL and waits for the process to exit. */
     public void kill() {
         process.toHandle().destroyForcibly();
         process.onExit().join();
     }
 
-    /** Asks the process to end, and gives it some time before it is killed. */
+    /** Sends SIGTERM to all replicas, and kills any that have not exited after {@code patience}. */
     public static void stopAll(List<ReplicaProcess> replicas, Duration patience) {
-        // Through the handle: the process's own destroy() would also close the pipe its last words come through.
+        // Process.destroy() would also close the output pipe and lose the final log lines.
         replicas.forEach(replica -> replica.process.toHandle().destroy());
         long deadline = System.nanoTime() + patience.toNanos();
         for (ReplicaProcess replica : replicas) {
@@ -107,12 +107,12 @@ public final class ReplicaProcess {
         }
     }
 
-    /** Kills all of them at once. */
+    /** Sends SIGKILL to all replicas without waiting. */
     public static void killAll(List<ReplicaProcess> replicas) {
         replicas.forEach(replica -> replica.process.toHandle().destroyForcibly());
     }
 
-    /** An exit code in words: what a signal did is told from what the process said. */
+    /** Describes an exit code, distinguishing signals from codes that the process returned. */
     public static String describeExit(int code) {
         return switch (code) {
             case 128 + 9 -> "was killed (SIGKILL)";

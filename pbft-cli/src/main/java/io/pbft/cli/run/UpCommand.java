@@ -30,14 +30,15 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Spec;
 
-/** {@code pbft up}: all replicas of a cluster on this machine, each in its own process, and their output in one. */
+/** {@code pbft up}: runs each replica of a cluster in a local child process and merges their output. */
 @Command(
         name = "up",
         description = {
-            "Runs all replicas of a cluster on this machine.",
-            "It makes the cluster first if there is none.",
-            "Each is a process of its own; Ctrl-C stops all of them. It continues while a quorum is running,"
-                    + " including replicas that you restarted with 'pbft replica'."
+            "Run all replicas of a cluster on this machine.",
+            "Creates the cluster first if D does not contain one.",
+            "Each replica runs in a separate process, and Ctrl-C stops all of them. The command"
+                    + " continues while a quorum is running, including replicas that you restarted with 'pbft"
+                    + " replica'."
         },
         footer = {
             "Examples:",
@@ -59,16 +60,18 @@ public final class UpCommand implements Callable<Integer> {
     @Mixin
     private ClusterDirOption dir;
 
-    @Option(names = "--replicas", paramLabel = "N", description = "Of a new cluster: replicas, at least 4 (4).")
+    @Option(names = "--replicas", paramLabel = "N", description =
+            "Number of replicas in a new cluster, at least 4 (default: 4).")
     private @Nullable Integer replicas;
 
-    @Option(names = "--clients", paramLabel = "N", description = "Of a new cluster: clients (1).")
+    @Option(names = "--clients", paramLabel = "N", description = "Number of clients in a new cluster (default: 1).")
     private @Nullable Integer clients;
 
-    @Option(names = "--base-port", paramLabel = "PORT", description = "Of a new cluster: the port of replica 0 (7000).")
+    @Option(names = "--base-port", paramLabel = "PORT", description =
+            "The port of replica 0 in a new cluster (default: 7000).")
     private @Nullable Integer basePort;
 
-    /** What the command's thread waits for: a replica that ended, or, with none, the signal to end. */
+    /** An event for the command's thread: a replica that exited, or null for a shutdown request. */
     private record News(@Nullable ReplicaProcess ended) {}
 
     private final BlockingQueue<News> news = new LinkedBlockingQueue<>();
@@ -92,7 +95,7 @@ public final class UpCommand implements Callable<Integer> {
                 () -> news.add(new News(null)));
     }
 
-    /** The members, and those who are to join. */
+    /** Returns the IDs of the members and the joining replicas. */
     private static List<Integer> replicas(ClusterFolder folder, ClusterConfig cluster) {
         return IntStream.range(0, Limits.REPLICAS_MAX)
                 .filter(id -> cluster.replica(id).isPresent()
@@ -106,7 +109,7 @@ public final class UpCommand implements Callable<Integer> {
             int count = replicas == null ? 4 : replicas;
             ClusterConfig made = folder.create(ClusterFolder.Plan.of(
                     count, clients == null ? 1 : clients, "127.0.0.1", basePort == null ? 7_000 : basePort));
-            say("made a cluster of " + InitCommand.describe(made.quorum()) + " in " + folder.path());
+            say("created a cluster of " + InitCommand.describe(made.quorum()) + " in " + folder.path());
             return made;
         }
         ClusterConfig cluster = folder.read();
@@ -119,7 +122,7 @@ public final class UpCommand implements Callable<Integer> {
     private static void differs(String option, @Nullable Integer wanted, int found, ClusterFolder folder) {
         if (wanted != null && wanted != found) {
             throw CliException.usage(option + ": the cluster in " + folder.path() + " has " + found + ", not " + wanted
-                    + "; leave the option out, or name another directory");
+                    + ". Omit the option or choose another directory");
         }
     }
 
@@ -158,7 +161,7 @@ public final class UpCommand implements Callable<Integer> {
             running.remove(gone);
             if (!ready && code == Exit.USAGE) {
                 throw CliException.usage(
-                        "replica " + gone.id() + " cannot start, see its lines above; the others are stopped");
+                        "replica " + gone.id() + " cannot start. See its log above. Stopping the remaining replicas");
             }
             reportExit(folder, cluster, running, gone.id(), ReplicaProcess.describeExit(code));
             external = new TreeSet<>(before);

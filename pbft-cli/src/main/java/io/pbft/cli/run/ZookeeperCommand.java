@@ -24,12 +24,13 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Spec;
 
-/** {@code pbft zookeeper}: serves programs that speak ZooKeeper's protocol, until it is told to end. */
+/** {@code pbft zookeeper}: runs a ZooKeeper-compatible front end until it is stopped. */
 @Command(
         name = "zookeeper",
         description = {
-            "Serves programs that speak ZooKeeper's protocol, from the cluster.",
-            "It tells programs only what f + 1 replicas agree on. The programs trust it, so run it on their machine."
+            "Run a ZooKeeper-compatible front end for the cluster.",
+            "The front end returns only results that f + 1 replicas agree on. ZooKeeper clients"
+                    + " trust it, so run it on the same machine as they do."
         },
         footer = {
             "Examples:",
@@ -51,14 +52,15 @@ public final class ZookeeperCommand implements Callable<Integer> {
             names = "--client",
             paramLabel = "J",
             defaultValue = "0",
-            description = "As which client of the cluster (${DEFAULT-VALUE}); one that may do everything.")
+            description = "The client to act as (${DEFAULT-VALUE}). It needs unrestricted permissions.")
     private int client;
 
     @Option(
             names = "--listen",
             paramLabel = "HOST:PORT",
             defaultValue = "127.0.0.1:2181",
-            description = "Where programs connect (${DEFAULT-VALUE}). Nothing that is said there is encrypted.")
+            description = "The address for ZooKeeper clients (${DEFAULT-VALUE}). These connections are not"
+                    + " encrypted.")
     private String listen;
 
     @Override
@@ -67,7 +69,7 @@ public final class ZookeeperCommand implements Callable<Integer> {
         InetSocketAddress asked = HostPort.parse("--listen", listen, PORT);
         InetSocketAddress address = new InetSocketAddress(asked.getHostString(), asked.getPort());
         if (address.isUnresolved()) {
-            throw CliException.usage("--listen: this machine does not know the host " + asked.getHostString());
+            throw CliException.usage("--listen: cannot resolve the host " + asked.getHostString());
         }
         ClientConfig config = config();
         CompletableFuture<Integer> end = new CompletableFuture<>();
@@ -75,7 +77,7 @@ public final class ZookeeperCommand implements Callable<Integer> {
                 () -> {
                     try (ZookeeperFrontEnd frontEnd = start(config, address)) {
                         PrintWriter out = spec.commandLine().getOut();
-                        out.println("programs that speak ZooKeeper's protocol connect to "
+                        out.println("listening for ZooKeeper clients on "
                                 + Addresses.format(
                                         asked.getHostString(),
                                         frontEnd.address().getPort()));
@@ -98,7 +100,7 @@ public final class ZookeeperCommand implements Callable<Integer> {
         ClusterConfig cluster = folder.read();
         if (!cluster.has(NodeId.client(client))) {
             throw CliException.usage("--client: there is no client " + client + " in " + folder.configFile()
-                    + ", which knows " + Failures.count(cluster.clients().size(), "client") + ", counted from 0");
+                    + ", which lists " + Failures.count(cluster.clients().size(), "client") + " (IDs start at 0)");
         }
         return ClientConfig.of(cluster, client, folder.client(client).resolve("key.pem"));
     }
@@ -109,7 +111,7 @@ public final class ZookeeperCommand implements Callable<Integer> {
         } catch (IOException e) {
             throw CliException.usage(
                     "--listen: cannot listen on " + Addresses.format(address) + ": " + e.getMessage()
-                            + "; where another program serves there, choose another port",
+                            + ". If the port is in use, choose a different one",
                     e);
         }
     }

@@ -1,2 +1,2 @@
-/** Support for running replicas as local processes. */
+/** Commands that run replicas and the ZooKeeper front end, and the management of their processes and JVM options. */
 package io.pbft.cli.run;

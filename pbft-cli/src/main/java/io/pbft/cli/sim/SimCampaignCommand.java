@@ -16,17 +16,17 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "campaign",
         description = {
-            "Runs many seeds, each a different set of faults.",
-            "One seed in a hundred runs twice and must give the same trace. Exits with 1 if a seed failed."
+            "Simulate many seeds, each with different random faults.",
+            "One seed in a hundred runs twice to check determinism. Exits with 1 if any seed fails."
         },
         customSynopsis = "pbft sim campaign [--seeds A..B] [--shard K/M] [--threads N] [--plain] [--more-than-f]"
                 + " [OPTIONS of sim]",
         footer = {
             "  --seeds A..B   the first and the last seed (0..999)",
             "  --shard K/M    only the K-th of M equal parts, counted from 1",
-            "  --threads N    runs side by side (one a processor)",
-            "  --plain        no faults but those of the options",
-            "  --more-than-f  also one lost disk too many: safety must still hold",
+            "  --threads N    parallel runs (default: one per CPU)",
+            "  --plain        inject only the faults given as options",
+            "  --more-than-f  also lose one disk too many; safety must still hold",
             "  --json         print one JSON document",
             "",
             "Example:",

@@ -26,49 +26,49 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Spec;
 
-/** {@code pbft sim}: one simulated run. Its options are the simulator's own, and so are its complaints about them. */
+/** {@code pbft sim}: runs one simulation. The simulator parses and validates the options. */
 @Command(
         name = "sim",
         description = {
-            "Runs a whole cluster in virtual time, with faults.",
+            "Simulate a cluster with injected faults, in virtual time.",
             "The same seed and options give the same run, byte for byte, on every machine. Exits with 1 if a check"
                     + " failed."
         },
         customSynopsis = {"pbft sim [OPTIONS]", "pbft sim campaign --seeds A..B [--shard K/M] [OPTIONS]"},
         subcommands = {SimCampaignCommand.class, SimScaleCommand.class},
         footer = {
-            "Times are milliseconds, or have a unit: 300us, 1.5s. Replicas and clients",
-            "count from 0. docs/how-to/simulate.md explains every option.",
+            "Times are in milliseconds unless they have a unit: 300us, 1.5s. IDs start",
+            "at 0. docs/how-to/simulate.md explains every option.",
             "",
-            "What runs:",
-            "  --seed S                              equal options and seed, equal run",
-            "  --replicas N --clients C --ops M      operations of all clients together",
-            "  --workload kv|append|counter|bulk     what clients do",
-            "  --think T --read-share P              pauses, and the share of reads",
-            "  --spread B                            requests of B bytes go to all replicas",
+            "Workload:",
+            "  --seed S                              random seed, for reproducible runs",
+            "  --replicas N --clients C --ops M      M is the total for all clients",
+            "  --workload kv|append|counter|bulk     type of client operations",
+            "  --think T --read-share P              think time; fraction of reads",
+            "  --spread B                            broadcast requests of B bytes or more",
             "  --parameters FIELD=NUMBER[,...]       such as window=32",
             "  --crypto fast|real --codec            real signatures; real encoding",
-            "Who lies:",
+            "Byzantine faults:",
             "  --byzantine I=BEHAVIOUR[:ARG][@T1..T2][,...]",
             "  --byzantine-client J=BEHAVIOUR[,...]",
             "Network:",
             "  --latency MIN..MAX --topology lan|wan5",
             "  --drop P --duplicate P --reorder P --tail P --flip P",
-            "  --drop-type TYPE=P                    one type of message is lost more often",
+            "  --drop-type TYPE=P                    loss rate for one message type",
             "  --partition T1..T2:{0,1}|{2,3} --cut T1..T2:A>B",
-            "  --gst T                               from then on the network is stable",
+            "  --gst T                               time at which the network stabilizes",
             "Replicas and clients:",
             "  --crash I@T --stop I@T --restart I@T --pause I@T1..T2",
-            "  --restart-client J@T                  another process with the same key",
+            "  --restart-client J@T                  new process with the same key",
             "  --configure T=FIELD=NUMBER[,...]      while all replicas are stopped",
-            "Who may do what:",
-            "  --administrators N                    half of them agree to each change",
-            "  --administrators-after SEQ            up to there the cluster has none",
+            "Administration:",
+            "  --administrators N                    half of them must sign each change",
+            "  --administrators-after SEQ            no administrators until SEQ",
             "  --add-client J@T --revoke-client J@T --change-rights J@T",
-            "  --rotate-client J@T --rotate-administrator K@T     another key",
+            "  --rotate-client J@T --rotate-administrator K@T     key rotation",
             "  --activate-version V@T                2 or 3, of the application",
             "  --replace-replica I@T --rotate-replica I@T",
-            "  --change-parameters T=FIELD=NUMBER[,...]           while they run",
+            "  --change-parameters T=FIELD=NUMBER[,...]           while replicas run",
             "Disks:",
             "  --lose-disk I@T --corrupt-disk I@T --misdirect-disk I@T",
             "  --fail-disk I@T1..T2 --slow-disk I@T1..T2 --disk-latency MIN..MAX",
@@ -77,9 +77,9 @@ import picocli.CommandLine.Spec;
             "  --step-clock I@T=STEP --step-client-clock J@T=STEP     such as -1500ms",
             "Output:",
             "  --json --trace FILE.jsonl",
-            "  --report FILE.html                    the run as a picture, for a browser",
-            "  --minimize                            look for a smaller run that fails",
-            "  --without ID,... --only ID,...        random faults to leave out, or to keep",
+            "  --report FILE.html                    visualize the run as a web page",
+            "  --minimize                            search for a smaller failing run",
+            "  --without ID,... --only ID,...        random faults to omit or keep",
             "",
             "Behaviours of a replica:",
             "  as primary   silent, equivocate, wrong-digest, delay=MS, censor=CLIENT,",
@@ -88,7 +88,7 @@ import picocli.CommandLine.Spec;
             "  always       mute, crash, lie-reply, lie-read, lie-events, forge-signature,",
             "               bad-checkpoint, bad-state-chunk, conflicting-view-change,",
             "               view-change-spam, bad-new-view, replay, flood, selective=IDS,",
-            "               random, twin, collude (all that have it lie together)",
+            "               random, twin, collude (coordinated misbehavior)",
             "  if spread    false-outlines",
             "  to clients   other-cluster, false-view, refuse, flood-clients",
             "Behaviours of a client:",
@@ -113,7 +113,7 @@ public final class SimCommand implements Callable<Integer> {
         boolean failed = result.verdict() != SimResult.Verdict.OK;
         boolean smaller =
                 options.output().minimize() || options.output().report().isPresent();
-        // A picture of a failed run shows the smallest one first: a few messages can be read, some thousands cannot.
+        // A report of a failure shows the minimized run first, because thousands of messages would be unreadable.
         Optional<Minimized> smallest =
                 failed && smaller ? Optional.of(Minimizer.minimize(result, this::tell)) : Optional.empty();
         options.output().report().ifPresent(file -> write("--report", file, page(result, smallest)));
@@ -132,7 +132,7 @@ public final class SimCommand implements Callable<Integer> {
             smallest.ifPresent(found -> {
                 out.println();
                 out.println("The smallest run found that fails in the same way, after " + found.runs() + " runs"
-                        + (found.exhausted() ? ", the most that are tried:" : ":"));
+                        + (found.exhausted() ? " (the limit):" : ":"));
                 print(found.result(), out);
             });
         }
@@ -155,14 +155,14 @@ public final class SimCommand implements Callable<Integer> {
         err.flush();
     }
 
-    /** Reads the simulator's options. */
+    /** Parses simulator options and converts their errors into usage errors. */
     public static <T> T options(Function<List<String>, T> parser, List<String> words) {
         try {
             return parser.apply(words);
         } catch (OptionError e) {
             throw CliException.usage(String.valueOf(e.getMessage()), e);
         } catch (IllegalArgumentException e) {
-            throw CliException.usage("these options do not go together: " + e.getMessage(), e);
+            throw CliException.usage("invalid combination of options: " + e.getMessage(), e);
         }
     }
 
@@ -177,7 +177,7 @@ public final class SimCommand implements Callable<Integer> {
     private static void print(SimResult result, PrintWriter out) {
         if (result.tooManyFaulty()) {
             out.println("More than f = " + result.options().quorum().faulty()
-                    + " replicas are faulty: nothing is promised, and safety may break.");
+                    + " replicas are faulty, so safety and liveness are not guaranteed.");
         }
         out.println(String.format(
                 Locale.ROOT,

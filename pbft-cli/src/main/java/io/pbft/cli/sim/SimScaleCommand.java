@@ -16,28 +16,29 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Spec;
 
-/** {@code pbft sim scale}: what the protocol costs as a cluster grows, counted. */
+/** {@code pbft sim scale}: reports the protocol's cost for a range of cluster sizes. */
 @Command(
         name = "scale",
         description = {
-            "Counts messages, bytes and latency of an operation as a cluster grows.",
-            "In virtual time: processors cost nothing."
+            "Measure messages, bytes and latency per operation for several cluster sizes.",
+            "The simulation uses virtual time and ignores CPU cost."
         },
-        footer = {"Example:", "  pbft sim scale --topology wan5     some minutes"})
+        footer = {"Example:", "  pbft sim scale --topology wan5     takes several minutes"})
 final class SimScaleCommand implements Callable<Integer> {
     @Spec
     private CommandSpec spec;
 
-    @Option(names = "--topology", paramLabel = "lan|wan5", description = "Where the replicas stand (wan5).")
+    @Option(names = "--topology", paramLabel = "lan|wan5", description = "The network topology (default: wan5).")
     private String topology = "wan5";
 
-    @Option(names = "--replicas", split = ",", paramLabel = "N", description = "Sizes (4,7,10,13,19,31).")
+    @Option(names = "--replicas", split = ",", paramLabel = "N", description =
+            "Cluster sizes (default: 4,7,10,13,19,31).")
     private List<Integer> replicas = ScaleModel.SIZES;
 
-    @Option(names = "--batch", split = ",", paramLabel = "B", description = "Operations in a batch at most (1,8,64).")
+    @Option(names = "--batch", split = ",", paramLabel = "B", description = "Maximum batch sizes (default: 1,8,64).")
     private List<Integer> batches = ScaleModel.BATCHES;
 
-    @Option(names = "--seed", paramLabel = "S", description = "The seed of random choices (1).")
+    @Option(names = "--seed", paramLabel = "S", description = "The random seed (default: 1).")
     private long seed = 1;
 
     @Option(names = "--json", description = "Print one JSON document.")

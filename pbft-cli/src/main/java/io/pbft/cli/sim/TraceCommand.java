@@ -15,13 +15,14 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
-/** {@code pbft trace}: whether what replicas did is what the model of the protocol allows. */
+/** {@code pbft trace}: checks recorded replica traces against the protocol model. */
 @Command(
         name = "trace",
         description = {
-            "Checks what replicas did against the model of the protocol.",
-            "Each replica writes its trace with 'pbft replica --trace FILE'. A replica without one counts as a liar."
-                    + " Exits with 1 if the model does not allow a step, and names the first such step of each replica."
+            "Check replica traces against the protocol model.",
+            "Record traces with 'pbft replica --trace FILE'. A replica without a trace is treated as"
+                    + " Byzantine. If the model rejects a step, prints the first such step of each replica and"
+                    + " exits with 1."
         },
         footer = {"Example:", "  pbft trace trace-0 trace-1 trace-2 trace-3"})
 public final class TraceCommand implements Callable<Integer> {
@@ -38,7 +39,7 @@ public final class TraceCommand implements Callable<Integer> {
         if (result.holds()) {
             out.println("the model allows all " + result.steps() + " steps");
         } else {
-            out.println("the model allows " + result.steps() + " steps, and then not:");
+            out.println("the model allows " + result.steps() + " steps, but rejects the following:");
             result.broken().ifPresent(out::println);
             result.refused().forEach(out::println);
         }

@@ -2,7 +2,7 @@ package io.pbft.cli.support;
 
 import org.jspecify.annotations.Nullable;
 
-/** Ends a command: a sentence for the user, who is told nothing else, and the exit code. */
+/** Ends a command with an exit code. The message is all that the user sees, so it must be self-contained. */
 public final class CliException extends RuntimeException {
     private static final long serialVersionUID = 1L;
 
@@ -13,7 +13,7 @@ public final class CliException extends RuntimeException {
         this.exitCode = exitCode;
     }
 
-    /** Wrong usage or configuration. */
+    /** Reports invalid usage or configuration. */
     public static CliException usage(String message) {
         return new CliException(Exit.USAGE, message, null);
     }
@@ -22,19 +22,19 @@ public final class CliException extends RuntimeException {
         return new CliException(Exit.USAGE, message, cause);
     }
 
-    /** @throws CliException where an option's value is out of range */
+    /** @throws CliException if an option's value is out of range */
     public static void checkRange(String option, int value, int min, int max) {
         if (value < min || value > max) {
             throw usage(option + ": expected " + min + " to " + max + ", found " + value);
         }
     }
 
-    /** The thing asked about does not hold. */
+    /** Reports a failed check or a rejected operation. */
     public static CliException failed(String message) {
         return new CliException(Exit.DOES_NOT_HOLD, message, null);
     }
 
-    /** Not reachable, or the outcome is unknown. */
+    /** Reports an unreachable cluster or an unknown outcome. */
     public static CliException unreachable(String message) {
         return new CliException(Exit.UNREACHABLE, message, null);
     }

@@ -4,15 +4,15 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 
-/** An orderly end on SIGTERM, SIGINT and SIGHUP. */
+/** Graceful shutdown on SIGTERM, SIGINT and SIGHUP. */
 public final class EndSignal {
     private static final long END_SECONDS_MAX = 15;
 
     private EndSignal() {}
 
     /**
-     * Runs {@code body}. When the process is told to end meanwhile, runs {@code stop}, which has to make the body return, and
-     * exits with 0 when it has, or with 3 when it does not.
+     * Runs {@code body}. If a signal arrives meanwhile, runs {@code stop}, which must make the body return. The process
+     * then exits with 0, or with 3 if the body does not return in time.
      */
     public static <T> T during(Callable<T> body, Runnable stop) throws Exception {
         CountDownLatch ended = new CountDownLatch(1);
@@ -21,7 +21,7 @@ public final class EndSignal {
                     stop.run();
                     try {
                         boolean orderly = ended.await(END_SECONDS_MAX, TimeUnit.SECONDS);
-                        // The JVM would exit with the signal's number now; that it was asked to end is no failure.
+                        // Override the JVM's signal exit code, because a requested shutdown is not a failure.
                         Runtime.getRuntime().halt(orderly ? Exit.OK : Exit.UNREACHABLE);
                     } catch (InterruptedException e) {
                         Thread.currentThread().interrupt();
@@ -35,7 +35,7 @@ public final class EndSignal {
             try {
                 Runtime.getRuntime().removeShutdownHook(hook);
             } catch (IllegalStateException e) {
-                // The hook runs already, and waits for the next line.
+                // The hook is already running and waits for the latch.
             }
             ended.countDown();
         }

@@ -4,13 +4,13 @@ package io.pbft.cli.support;
 public final class Exit {
     public static final int OK = 0;
 
-    /** The thing asked about does not hold: a check failed, safety was violated, a receipt is wrong, a key is absent. */
+    /** A negative result: a check failed, safety was violated, a receipt is invalid or a key does not exist. */
     public static final int DOES_NOT_HOLD = 1;
 
-    /** Wrong usage or configuration. */
+    /** Invalid usage or configuration. */
     public static final int USAGE = 2;
 
-    /** Not reachable, or timed out with the outcome unknown. */
+    /** The cluster is unreachable, or the command timed out with an unknown outcome. */
     public static final int UNREACHABLE = 3;
 
     private Exit() {}

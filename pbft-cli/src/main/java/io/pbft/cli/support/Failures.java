@@ -22,7 +22,10 @@ import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.ParseResult;
 import picocli.CommandLine.UnmatchedArgumentException;
 
-/** Turns what went wrong into one sentence on standard error and an exit code; a stack trace only with {@code --verbose}. */
+/**
+ * Converts an exception into a message on standard error and an exit code. Prints a stack trace only with {@code
+ * --verbose}.
+ */
 public final class Failures implements IExecutionExceptionHandler, IParameterExceptionHandler {
     @Override
     public int handleParseException(ParameterException error, String[] args) {
@@ -49,7 +52,7 @@ public final class Failures implements IExecutionExceptionHandler, IParameterExc
         if (PbftCommand.isVerbose(command)) {
             err.println(StackTraces.of(error));
         } else if (isUnexpected(error)) {
-            err.println("This is a defect of pbft; --verbose shows where it happened.");
+            err.println("This is a defect in pbft. Run the command with --verbose for a stack trace.");
         }
         err.flush();
         return exitCode(error);
@@ -93,7 +96,7 @@ public final class Failures implements IExecutionExceptionHandler, IParameterExc
                 || error instanceof StorageFailure);
     }
 
-    /** What the system said about a file, in words. */
+    /** Returns a readable reason for a file error. */
     public static String reason(IOException error) {
         if (error instanceof NoSuchFileException) {
             return "there is no such file";
@@ -104,7 +107,7 @@ public final class Failures implements IExecutionExceptionHandler, IParameterExc
         return error.getMessage() == null ? error.toString() : error.getMessage();
     }
 
-    /** "1 replica", "2 replicas". */
+    /** Formats a count with its noun, such as "1 replica" or "2 replicas". */
     public static String count(long number, String noun) {
         return String.format(Locale.ROOT, "%d %s%s", number, noun, number == 1 ? "" : "s");
     }

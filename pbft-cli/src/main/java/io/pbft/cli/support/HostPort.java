@@ -4,7 +4,7 @@ import java.net.InetSocketAddress;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/** Addresses as people type them: {@code host:7000}, {@code 10.0.0.1}, {@code [::1]:7000}, {@code ::1}, {@code :7000}. */
+/** Parses address arguments: {@code host:7000}, {@code 10.0.0.1}, {@code [::1]:7000}, {@code ::1} or {@code :7000}. */
 public final class HostPort {
     private static final Pattern FORM = Pattern.compile("\\[(?<six>[^\\]]+)](:(?<p1>\\d{1,5}))?"
             + "|(?<bare>[^:\\s]*:[^\\s]*:[^\\s]*)|(?<host>[^:\\s\\[\\]]*)(:(?<p2>\\d{1,5}))?");
@@ -13,8 +13,8 @@ public final class HostPort {
     private HostPort() {}
 
     /**
-     * @param port where none is typed; 0: one has to be
-     * @return not resolved; no host stands for all addresses of this machine
+     * @param port the default port, or 0 if the text must include a port
+     * @return an unresolved address; an omitted host becomes the wildcard address
      */
     public static InetSocketAddress parse(String option, String text, int port) {
         Matcher form = FORM.matcher(text);

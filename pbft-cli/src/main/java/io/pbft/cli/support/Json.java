@@ -11,7 +11,7 @@ import java.nio.charset.CharacterCodingException;
 import java.nio.charset.StandardCharsets;
 import java.util.Optional;
 
-/** The documents of {@code --json}. */
+/** Helpers for {@code --json} output. */
 public final class Json {
     private static final ObjectMapper MAPPER = new ObjectMapper();
 
@@ -21,12 +21,12 @@ public final class Json {
         return MAPPER.createObjectNode();
     }
 
-    /** A document that this process has written. */
+    /** Parses a trusted document that this process produced. */
     public static ObjectNode parse(String document) {
         try {
             return (ObjectNode) MAPPER.readTree(document);
         } catch (JsonProcessingException e) {
-            throw new IllegalStateException("what was just written cannot be read", e);
+            throw new IllegalStateException("cannot parse generated JSON", e);
         }
     }
 
@@ -35,7 +35,7 @@ public final class Json {
             out.println(escapeDelete(MAPPER.writeValueAsString(document)));
             out.flush();
         } catch (JsonProcessingException e) {
-            throw new IllegalStateException("a tree of plain values was not written", e);
+            throw new IllegalStateException("cannot serialize JSON", e);
         }
     }
 
@@ -44,7 +44,10 @@ public final class Json {
         return json.replace("\177", "\\u007f");
     }
 
-    /** {@code bytes} as text under {@code name} where they are text, otherwise in hexadecimal under {@code nameHex}. */
+    /**
+     * Stores {@code bytes} as text under {@code name} if they are valid UTF-8, and otherwise in hexadecimal under
+     * {@code nameHex}.
+     */
     public static void put(ObjectNode object, String name, Bytes bytes) {
         Optional<String> text = text(bytes);
         if (text.isPresent()) {
@@ -54,7 +57,7 @@ public final class Json {
         }
     }
 
-    /** The text whose UTF-8 encoding {@code bytes} are, if they are one. */
+    /** Decodes {@code bytes} as UTF-8, or returns empty if they are invalid. */
     public static Optional<String> text(Bytes bytes) {
         try {
             return Optional.of(StandardCharsets.UTF_8

@@ -18,26 +18,26 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The log: a line an event on standard error, in UTC. The environment variable {@code PBFT_LOG} sets the level: {@code warn}, or
- * with levels of single loggers, {@code info,io.pbft.transport=debug}. Set up by code, since reading a configuration file would
- * take longer than many a command.
+ * Configures logging to standard error, with one line per event and UTC timestamps. {@code PBFT_LOG} sets the root
+ * level and optional logger levels, for example {@code warn} or {@code info,io.pbft.transport=debug}. The setup is
+ * programmatic, because parsing a configuration file would take longer than many commands.
  */
 public final class Log {
-    /** Other people's code speaks up only when something is wrong, whatever level was asked for. */
+    /** Third-party loggers, which stay at WARN regardless of the root level. */
     private static final String[] FOREIGN = {"io.netty", "io.micrometer", "org.lmdbjava", "org.bouncycastle"};
 
-    /** It warns where a machine has no network besides loopback, which matters to nobody here. */
+    /** Logs a harmless warning if the machine has only a loopback interface. */
     private static final String NETTY_ADDRESSES = "io.netty.util.internal.MacAddressUtil";
 
     private Log() {}
 
-    /** How a line is written. */
+    /** The format of a log line. */
     public enum Format {
         TEXT,
         JSON
     }
 
-    /** In the format that the environment variable {@code PBFT_LOG_FORMAT} names, or as text. */
+    /** Configures logging in the format given by {@code PBFT_LOG_FORMAT}, which defaults to text. */
     public static void setUp(Level standard, boolean verbose) {
         boolean json = "json".equalsIgnoreCase(System.getenv("PBFT_LOG_FORMAT"));
         setUp(standard, verbose, json ? Format.JSON : Format.TEXT);
@@ -84,7 +84,7 @@ public final class Log {
         }
     }
 
-    /** {@code 2026-01-31T12:00:00.000Z INFO  ReplicaServer: what happened}. */
+    /** Formats an event as {@code 2026-01-31T12:00:00.000Z INFO  ReplicaServer: message}. */
     private static final class OneLine extends LayoutBase<ILoggingEvent> {
         private final boolean traces;
 
@@ -120,7 +120,7 @@ public final class Log {
         }
     }
 
-    /** {@code {"time":"...","level":"INFO","logger":"ReplicaServer","message":"what happened"}}, a line an event. */
+    /** Formats an event as one line: {@code {"time":"...","level":"INFO","logger":"ReplicaServer","message":"..."}}. */
     private static final class JsonLine extends LayoutBase<ILoggingEvent> {
         @Override
         public String doLayout(ILoggingEvent event) {

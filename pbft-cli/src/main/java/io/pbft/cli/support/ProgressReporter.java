@@ -6,7 +6,7 @@ import java.io.PrintWriter;
 import java.util.Locale;
 import java.util.concurrent.TimeUnit;
 
-/** Says now and then how much of a state has passed, from the third second on. NOT thread-safe. */
+/** Periodically prints the number of processed entries, starting after three seconds. Not thread-safe. */
 public final class ProgressReporter implements BackupFile.Progress {
     private static final long FIRST_NANOS = TimeUnit.SECONDS.toNanos(3);
     private static final long NEXT_NANOS = TimeUnit.SECONDS.toNanos(2);
@@ -17,8 +17,8 @@ public final class ProgressReporter implements BackupFile.Progress {
     private long dueNanos = System.nanoTime() + FIRST_NANOS;
 
     /**
-     * @param doing such as "written"
-     * @param entries how many there will be; 0: nobody knows
+     * @param doing a label such as "written"
+     * @param entries the expected total, or 0 if it is unknown
      */
     public ProgressReporter(PrintWriter err, String doing, long entries) {
         this.err = err;

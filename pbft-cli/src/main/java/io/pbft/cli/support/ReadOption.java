@@ -4,9 +4,9 @@ import io.pbft.client.ReadMode;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 
-/** {@code --read}. */
+/** The {@code --read} option. */
 public final class ReadOption {
-    /** The names that the option takes. */
+    /** The accepted values. */
     enum Mode {
         FAST,
         ORDERED
@@ -16,14 +16,15 @@ public final class ReadOption {
             names = "--read",
             paramLabel = "fast|ordered",
             description = {
-                "fast: a quorum answers at once; ordered: like a write, with a receipt. Both see every write that was"
-                        + " answered before. Default: fast, with --receipt ordered."
+                "The read mode. A fast read queries a quorum directly. An ordered read is processed"
+                        + " like a write and can produce a receipt. Both observe all completed writes."
+                        + " Default: fast, or ordered with --receipt."
             })
     private @Nullable Mode mode;
 
     public ReadMode mode(boolean withReceipt) {
         if (mode == Mode.FAST && withReceipt) {
-            throw CliException.usage("--read fast has no receipt to give, as nothing is ordered; use --read ordered");
+            throw CliException.usage("--read fast has no receipt, because the read is not ordered. Use --read ordered");
         }
         if (mode == null) {
             return withReceipt ? ReadMode.ORDERED : ReadMode.FAST;

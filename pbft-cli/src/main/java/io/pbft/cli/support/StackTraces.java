@@ -1,6 +1,6 @@
 package io.pbft.cli.support;
 
-/** Stack traces as text, for those who asked for them. */
+/** Formats stack traces for {@code --verbose}. */
 final class StackTraces {
     private StackTraces() {}
 

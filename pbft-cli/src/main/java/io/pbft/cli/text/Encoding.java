@@ -3,16 +3,16 @@ package io.pbft.cli.text;
 import io.pbft.crypto.Bytes;
 import java.util.Base64;
 
-/** How keys and values are written where people and scripts read them. */
+/** Encodings for keys and values in arguments and output. */
 public enum Encoding {
     TEXT,
     HEX,
     BASE64;
 
     /**
-     * The bytes that {@code word} stands for.
+     * Decodes {@code word}.
      *
-     * @throws IllegalArgumentException when it is not written in this way
+     * @throws IllegalArgumentException if it is not valid in this encoding
      */
     public Bytes read(String word) {
         return switch (this) {
@@ -22,7 +22,7 @@ public enum Encoding {
         };
     }
 
-    /** One word, or any text, for {@code bytes}; {@link #read} takes it back. */
+    /** Encodes {@code bytes}. This is the inverse of {@link #read}. */
     public String write(Bytes bytes) {
         return switch (this) {
             case TEXT -> Words.of(bytes);

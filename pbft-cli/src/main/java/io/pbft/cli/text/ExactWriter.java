@@ -4,11 +4,14 @@ import java.io.IOException;
 import java.io.OutputStream;
 import java.io.Writer;
 
-/** Writes {@link Words}: text in UTF-8, and bytes that are no text as they are. NOT thread-safe. */
+/**
+ * Writes strings in the format of {@link Words}: text as UTF-8, and escaped bytes as their original values. Not
+ * thread-safe.
+ */
 public final class ExactWriter extends Writer {
     private final OutputStream out;
 
-    /** The first half of a character whose other half comes with the next call; 0: none. */
+    /** A high surrogate that awaits its low surrogate from the next call, or 0. */
     private char half;
 
     private boolean escapes;

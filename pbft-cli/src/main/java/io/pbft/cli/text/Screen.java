@@ -6,16 +6,16 @@ import java.nio.file.Path;
 import java.util.Locale;
 import java.util.function.IntPredicate;
 
-/** What a terminal may be shown: a control character in a value could move its cursor, or type on its owner's behalf. */
+/** Escapes text for a terminal. Control characters in a value could otherwise move the cursor or inject input. */
 public final class Screen {
     private Screen() {}
 
-    /** {@code words} on one line: control characters and what is no text written as a backslash and what they are. */
+    /** Returns {@code words} on one line, with backslash escapes for control characters and invalid bytes. */
     public static String line(String words) {
         return escape(words, c -> false);
     }
 
-    /** The same, but for line breaks and tabs. */
+    /** Like {@link #line}, but preserves line breaks and tabs. */
     public static String text(String words) {
         return escape(words, c -> c == '\n' || c == '\t');
     }
@@ -40,7 +40,7 @@ public final class Screen {
         return out.toString();
     }
 
-    /** Controls, what turns the direction of writing around, and bytes that are no text. */
+    /** Matches control characters, line separators, bidirectional overrides and escaped invalid bytes. */
     private static boolean isUnsafe(int c) {
         int type = Character.getType(c);
         return type == Character.CONTROL
@@ -57,7 +57,7 @@ public final class Screen {
             String target = Files.readSymbolicLink(Path.of("/proc/self/fd/1")).toString();
             return target.startsWith("/dev/pts/") || target.startsWith("/dev/tty") || target.equals("/dev/console");
         } catch (IOException | UnsupportedOperationException e) {
-            // Not on Linux: what is printed is taken as it is.
+            // Terminals are detected only on Linux. Elsewhere, the output is not escaped.
             return false;
         }
     }

@@ -13,8 +13,9 @@ import java.util.Arrays;
 import java.util.List;
 
 /**
- * The words of the command line as they were typed. The JVM decodes them by the locale, and without one, as under cron,
- * systemd and in containers, every byte beyond ASCII becomes the same question mark. Linux tells what they were.
+ * Recovers the exact bytes of the command-line arguments. The JVM decodes arguments according to the locale. Without a
+ * locale, as under cron, systemd or in containers, every non-ASCII byte becomes the same replacement character. On
+ * Linux, the original bytes are available in {@code /proc}.
  */
 public final class Typed {
     private static final Path OWN_COMMAND_LINE = Path.of("/proc/self/cmdline");
@@ -23,10 +24,10 @@ public final class Typed {
     private Typed() {}
 
     /**
-     * What was typed, as {@link Words}.
+     * Returns the original arguments in the format of {@link Words}.
      *
-     * @param args as the JVM gave them
-     * @throws IllegalArgumentException when nobody can tell what was typed
+     * @param args the arguments as decoded by the JVM
+     * @throws IllegalArgumentException if the original bytes cannot be recovered
      */
     public static String[] exactly(String[] args) {
         if (Arrays.stream(args).allMatch(Typed::isCertain)) {
@@ -44,7 +45,10 @@ public final class Typed {
         return exact;
     }
 
-    /** Options have long names, but for -h and -V: any other word with one dash is data, and is not to be taken apart. */
+    /**
+     * Keeps picocli from splitting data into short options. Apart from -h and -V, an argument with a single dash is
+     * data.
+     */
     public static String[] withoutClusters(String[] args) {
         return Arrays.stream(args)
                 .map(word -> word.matches("(?s)-[^-0-9.].*") && !word.equals("-h") && !word.equals("-V")
@@ -57,7 +61,7 @@ public final class Typed {
         return word.chars().allMatch(c -> c < 0x80 && c != '?');
     }
 
-    /** Whether the JVM may have made {@code given} of {@code exact}. */
+    /** Returns whether the JVM could have decoded {@code exact} as {@code given}. */
     private static boolean agree(String exact, String given) {
         return isCertain(given) ? exact.equals(given) : !exact.isEmpty();
     }
@@ -80,13 +84,13 @@ public final class Typed {
         return words;
     }
 
-    /** The JVM's own reading is right where the locale is one of UTF-8. */
+    /** Falls back to the JVM's decoding, which is reliable only in a UTF-8 locale. */
     private static String[] withoutProof(String[] args) {
         boolean utf8 = isUtf8(System.getProperty("sun.jnu.encoding", ""));
         for (String word : args) {
             if (!isCertain(word) && (!utf8 || word.contains(REPLACEMENT))) {
-                throw new IllegalArgumentException("this locale cannot represent what was typed as \"" + word
-                        + "\"; set LC_ALL to a UTF-8 locale, such as C.UTF-8; nothing was sent");
+                throw new IllegalArgumentException("the current locale cannot represent the argument \"" + word
+                        + "\". Set LC_ALL to a UTF-8 locale, such as C.UTF-8. Nothing was sent");
             }
         }
         return args;

@@ -10,9 +10,9 @@ import java.nio.charset.CodingErrorAction;
 import java.nio.charset.StandardCharsets;
 
 /**
- * Any bytes as a string, and back, without loss. What is UTF-8 is its text. A byte that is not stands as a lone low
- * surrogate, 0xDC00 and its value, which no text contains (Python: "surrogateescape"). So words go through the parser of the
- * command line as strings, and none loses a byte on its way. Stateless and thread-safe.
+ * Converts arbitrary bytes to a string and back without loss, so that they can pass through the command-line parser.
+ * Valid UTF-8 is decoded normally. Each invalid byte becomes the unpaired low surrogate 0xDC00 plus its value, as in
+ * Python's "surrogateescape". Stateless and thread-safe.
  */
 public final class Words {
     private static final char ESCAPE = 0xDC00;
@@ -20,7 +20,7 @@ public final class Words {
 
     private Words() {}
 
-    /** The string that stands for {@code bytes}. */
+    /** Decodes {@code bytes}, escaping any that are not valid UTF-8. */
     public static String of(Bytes bytes) {
         CharsetDecoder decoder = StandardCharsets.UTF_8
                 .newDecoder()
@@ -40,7 +40,7 @@ public final class Words {
         }
     }
 
-    /** The bytes that {@code words} stand for: in UTF-8 what is text, and what was escaped as it was. */
+    /** Encodes {@code words} as UTF-8, restoring escaped bytes. */
     public static Bytes bytes(String words) {
         ByteArrayOutputStream out = new ByteArrayOutputStream(words.length());
         int from = 0;
@@ -61,14 +61,14 @@ public final class Words {
     }
 
     /**
-     * Hides the dash of a word that begins with one and can be no option, from a parser that would take {@code -hello} for
-     * {@code -h} and more. {@link #shown} brings it back, and so does {@link #bytes}.
+     * Escapes a leading dash, so that the parser does not read {@code -hello} as {@code -h} followed by more options.
+     * {@link #shown} and {@link #bytes} restore the dash.
      */
     static String hideDash(String word) {
         return (char) (ESCAPE + '-') + word.substring(1);
     }
 
-    /** {@code word} with a hidden dash back in its place. */
+    /** Restores an escaped leading dash. */
     public static String shown(String word) {
         return !word.isEmpty() && word.charAt(0) == ESCAPE + '-' ? "-" + word.substring(1) : word;
     }

@@ -1,2 +1,2 @@
-/** What people type and read, byte for byte: words of the command line, whatever the locale, and data that is no text. */
+/** Lossless handling of arguments and output in any locale, including binary data, and escaping for terminals. */
 package io.pbft.cli.text;

@@ -22,7 +22,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Rotations that are cut short and given again, with a primary that orders the changes when it likes. */
+/** Tests interrupted and repeated rotations with a primary that delays changes arbitrarily. */
 class KeyRotationTest {
     private static final int ADMIN = Administrators.FIRST_ID;
 
@@ -45,7 +45,7 @@ class KeyRotationTest {
         return new Ed25519().signer(KeyFiles.readPrivate(file)).publicKey();
     }
 
-    /** What replicas do with the changes of one registration, and a primary that keeps some. */
+    /** A fake cluster with one registration, whose primary can withhold changes and execute them later. */
     private static final class Cluster implements KeyRotation.Replicas {
         private final List<Registration> kept = new ArrayList<>();
         private Registration registered;
@@ -105,15 +105,15 @@ class KeyRotationTest {
                 .rotate(cluster, now, now.find(ADMIN).orElseThrow());
     }
 
-    private void cutShort() {
+    private void interruptRotation() {
         cluster.keeps = true;
         assertThatThrownBy(this::rotate).isInstanceOf(CliException.class).hasMessageContaining("no answer");
         cluster.keeps = false;
     }
 
     @Test
-    void theKeyOfAChangeThatWasHeldBackIsNotLost() {
-        cutShort();
+    void keyOfADelayedChangeIsNotLost() {
+        interruptRotation();
         PublicKey sent = publicKey(next);
         assertThat(rotate()).isEqualTo(1);
         assertThat(cluster.registered.key()).isEqualTo(sent).isEqualTo(publicKey(file));
@@ -122,8 +122,8 @@ class KeyRotationTest {
     }
 
     @Test
-    void aRefusedAttemptKeepsTheKeyOfTheOneBefore() {
-        cutShort();
+    void rejectedRetryKeepsThePendingKey() {
+        interruptRotation();
         PublicKey sent = publicKey(next);
         for (Verdict verdict : List.of(Verdict.NOT_APPROVED, Verdict.TOO_LATE, Verdict.KEY_IN_USE)) {
             cluster.refusal = verdict;
@@ -133,7 +133,7 @@ class KeyRotationTest {
     }
 
     @Test
-    void whoeverWasOvertakenByAnotherKeyIsTold() {
+    void concurrentRotationIsReportedAsAConflict() {
         Configuration old = cluster.configuration();
         cluster.execute(new Registration(
                 ADMIN,

@@ -17,7 +17,7 @@ class ReplicaCostTest {
             """;
 
     @Test
-    void whatGrewIsDividedByTheOperations() {
+    void counterIncreasesAreDividedByTheOperationCount() {
         Map<String, Double> metrics = ReplicaCost.parse(METRICS);
         ReplicaCost.Sample before = sample(7, 1, Map.of());
         ReplicaCost.Sample after = sample(7, 3, metrics);
@@ -30,7 +30,7 @@ class ReplicaCostTest {
     }
 
     @Test
-    void aReplicaThatWasRestartedMeanwhileHasNoCost() {
+    void restartedReplicaIsOmitted() {
         assertThat(ReplicaCost.between(List.of(sample(7, 1, Map.of())), List.of(sample(8, 1, Map.of())), 10))
                 .isEmpty();
     }

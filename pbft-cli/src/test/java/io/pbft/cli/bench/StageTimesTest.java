@@ -20,7 +20,7 @@ class StageTimesTest {
     private static final Map<String, Double> PRIMARY = Map.of("pbft_primary", 1.0, "pbft_era", 0.0, "pbft_view", 4.0);
     private static final Map<String, Double> BACKUP = Map.of("pbft_primary", 0.0, "pbft_era", 0.0, "pbft_view", 4.0);
 
-    /** One that has had so many operations, each of them a millisecond in the first stage, two in the second and so on. */
+    /** Returns a sample in which each operation spent 1 ms in the first stage, 2 ms in the second, and so on. */
     private static ReplicaCost.Sample sample(int id, long pid, Map<String, Double> metrics, int operations) {
         Map<String, Double> all = new HashMap<>(metrics);
         double millis = 0;
@@ -51,22 +51,22 @@ class StageTimesTest {
     }
 
     @Test
-    void theStagesAndTheRestAddUpToWhatTheClientMeasured() {
+    void stagesAndRemainderAddUpToTheClientLatency() {
         StageTimes times = StageTimes.between(
                 List.of(sample(0, 7, BACKUP, 0), sample(1, 8, PRIMARY, 50)),
                 List.of(sample(0, 7, BACKUP, 500), sample(1, 8, PRIMARY, 150)),
                 latency(100, 30_000),
                 100);
         assertThat(table(times)).isEqualTo("""
-                                    mean ms  what an operation waited for; replica 1, the primary, measured it
-                queue                 1.000  its turn to be proposed
+                                    mean ms  waiting for (measured by the primary, replica 1)
+                queue                 1.000  the proposal of its batch
                 prepare               2.000  PREPAREs of other replicas
                 journal               3.000  the primary's disk
                 commit                4.000  COMMITs of other replicas
                 execute               5.000  the state machine
                 reply                 6.000  signing the replies
                 elsewhere             9.000  this client, the network, f + 1 replies
-                in all               30.000  the mean latency
+                total                30.000  the mean latency
                 """);
         JsonNode document = times.document();
         assertThat(document.path("primary").asInt()).isEqualTo(1);
@@ -80,27 +80,27 @@ class StageTimesTest {
     }
 
     @Test
-    void whoAnswersBeforeThePrimaryLeavesLessThanNothing() {
+    void remainderIsNegativeIfBackupsReplyFirst() {
         StageTimes times = StageTimes.between(
                 List.of(sample(1, 8, PRIMARY, 0)), List.of(sample(1, 8, PRIMARY, 100)), latency(100, 20_000), 100);
         assertThat(table(times))
                 .contains("elsewhere            -1.000  other replicas answered before the primary did\n");
     }
 
-    /** The primary's means are over the operations of all; to take them from this client's latency would say nothing. */
+    /** The primary's means cover all clients, so subtracting them from one client's latency would be meaningless. */
     @Test
-    void whereOthersAreServedTooThereIsNoRest() {
+    void remainderIsOmittedIfOtherClientsAreActive() {
         StageTimes times = between(sample(1, 8, PRIMARY, 0), sample(1, 8, PRIMARY, 200));
         assertThat(table(times))
                 .contains("reply                 6.000")
-                .doesNotContain("elsewhere", "in all")
-                .endsWith("Operations of other clients are in these means.\n");
+                .doesNotContain("elsewhere", "total")
+                .endsWith("These means include operations of other clients.\n");
         assertThat(times.document().path("meanMillis")).hasSize(6);
         assertThat(times.document().has("meanLatencyMillis")).isFalse();
     }
 
     @Test
-    void whatIsNotKnownIsNotGuessed() {
+    void unavailableBreakdownReportsTheReason() {
         ReplicaCost.Sample primary = sample(1, 8, PRIMARY, 0);
         Map<String, Double> later = Map.of("pbft_primary", 1.0, "pbft_era", 0.0, "pbft_view", 5.0);
         Map<String, Double> nextEra = Map.of("pbft_primary", 1.0, "pbft_era", 1.0, "pbft_view", 4.0);
@@ -113,14 +113,14 @@ class StageTimesTest {
         ReplicaCost.Sample older = new ReplicaCost.Sample(1, 8, new ProcessUsage(0, 0, 0, 0, 0), PRIMARY);
         assertThat(between(older, older).notKnown()).isEqualTo("replica 1, the primary, did not measure it");
         StageTimes none = StageTimes.between(List.of(primary), List.of(primary), latency(0, 1), 0);
-        assertThat(table(none)).isEqualTo("Where the time went is not known: no operation was ordered.\n");
+        assertThat(table(none)).isEqualTo("No latency breakdown is available: no operation was ordered.\n");
         assertThat(none.document().path("notKnown").asText()).isEqualTo("no operation was ordered");
         assertThat(none.document()).hasSize(1);
     }
 
-    /** One that was cut off and replaced still takes itself for the primary. */
+    /** A partitioned, deposed primary still reports itself as primary. */
     @Test
-    void thePrimaryOfTheLastViewCounts() {
+    void usesThePrimaryOfTheLatestView() {
         Map<String, Double> former = Map.of("pbft_primary", 1.0, "pbft_era", 0.0, "pbft_view", 3.0);
         StageTimes times = StageTimes.between(
                 List.of(sample(0, 7, former, 0), sample(1, 8, PRIMARY, 0)),
@@ -130,9 +130,9 @@ class StageTimesTest {
         assertThat(times.primary()).isEqualTo(1);
     }
 
-    /** Whoever reads the lines of a released {@code pbft bench} finds them where they were. */
+    /** The stage table comes last, so that the lines printed by earlier releases keep their positions. */
     @Test
-    void theReportEndsWithIt() {
+    void reportEndsWithTheStageTable() {
         Load.Measured measured =
                 new Load.Measured(10, List.of(latency(100, 30_000), latency(0, 1)), Map.<String, Long>of());
         StageTimes times = between(sample(1, 8, PRIMARY, 0), sample(1, 8, PRIMARY, 100));

@@ -22,7 +22,7 @@ class InitCommandTest {
     private Path temp;
 
     @Test
-    void makesACluster() throws Exception {
+    void createsACluster() throws Exception {
         Path dir = temp.resolve("a").resolve("b");
         CommandRun run = CommandRun.of("init", "--dir", dir, "--replicas", 7, "--clients", 2, "--base-port", 9000);
         assertThat(run.exit()).as(run.err()).isZero();
@@ -34,7 +34,7 @@ class InitCommandTest {
         assertThat(cluster.clients()).hasSize(2);
         for (int i = 0; i < 7; i++) {
             assertKey(dir.resolve("replica-" + i), cluster.replicas().get(i).publicKey());
-            // Whoever starts after a change has to know whom the cluster began with.
+            // A replica that first starts after a change needs the cluster's initial configuration.
             assertThat(dir.resolve("replica-" + i).resolve("cluster.first.json"))
                     .hasSameTextualContentAs(dir.resolve("cluster.json"));
         }
@@ -68,7 +68,7 @@ class InitCommandTest {
     }
 
     @Test
-    void answersInJson() throws Exception {
+    void printsJson() throws Exception {
         CommandRun run = CommandRun.of("init", "--dir", temp.resolve("c"), "--json");
         JsonNode json = new ObjectMapper().readTree(run.out());
         assertThat(json.get("replicas").asInt()).isEqualTo(4);
@@ -98,7 +98,7 @@ class InitCommandTest {
     }
 
     @Test
-    void refusesWhatCannotBeACluster() throws Exception {
+    void rejectsInvalidOptions() throws Exception {
         Path file = Files.createFile(temp.resolve("file"));
         refused("file, not a directory", "--dir", file);
         Path dir = temp.resolve("c");

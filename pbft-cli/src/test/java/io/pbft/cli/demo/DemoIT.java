@@ -23,7 +23,7 @@ class DemoIT {
     }
 
     @Test
-    void aSmallDemonstration() throws Exception {
+    void shortDemoPassesAllChecks() throws Exception {
         Path dir = temp.resolve("demo");
         PbftProcess.Result run = PbftProcess.run(
                 "demo", "--json", "--dir", dir, "--operations", 600, "--clients", 2, "--outstanding", 4);

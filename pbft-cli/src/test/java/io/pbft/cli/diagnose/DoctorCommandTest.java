@@ -14,7 +14,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What {@code pbft doctor} says on the machine of a stopped replica, which has no client's key. */
+/** Tests {@code pbft doctor} on a machine with a stopped replica and no client key. */
 class DoctorCommandTest {
     @TempDir
     private Path folder;
@@ -38,7 +38,7 @@ class DoctorCommandTest {
     }
 
     @Test
-    void itsOwnReplicaIsToBeStarted() {
+    void suggestsStartingTheLocalReplica() {
         CommandRun run = CommandRun.of("doctor", "--dir", dir);
         assertThat(run.exit()).isEqualTo(Exit.UNREACHABLE);
         assertThat(run.out())
@@ -59,7 +59,7 @@ class DoctorCommandTest {
     }
 
     @Test
-    void theKeyOfAnotherReplicaIsNamed() throws IOException {
+    void reportsTheKeyOfADifferentReplica() throws IOException {
         Files.copy(
                 folder.resolve("made/replica-2/key.pem"),
                 dir.resolve("replica-1/key.pem"),

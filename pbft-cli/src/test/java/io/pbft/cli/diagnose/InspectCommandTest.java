@@ -16,7 +16,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** {@code pbft inspect} on folders that no replica has run in. */
+/** Tests {@code pbft inspect} on the directories of replicas that have never run. */
 class InspectCommandTest {
     @TempDir
     private Path temp;
@@ -39,7 +39,7 @@ class InspectCommandTest {
     }
 
     @Test
-    void aNewFolderIsNotDamagedAndIsLeftAsItIs() throws IOException {
+    void newDirectoryIsHealthyAndNotModified() throws IOException {
         CommandRun run = inspect("--id", 2);
         assertThat(run.exit()).as(run.err()).isZero();
         assertThat(run.out()).contains("replica 2 in", "which never ran").doesNotContain("DAMAGE");
@@ -64,7 +64,7 @@ class InspectCommandTest {
     }
 
     @Test
-    void whatLostItsJournalStartsOnlyWhenToldToRejoin() throws IOException {
+    void replicaWithoutAJournalRequiresRejoin() throws IOException {
         Files.delete(dir.resolve("replica-1").resolve("never-started"));
         CommandRun run = inspect("--id", 1);
         assertThat(run.exit()).isEqualTo(1);
@@ -78,7 +78,7 @@ class InspectCommandTest {
     }
 
     @Test
-    void aReplicaThatThereIsNotIsAnError() {
+    void rejectsAnUnknownReplica() {
         CommandRun run = inspect("--id", 4);
         assertThat(run.exit()).isEqualTo(2);
         assertThat(run.err()).contains("there is no replica 4", "expected 0 to 3");

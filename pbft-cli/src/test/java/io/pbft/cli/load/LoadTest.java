@@ -13,32 +13,32 @@ import org.junit.jupiter.api.Test;
 
 class LoadTest {
     @Test
-    void aClosedLoopKeepsEachWorkersOneOperationUnderWay() {
-        Deque<CompletableFuture<Void>> underWay = new ArrayDeque<>();
+    void closedLoopKeepsOneOperationInFlightPerWorker() {
+        Deque<CompletableFuture<Void>> inFlight = new ArrayDeque<>();
         List<Integer> begun = new ArrayList<>();
         Load load = new Load(1, worker -> {
             begun.add(worker);
             CompletableFuture<Void> answer = new CompletableFuture<>();
-            underWay.add(answer);
+            inFlight.add(answer);
             return new Load.Started(0, answer);
         });
         load.startClosed(2);
         assertThat(begun).containsExactly(0, 1);
         load.beginMeasuring();
-        underWay.remove().complete(null);
+        inFlight.remove().complete(null);
         assertThat(begun).containsExactly(0, 1, 0);
         assertThat(load.answered()).isEqualTo(1);
         Load.Measured measured = load.endMeasuring();
         assertThat(measured.operations()).isEqualTo(1);
-        underWay.remove().complete(null);
+        inFlight.remove().complete(null);
         assertThat(begun).containsExactly(0, 1, 0, 1);
         assertThat(measured.operations())
-                .as("what is answered later does not count")
+                .as("later completions are not measured")
                 .isEqualTo(1);
 
         CompletableFuture<Void> closed = CompletableFuture.runAsync(load::close);
         while (!closed.isDone()) {
-            CompletableFuture<Void> next = underWay.poll();
+            CompletableFuture<Void> next = inFlight.poll();
             if (next != null) {
                 next.complete(null);
             }
@@ -66,9 +66,9 @@ class LoadTest {
         }
     }
 
-    /** A service that answers nothing for a while: what was to begin meanwhile is late by as much, and that is in its latency. */
+    /** Operations scheduled during a stall start late, and the delay must count as latency. */
     @Test
-    void anOpenLoopCountsFromTheIntendedStart() throws InterruptedException {
+    void openLoopMeasuresFromTheScheduledStart() throws InterruptedException {
         long stallNanos = TimeUnit.MILLISECONDS.toNanos(30);
         CompletableFuture<Void> stall = new CompletableFuture<>();
         CountDownLatch full = new CountDownLatch(Load.OPEN_OUTSTANDING_MAX);
@@ -87,7 +87,7 @@ class LoadTest {
             while (load.answered() <= Load.OPEN_OUTSTANDING_MAX) {
                 Thread.onSpinWait();
             }
-            // Begun behind the stall and answered at once: all of its latency is what it waited to begin.
+            // These operations started after the stall and completed immediately, so their latency is only the delay.
             long latest = load.endMeasuring().latencyMicros().get(1).getMaxValue();
             assertThat(latest).isGreaterThan(TimeUnit.NANOSECONDS.toMicros(stallNanos) / 2);
         }

@@ -41,7 +41,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
-/** Whoever looks at a cluster with an old {@code cluster.json}. */
+/** Tests status queries with an outdated {@code cluster.json}. */
 class ClusterLookTest {
     private static final int ERAS = 3;
     private static final Duration PATIENCE = Duration.ofMinutes(1);
@@ -52,7 +52,7 @@ class ClusterLookTest {
     private final List<Link> links = new CopyOnWriteArrayList<>();
     private final AtomicInteger questions = new AtomicInteger();
 
-    /** A replica was asked to go on where its first answer ended. */
+    /** Completes when a replica receives a follow-up query. */
     private final CompletableFuture<Void> askedForMore = new CompletableFuture<>();
 
     private static Bytes key(String whose) {
@@ -78,7 +78,7 @@ class ClusterLookTest {
                 new Administrators(1, List.of(administrator.publicKey())));
     }
 
-    /** To the next era, with the same replicas. */
+    /** Returns a transition to the next era with the same replicas. */
     private Link link(ClusterConfig from) {
         Plan plan = new Plan(from.era().number() + 1, from.replicas(), from.parameters(), 0, Long.MAX_VALUE);
         long seq = from.era().base().seq() + 320;
@@ -99,7 +99,7 @@ class ClusterLookTest {
                 new CheckpointCertificate(seq, Digest.ZERO, proof));
     }
 
-    /** It says that it is in the newest era, and shows {@code shown} links an answer: the first when {@code begins}. */
+    /** Reports the newest era and returns {@code shown} links per response, once {@code begins} has completed. */
     private final class Replica implements FrameHandler {
         private final int shown;
         private final CompletableFuture<Void> begins;
@@ -156,7 +156,7 @@ class ClusterLookTest {
         return server;
     }
 
-    /** The era that somebody comes to who knows the first one. */
+    /** Returns the era that a client reaches from the initial configuration. */
     private long followed(int shown) {
         Replica replica = new Replica(shown, CompletableFuture.completedFuture(null));
         return followed(List.of(replica, replica, replica, replica));
@@ -181,14 +181,14 @@ class ClusterLookTest {
     }
 
     @Test
-    void whatDoesNotFitIntoOneAnswerIsAskedFor() {
+    void longHistoryIsFetchedInSeveralResponses() {
         assertThat(followed(1)).isEqualTo(ERAS);
         assertThat(questions).as("to each replica").hasValue(replicas.size() * ERAS);
     }
 
-    /** No pool of threads that is made for this machine's processors has one for each of them. */
+    /** Uses more queries than a pool sized by the CPU count has threads. */
     @Test
-    void nobodyWaitsForTheAnswerOfAnother() {
+    void allQueriesRunConcurrently() {
         int replicas = 2 * Runtime.getRuntime().availableProcessors() + 2;
         CountDownLatch notAsked = new CountDownLatch(replicas);
         long deadline = System.nanoTime() + PATIENCE.toNanos();
@@ -208,16 +208,16 @@ class ClusterLookTest {
         }
     }
 
-    /** Replicas of then may have left, or lie. */
+    /** Former members may be offline or faulty. */
     @Test
-    void whoAnswersLateHoldsUpNoOther() {
+    void slowReplicaDoesNotDelayOtherQueries() {
         Replica late = new Replica(1, askedForMore);
         Replica prompt = new Replica(1, CompletableFuture.completedFuture(null));
         assertThat(followed(List.of(late, late, late, prompt))).isEqualTo(ERAS);
     }
 
     @Test
-    void whatCameInOneAnswerIsEnough() {
+    void completeHistoryNeedsOnlyOneQuery() {
         assertThat(followed(ERAS)).isEqualTo(ERAS);
         assertThat(questions).as("to each replica").hasValue(replicas.size());
     }

@@ -24,7 +24,7 @@ class HeapKeeperTest {
     }
 
     @Test
-    void collectsOnceWhatIsInUseMayBeGarbageForTheLargerPart() {
+    void collectsWhenUsageExceedsTheBound() {
         assertThat(collectionsAt(32)).isZero();
         lives = 20 * MIB;
         assertThat(collectionsAt(33)).isEqualTo(1);
@@ -32,9 +32,9 @@ class HeapKeeperTest {
         assertThat(collectionsAt(63)).isEqualTo(1);
     }
 
-    /** A state that lives is not collected again and again. */
+    /** A large live state must not cause repeated collections. */
     @Test
-    void growsWithWhatLives() {
+    void boundFollowsTheLiveData() {
         lives = 200 * MIB;
         assertThat(collectionsAt(201)).isEqualTo(1);
         assertThat(collectionsAt(332)).isZero();

@@ -12,7 +12,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 class JavaCommandTest {
     @ParameterizedTest
     @ValueSource(strings = {"-Dnothing=more", "-Xmx128m", "-XX:MaxHeapSize=128m", "-Xmx2g", "-XX:+UseG1GC"})
-    void aReplicasJvmStartsWithWhatAUserAdds(String option) throws Exception {
+    void replicaJvmStartsWithUserOptions(String option) throws Exception {
         List<String> command = new ArrayList<>();
         command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
         command.addAll(JavaCommand.replicaOptions(List.of(option)));

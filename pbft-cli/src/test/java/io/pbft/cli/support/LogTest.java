@@ -29,7 +29,7 @@ class LogTest {
     }
 
     @Test
-    void jsonIsADocumentALine() throws Exception {
+    void jsonLogWritesOneDocumentPerLine() throws Exception {
         PrintStream before = System.err;
         ByteArrayOutputStream said = new ByteArrayOutputStream();
         System.setErr(new PrintStream(said, true, StandardCharsets.UTF_8));

@@ -10,12 +10,12 @@ import org.junit.jupiter.api.Test;
 
 class WordsTest {
     @Test
-    void everyByteComesBack() {
+    void arbitraryBytesRoundTrip() {
         Random random = new Random(7);
         for (int i = 0; i < 20_000; i++) {
             byte[] some = new byte[random.nextInt(12)];
             for (int k = 0; k < some.length; k++) {
-                // Leading and following bytes of UTF-8 more often than chance has them.
+                // Half of the bytes are non-ASCII, to exercise UTF-8 lead and continuation bytes.
                 some[k] = (byte) (random.nextBoolean() ? 0x80 + random.nextInt(0x80) : random.nextInt(0x80));
             }
             Bytes bytes = Bytes.wrap(some);
@@ -24,14 +24,14 @@ class WordsTest {
     }
 
     @Test
-    void textIsItself() {
+    void validUtf8IsUnchanged() {
         String text = "größe \uD83D\uDE00 日本";
         assertThat(Words.of(Bytes.utf8(text))).isEqualTo(text);
         assertThat(Words.bytes(text)).isEqualTo(Bytes.utf8(text));
     }
 
     @Test
-    void whatIsWrittenIsExact() {
+    void writerPreservesBytesAcrossSplitWrites() {
         Bytes bytes = Bytes.fromHex("67f6ff00c3b6f09f98800a");
         for (int part : new int[] {1, 2, 100}) {
             ByteArrayOutputStream out = new ByteArrayOutputStream();
@@ -56,7 +56,7 @@ class WordsTest {
     }
 
     @Test
-    void aTerminalIsShownNoControls() {
+    void controlCharactersAreEscapedForATerminal() {
         assertThat(Screen.line("a\tb\n\u001b[2J\u202e\u0085")).isEqualTo("a\\tb\\n\\x1b[2J\\u202e\\u0085");
         assertThat(Screen.text("a\tb\n\u0007")).isEqualTo("a\tb\n\\x07");
         assertThat(Screen.line(Words.of(Bytes.fromHex("fe41")))).isEqualTo("\\xfeA");
@@ -64,7 +64,7 @@ class WordsTest {
     }
 
     @Test
-    void encodingsTakeBackWhatTheyWrite() {
+    void encodingsRoundTrip() {
         Bytes bytes = Bytes.fromHex("00fffe2d0a");
         for (Encoding encoding : Encoding.values()) {
             assertThat(encoding.read(encoding.write(bytes))).isEqualTo(bytes);

@@ -6,7 +6,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
-/** Just enough of Java's grammar to match brackets, count arguments and find where methods begin and end. */
+/** A minimal Java parser that matches brackets, counts arguments and finds method boundaries. */
 final class Calls {
     private static final Pattern BODY = Pattern.compile("\\)\\s*(?:throws\\s+[\\w.,\\s]+)?\\{");
     private static final Pattern COMPACT = Pattern.compile("(?:public|protected|private)\\s+(?<name>[A-Z]\\w*)\\s*\\{");
@@ -20,7 +20,7 @@ final class Calls {
     /** A method with a body: {@code start} and {@code end} are offsets of its name and of its closing brace. */
     record Method(String name, int start, int end) {}
 
-    /** The bracket that closes the one at {@code open}, or the end of the text where none does. */
+    /** Returns the offset of the bracket that closes {@code open}, or the last offset if there is none. */
     static int closing(String code, int open) {
         int depth = 0;
         for (int i = open; i < code.length(); i++) {
@@ -53,7 +53,7 @@ final class Calls {
         return 0;
     }
 
-    /** How many arguments stand in the parentheses at {@code open}; commas inside type arguments count too. */
+    /** Counts the arguments in the parentheses at {@code open}. Commas inside type arguments are counted too. */
     static int arguments(String code, int open) {
         int close = closing(code, open);
         if (code.substring(open + 1, close).isBlank()) {

@@ -13,13 +13,13 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
-/** What a library owes those who put its jars on a class path, on a module path, or into an editor. */
+/** Checks that the library jars are usable on the class path, on the module path and through the BOM. */
 class ModulesTest {
     private static final Repository REPOSITORY = Repository.open();
     private static final Pattern MODULE_NAME = Pattern.compile("<module\\.name>([\\w.]+)</module\\.name>");
     private static final Pattern ARTIFACT = Pattern.compile("<artifactId>(pbft-[\\w-]+)</artifactId>");
 
-    /** Those whose packages applications import. */
+    /** The modules that applications depend on. */
     private static final List<String> LIBRARIES = List.of(
             "crypto",
             "protocol",
@@ -31,11 +31,11 @@ class ModulesTest {
             "pbft-testing",
             "zookeeper");
 
-    /** Likewise, but what they stand on is not on the class path of this test. */
+    /** Further library modules, whose dependencies are not on this test's class path. */
     private static final List<String> INTEGRATIONS = List.of("pbft-micrometer", "pbft-spring-boot-starter");
 
     @Test
-    void everyJarHasAModuleNameOfItsOwnThatItsPackagesBeginWith() {
+    void moduleNamesAreUniqueAndPrefixTheirPackages() {
         Map<String, String> folderOfName = new TreeMap<>();
         for (String folder : Tidy.DIRECTION.keySet()) {
             String name = moduleName(folder);
@@ -48,7 +48,7 @@ class ModulesTest {
     }
 
     @Test
-    void aDescriptorHasTheNameThatTheJarHadWithoutOne() {
+    void descriptorMatchesTheAutomaticModuleName() {
         List<String> described = new ArrayList<>();
         for (String folder : Tidy.DIRECTION.keySet()) {
             String descriptor = REPOSITORY.files().get(folder + "/src/main/java/module-info.java");

@@ -12,7 +12,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 
-/** The checkout this test runs in: its text files, without what builds and tools leave behind. */
+/** The text files of the current checkout, excluding build output and tool directories. */
 record Repository(Path root, Map<String, String> files, List<Source> sources) {
     private static final long TEXT_BYTES_MAX = 4 << 20;
     private static final List<String> NOT_SOURCES = List.of("target", ".git", ".idea", ".vscode", ".settings", ".pbft");
@@ -38,7 +38,7 @@ record Repository(Path root, Map<String, String> files, List<Source> sources) {
 
                 @Override
                 public FileVisitResult visitFile(Path file, BasicFileAttributes attributes) throws IOException {
-                    // In a second work tree of a clone ".git" is a file.
+                    // In a linked Git worktree, ".git" is a file.
                     if (attributes.isRegularFile()
                             && attributes.size() <= TEXT_BYTES_MAX
                             && !isLeftBehind(file.getFileName().toString())) {
@@ -57,7 +57,9 @@ record Repository(Path root, Map<String, String> files, List<Source> sources) {
         return new Repository(root, files, parse(files));
     }
 
-    /** All but module descriptors, which are in no package and name what others may not. */
+    /**
+     * Parses all Java sources except module descriptors, which have no package and are exempt from the import rules.
+     */
     private static List<Source> parse(Map<String, String> files) {
         return files.entrySet().stream()
                 .filter(file -> file.getKey().endsWith(".java") && file.getKey().contains("/src/"))

@@ -12,19 +12,19 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
 
-/** The page with the rules of the protocol: every rule that is cited stands there, and every test that it names exists. */
+/** Checks that the page of protocol rules lists every cited rule and names only existing tests. */
 class RulesTest {
     private static final Repository REPOSITORY = Repository.open();
     private static final String PAGE = REPOSITORY.files().get("docs/contributing/rules.md");
 
-    /** How comments, planted bugs and pages cite a rule. */
+    /** The syntax with which comments, mutations and pages cite a rule. */
     private static final Pattern CITED = Pattern.compile("\\(rule: (\\w[^)]*)\\)");
 
     private static final Pattern LINE_BREAK = Pattern.compile("\\s*\\n\\s*(?:\\*|//)?\\s*");
     private static final Pattern TEST = Pattern.compile("`(?<class>[A-Z]\\w*(?:Test|IT))?(?:\\.(?<method>\\w+))?`");
 
     @Test
-    void everyRuleThatIsCitedStandsThere() {
+    void everyCitedRuleIsListed() {
         Set<String> known = new TreeSet<>();
         rows("## Rules by name").stream().filter(cells -> cells.size() > 2).forEach(cells -> known.add(cells.get(0)));
         Map<String, String> placeOfRule = new TreeMap<>();
@@ -37,13 +37,13 @@ class RulesTest {
         assertThat(placeOfRule).hasSizeGreaterThan(20);
         placeOfRule.keySet().removeAll(known);
         assertThat(placeOfRule)
-                .as("rules that docs/contributing/rules.md does not know")
+                .as("rules missing from docs/contributing/rules.md")
                 .isEmpty();
     }
 
-    /** A row names a class of tests first; {@code .method} is another test of the class before it. */
+    /** A row names a test class first. A bare {@code .method} refers to the preceding class. */
     @Test
-    void everyTestThatItNamesExists() {
+    void everyListedTestExists() {
         Map<String, String> tests = new TreeMap<>();
         REPOSITORY.sources().stream().filter(Source::isTest).forEach(source -> {
             String name = source.path().replaceAll(".*/|\\.java$", "");
@@ -67,7 +67,7 @@ class RulesTest {
         assertThat(missing).isEmpty();
     }
 
-    /** The cells of the tables from {@code heading} on, without their first lines. */
+    /** Returns the cells of all table rows after {@code heading}, excluding header rows. */
     private static List<List<String>> rows(String heading) {
         assertThat(PAGE).contains(heading);
         return PAGE.substring(PAGE.indexOf(heading))

@@ -4,11 +4,10 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * One Java file, seen three ways that agree line by line: the whole {@code text}; {@code code}, in which the contents
- * of comments and of literals are blanked, so that a rule about calls does not fire on prose; and {@code prose}, in
- * which only literals are blanked.
+ * A Java file in three forms with identical offsets. {@code text} is the original. In {@code code}, comments and
+ * literals are blanked, so that rules about calls do not match them. In {@code prose}, only literals are blanked.
  *
- * @param path from the root of the repository, with slashes
+ * @param path the path relative to the repository root, with forward slashes
  */
 record Source(String path, String text, String code, String prose) {
     private static final Pattern PACKAGE = Pattern.compile("(?m)^package\\s+([\\w.]+)\\s*;");
@@ -18,7 +17,7 @@ record Source(String path, String text, String code, String prose) {
         return new Source(path, text, blanking.code(), blanking.prose());
     }
 
-    /** The folder of the module: the first part of the path. */
+    /** Returns the module's directory, which is the first path segment. */
     String module() {
         return path.substring(0, Math.max(0, path.indexOf('/')));
     }
@@ -32,12 +31,12 @@ record Source(String path, String text, String code, String prose) {
         return path.contains("/src/test/");
     }
 
-    /** Whether this belongs to the part of the program that must be a function of its inputs. */
+    /** Returns whether this file is part of the deterministic core. */
     boolean isCore() {
         return !isTest() && (packageName() + ".").contains(".core.");
     }
 
-    /** Whether this is in {@code name} or below it. */
+    /** Returns whether this file is in the package {@code name} or one of its subpackages. */
     boolean isIn(String name) {
         return packageName().equals(name) || packageName().startsWith(name + ".");
     }
@@ -47,7 +46,7 @@ record Source(String path, String text, String code, String prose) {
                 + (int) text.substring(0, offset).chars().filter(c -> c == '\n').count();
     }
 
-    /** Walks over the text once and copies it twice, each time with spaces for what does not belong. */
+    /** Produces both blanked forms in a single pass. */
     private static final class Blanking {
         private final String text;
         private final StringBuilder code;

@@ -5,14 +5,14 @@ import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/** What no file of the repository may contain, whatever its kind: it would tie the software to one place. */
+/** Rules for all text files, which forbid references to a specific machine, package registry or ticket. */
 final class TextRules {
-    /** Absolute paths of somebody's machine. Paths directly below the temporary directory are fine in an example. */
+    /** Matches machine-specific absolute paths. Examples may use paths directly below the temporary directory. */
     private static final Pattern MACHINE_PATH = Pattern.compile(
             "(?<![\\w.}-])/(?:(?:home|Users|root|work|workspace)/[\\w.-]+|tmp/[\\w.-]+/[\\w.-]+|usr/lib/jvm/[\\w.-]+)"
                     + "|\\b[A-Z]:\\\\+Users\\\\");
 
-    /** Where artifacts come from is the business of who builds, not of the source. */
+    /** Matches package registries, which belong in the builder's settings and not in the sources. */
     private static final Pattern REGISTRY = Pattern.compile("(?i)\\brepo1?\\.maven\\b|\\bmaven\\.(?:google|aliyun)\\b"
             + "|\\b(?:oss|central|s01)\\.sonatype\\b|\\bjcenter\\b"
             + "|\\bjitpack\\b|\\bartifactory\\b|\\bnexus\\b|\\bregistry\\.npmjs\\b|\\bpypi\\.org\\b"

@@ -9,7 +9,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
-/** The rules of this repository that a compiler does not know: each a name, a reason, and a place where it holds. */
+/** Source conventions that the compiler cannot enforce. Each rule has a name, a reason and a scope. */
 final class Tidy {
     static final int LINE_COLUMNS_MAX = 120;
     static final int COMMENT_COLUMNS_MAX = 130;
@@ -17,7 +17,7 @@ final class Tidy {
 
     private static final String BASE = "io.pbft.";
 
-    /** Folder of a module -> the packages of this project it may use: docs/contributing/architecture.md draws the same arrows. */
+    /** The project packages that each module may use, as shown in docs/contributing/architecture.md. */
     static final Map<String, List<String>> DIRECTION = new TreeMap<>(Map.ofEntries(
             Map.entry("crypto", List.of("crypto")),
             Map.entry("protocol", List.of("protocol", "crypto")),
@@ -36,7 +36,7 @@ final class Tidy {
             Map.entry("examples", with("examples", "testing", "simulator", "zookeeper")),
             Map.entry("dist", List.of("dist"))));
 
-    /** These, and all that a replica and a client consist of. */
+    /** Returns the given packages plus those of the replica, the client and their dependencies. */
     private static List<String> with(String... more) {
         return Stream.concat(
                         Stream.of(more),
@@ -44,7 +44,7 @@ final class Tidy {
                 .toList();
     }
 
-    /** What a rule found: a line, and what stands there. */
+    /** A rule violation, with its location and the offending text. */
     record Finding(String path, int line, String rule, String what) {
         @Override
         public String toString() {
@@ -83,17 +83,17 @@ final class Tidy {
                             + "|System\\s*\\.\\s*(currentTimeMillis|nanoTime)|\\bClock\\b"),
             core(
                     "core-thread",
-                    "one thread owns the core, and it is not its business which",
+                    "the core is single-threaded and leaves threading to its driver",
                     "\\bThread\\w*\\b|java\\.util\\.concurrent[\\w.]*|\\bsynchronized\\b|\\bvolatile\\b"
                             + "|\\bparallel(Stream)?\\s*\\("),
             core(
                     "core-io",
-                    "the core answers with effects; the driver carries them out",
+                    "the core returns effects, and the driver performs the I/O",
                     "\\bjava\\.(io|net|nio\\.file|nio\\.channels)\\b[\\w.]*|javax\\.net[\\w.]*"
                             + "|System\\s*\\.\\s*(getProperty|getenv|in|out|err)\\b"),
             core(
                     "core-log",
-                    "what is worth saying leaves the core as an effect",
+                    "the core reports events as effects instead of logging them",
                     "org\\.slf4j[\\w.]*|java\\.util\\.logging[\\w.]*|ch\\.qos\\.logback[\\w.]*"
                             + "|System\\s*\\.\\s*Logger"),
             core(
@@ -110,10 +110,11 @@ final class Tidy {
             new Rule("core-collector", "without a supplier these collect into a hash table", Tidy::collectors),
             core(
                     "core-alone",
-                    "the core knows neither the network nor what drives it",
+                    "the core must not depend on the transport or its driver",
                     "\\bio\\.pbft\\.transport\\b[\\w.]*|\\bio\\.pbft\\.(replica|client)\\.[A-Z]\\w*"),
-            new Rule("unfinished", "what is left to do is not left in the code", Tidy::unfinished),
-            everywhere("stack-trace", "an error is reported once, by who handles it", "\\bprintStackTrace\\s*\\("),
+            new Rule("unfinished", "unfinished work must not be committed", Tidy::unfinished),
+            everywhere("stack-trace",
+                    "an error is reported once, by the code that handles it", "\\bprintStackTrace\\s*\\("),
             outside(
                     "standard-output",
                     "a library does not print",
@@ -121,23 +122,25 @@ final class Tidy {
                     "\\bSystem\\s*\\.\\s*(out|err)\\b"),
             everywhere(
                     "java-serialization",
-                    "bytes of a stranger are decoded by a codec with limits",
+                    "untrusted bytes must be decoded by a codec with limits",
                     "\\bObject(In|Out)putStream\\b"),
-            outside("netty", "one module sees the network", List.of("io.pbft.transport"), "\\bio\\.netty\\b[\\w.]*"),
-            outside("lmdb", "one module sees the disk", List.of("io.pbft.checkpoint"), "\\borg\\.lmdbjava\\b[\\w.]*"),
+            outside("netty",
+                    "only the transport module uses Netty", List.of("io.pbft.transport"), "\\bio\\.netty\\b[\\w.]*"),
+            outside("lmdb",
+                    "only the checkpoint module uses LMDB", List.of("io.pbft.checkpoint"), "\\borg\\.lmdbjava\\b[\\w.]*"),
             outside(
                     "bouncy-castle",
-                    "cryptography has one door",
+                    "only the crypto and transport modules use Bouncy Castle",
                     List.of("io.pbft.crypto", "io.pbft.transport"),
                     "\\borg\\.bouncycastle\\b[\\w.]*"),
             outside(
                     "picocli",
-                    "commands have modules of their own",
+                    "only command-line modules use picocli",
                     List.of("io.pbft.cli", "io.pbft.benchmarks"),
                     "\\bpicocli\\b[\\w.]*"),
             new Rule(
                     "tab",
-                    "a tab is as wide as its reader's editor",
+                    "the width of a tab depends on the editor",
                     (source, report) -> lines(source, line -> line.indexOf('\t') >= 0, report)),
             new Rule(
                     "line-length",
@@ -145,7 +148,7 @@ final class Tidy {
                     (source, report) -> lines(source, Tidy::isTooLong, report)),
             new Rule(
                     "method-length",
-                    "at most " + METHOD_LINES_MAX + " lines: a method is read in one look",
+                    "at most " + METHOD_LINES_MAX + " lines, so that a method is easy to read",
                     Tidy::methodLengths),
             everywhere(
                     "disabled-test",
@@ -153,9 +156,9 @@ final class Tidy {
                     "@\\s*(\\w+\\.)*(Disabled\\w*|Ignore)\\b"),
             new Rule(
                     "empty-catch",
-                    "an ignored exception says why",
+                    "an ignored exception needs a comment with the reason",
                     (source, report) -> matches(source, source.prose(), EMPTY_CATCH, report)),
-            new Rule("test-sleep", "a test waits for what happens, not for time to pass", (source, report) -> {
+            new Rule("test-sleep", "tests must wait for conditions instead of sleeping", (source, report) -> {
                 if (source.isTest()) {
                     matches(source, source.code(), SLEEP, report);
                 }
@@ -213,7 +216,7 @@ final class Tidy {
         return line.codePointCount(0, line.length()) > (comment ? COMMENT_COLUMNS_MAX : LINE_COLUMNS_MAX);
     }
 
-    /** In the program itself not even inside a literal; tests may plant the words in one. */
+    /** Main code is checked including literals. Tests may use the markers in literals as test data. */
     private static void unfinished(Source source, Report report) {
         matches(source, source.isTest() ? source.prose() : source.text(), UNFINISHED, report);
     }

@@ -9,7 +9,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** Plants what each rule forbids and sees it caught, and what looks like it and sees it let pass. */
+/** Checks that each rule detects its violations and accepts similar valid code. */
 class TidyRulesTest {
     private static final String CORE = "pbft-replica/src/main/java/io/pbft/replica/core/Planted.java";
     private static final String REPLICA = "pbft-replica/src/main/java/io/pbft/replica/Planted.java";
@@ -20,7 +20,7 @@ class TidyRulesTest {
     private static final String CHECKPOINT = "checkpoint/src/main/java/io/pbft/checkpoint/Planted.java";
     private static final String CLI = "pbft-cli/src/main/java/io/pbft/cli/Planted.java";
 
-    /** A snippet in a place, and the one rule that must fire there; none where {@code rule} is empty. */
+    /** A snippet, its file path and the only rule that it violates. {@code rule} is empty for valid code. */
     record Plant(String path, String rule, String snippet) {
         @Override
         public String toString() {
@@ -144,7 +144,7 @@ class TidyRulesTest {
 
     @ParameterizedTest
     @MethodSource("plants")
-    void whatIsPlantedIsCaught(Plant plant) {
+    void snippetViolatesOnlyTheExpectedRule(Plant plant) {
         String packageName = plant.path()
                 .replaceAll(".*/java/", "")
                 .replaceAll("/\\w+\\.java$", "")
@@ -161,7 +161,7 @@ class TidyRulesTest {
     }
 
     @Test
-    void everyRuleHasBeenSeenToFire() {
+    void everyRuleHasAViolatingSnippet() {
         TreeSet<String> fired = new TreeSet<>();
         plants().forEach(plant -> fired.add(plant.rule()));
         fired.remove("");
@@ -171,7 +171,7 @@ class TidyRulesTest {
     }
 
     @Test
-    void aFindingNamesItsLine() {
+    void findingIncludesItsLineNumber() {
         Source source = Source.of(REPLICA, "package io.pbft.replica;\n\n/* a\n b */ int x; // FIXME now\n");
         assertThat(Tidy.check(source)).hasSize(1).first().hasToString(REPLICA + ":4: unfinished: FIXME");
     }

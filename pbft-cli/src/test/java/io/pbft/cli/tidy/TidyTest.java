@@ -9,13 +9,13 @@ import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestFactory;
 
-/** Holds every source of the repository against the rules of {@link Tidy}, and every text against {@link TextRules}. */
+/** Checks all Java sources against {@link Tidy} and all text files against {@link TextRules}. */
 class TidyTest {
     private static final Repository REPOSITORY = Repository.open();
     private static final List<Source> SOURCES = REPOSITORY.sources();
 
     @TestFactory
-    Stream<DynamicTest> everySourceKeepsEveryRule() {
+    Stream<DynamicTest> everySourceFollowsEveryRule() {
         return Tidy.RULES.stream()
                 .map(rule -> DynamicTest.dynamicTest(
                         rule.name(),
@@ -34,9 +34,9 @@ class TidyTest {
                 .isEmpty();
     }
 
-    /** A test that looked into the wrong folder would find nothing wrong with it. */
+    /** Guards against passing vacuously because the wrong directory was scanned. */
     @Test
-    void theSourcesOfTheModulesAreSeen() {
+    void scanFindsTheModuleSources() {
         TreeSet<String> seen = new TreeSet<>();
         SOURCES.forEach(source -> seen.add(source.packageName()));
         assertThat(seen)
@@ -51,7 +51,7 @@ class TidyTest {
     }
 
     @Test
-    void everyModuleOfTheReactorHasItsPlaceInTheOrder() {
+    void everyModuleHasDependencyRules() {
         List<String> modules = REPOSITORY
                 .files()
                 .get("pom.xml")

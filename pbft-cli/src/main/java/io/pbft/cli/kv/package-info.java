@@ -1,0 +1,2 @@
+/** Commands that read, write and watch keys in the key-value service. */
+package io.pbft.cli.kv;
