@@ -53,7 +53,7 @@ import picocli.CommandLine.Spec;
             "Examples:",
             "  pbft verify --config my-cluster/cluster.json put.receipt",
             "  pbft verify --config my-cluster/cluster.json monday.backup",
-            "  pbft verify monday.backup        check integrity only, with its own keys"
+            "  pbft verify monday.backup        check integrity, but not origin"
         })
 public final class VerifyCommand implements Callable<Integer> {
     /** Two frames of the maximum size, plus a margin. */

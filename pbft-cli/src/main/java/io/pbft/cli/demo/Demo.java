@@ -73,7 +73,7 @@ final class Demo {
     DemoReport run() throws InterruptedException {
         ClusterConfig config = cluster.config();
         say(
-                "a new cluster of %d replicas, of which %d may fail in any way, in %s",
+                "created a cluster of %d replicas, of which %d may be faulty, in %s",
                 config.replicas().size(),
                 config.quorum().faulty(),
                 cluster.folder().path());
@@ -88,7 +88,7 @@ final class Demo {
     private DemoReport run(DemoWorkload load) throws InterruptedException {
         load.start();
         long loadBegun = System.nanoTime();
-        say("%d clients with %d operations outstanding each begin", clients, workersPerClient);
+        say("started %d clients with %d operations in flight each", clients, workersPerClient);
         awaitAnswered(load, operations / 6);
         DemoReport.Kill backup = kill(load, "a backup", (primary(awaitAllReplicas()) + 2) % 4);
         awaitAnswered(load, load.answered() + operations / 6);
@@ -96,7 +96,7 @@ final class Demo {
         awaitAnswered(load, Math.max(operations, load.answered() + operations / 6));
         double seconds = (System.nanoTime() - loadBegun) / 1e9;
         load.stop();
-        say("%,d operations are done; comparing", load.answered());
+        say("%,d operations completed; checking the results", load.answered());
         check("answered", "every operation was answered", load.unanswered());
         check("results", "every result is the one that the model predicts", load.mistakes());
         boolean usable = !load.hasFailed();
@@ -137,7 +137,7 @@ final class Demo {
         awaitAnswered(load, after + operations / 6);
         double pause = load.pauses().longestMillis();
         say(
-                "%,d operations without it; the longest wait of the clients was %.0f ms; restarting it",
+                "%,d operations without it; longest client wait %.0f ms; restarting it",
                 load.answered() - after, pause);
         long goal = furthest(awaitReplicas(cluster.config().quorum().quorum()));
         long restarted = System.nanoTime();
@@ -151,7 +151,7 @@ final class Demo {
                 row -> row.works() && row.answer().pid() == pid && row.answer().lastExecuted() >= goal,
                 this::progressOf);
         long catchUpMillis = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - restarted);
-        say("replica %d is back: start and catching up took %.1f s", id, catchUpMillis / 1e3);
+        say("replica %d restarted and caught up in %.1f s", id, catchUpMillis / 1e3);
         return new DemoReport.Kill(id, after, viewBefore, view(awaitAllReplicas()), pause, catchUpMillis);
     }
 

@@ -103,7 +103,7 @@ record DemoReport(
         line(
                 out,
                 "load",
-                "%,d operations of %d clients in %.1f s: %,d per second, all checked against a model",
+                "%,d operations from %d clients in %.1f s (%,d per second), all checked against a" + " model",
                 load.operations,
                 clients,
                 load.seconds,
@@ -111,7 +111,7 @@ record DemoReport(
         line(
                 out,
                 "latency",
-                "median %.1f ms, 99 %% within %.1f ms, the longest %.0f ms",
+                "median %.1f ms, p99 %.1f ms, max %.0f ms",
                 load.medianMillis,
                 load.p99Millis,
                 load.longestMillis);
@@ -147,7 +147,8 @@ record DemoReport(
         out.println();
         out.println(
                 passed()
-                        ? "Replicas died and came back; to its clients the service was one machine that never failed."
+                        ? "All checks passed. Clients received correct results while replicas crashed"
+                                + " and recovered."
                         : "At least one check failed.");
         out.flush();
     }

@@ -71,7 +71,7 @@ final class Failover implements AutoCloseable {
             done.add(kill);
             progress.accept(String.format(
                     Locale.ROOT,
-                    "kill %d of %d: replicas %s, view %d to %d, no answer for %.0f ms; %.0f/s before, %.0f/s after",
+                    "kill %d of %d: replicas %s, view %d to %d, downtime %.0f ms; %.0f/s before," + " %.0f/s after",
                     i + 1,
                     kills,
                     kill.replicas(),

@@ -130,7 +130,7 @@ public final class FailoverCommand implements Callable<Integer> {
         } else {
             out.println(String.format(
                     Locale.ROOT,
-                    "%d changes; no answer for at most %.0f ms; no operation was lost or executed twice",
+                    "%d changes; longest downtime %.0f ms; no operation was lost or executed twice",
                     done.size(),
                     done.stream()
                             .mapToDouble(ReconfigurationBenchmark.Step::pauseMillis)

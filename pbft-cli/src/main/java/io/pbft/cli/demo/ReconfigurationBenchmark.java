@@ -107,7 +107,7 @@ final class ReconfigurationBenchmark {
         steps.add(done);
         progress.accept(String.format(
                 Locale.ROOT,
-                "%-55s no answer for %5.0f ms; all replicas had it after %.1f s",
+                "%-55s downtime %5.0f ms; active on all replicas after %.1f s",
                 done.command(),
                 done.pauseMillis(),
                 done.seconds()));

@@ -86,7 +86,7 @@ final class RollingRestart {
                 seconds);
         progress.accept(String.format(
                 Locale.ROOT,
-                "replica %d, %s: ready after %.1f s; the slowest operation took %.0f ms; no answer for %.0f ms",
+                "replica %d, %s: ready after %.1f s; max latency %.0f ms; downtime %.0f ms",
                 id,
                 primary ? "the primary" : "a backup",
                 done.seconds(),

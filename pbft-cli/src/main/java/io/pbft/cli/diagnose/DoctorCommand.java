@@ -214,7 +214,7 @@ public final class DoctorCommand implements Callable<Integer> {
             out.println("  remedy     " + finding.todo().replace("--dir D", "--dir " + folder.path()));
         }
         if (findings.isEmpty()) {
-            out.println("No problems found.");
+            out.println("Nothing is wrong.");
         }
     }
 }
