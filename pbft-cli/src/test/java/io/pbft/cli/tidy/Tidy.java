@@ -127,7 +127,7 @@ final class Tidy {
             outside("netty",
                     "only the transport module uses Netty", List.of("io.pbft.transport"), "\\bio\\.netty\\b[\\w.]*"),
             outside("lmdb",
-                    "only the checkpoint module uses LMDB", List.of("io.pbft.checkpoint"), "\\borg\\.lmdbjava\\b[\\w.]*"),
+                    "only the storage code uses LMDB", List.of("io.pbft.checkpoint"), "\\borg\\.lmdbjava\\b[\\w.]*"),
             outside(
                     "bouncy-castle",
                     "only the crypto and transport modules use Bouncy Castle",
