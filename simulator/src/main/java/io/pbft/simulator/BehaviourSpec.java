@@ -5,14 +5,15 @@ import java.util.List;
 import java.util.TreeSet;
 
 /**
- * One behaviour of a Byzantine node as an option names it: {@code NAME}, {@code NAME=ARG} or {@code NAME:ARG}, and
- * {@code @FROM..TO} behind it when it is switched on for a while only.
+ * A behaviour of a Byzantine node. The option syntax is {@code NAME}, {@code NAME=ARG} or {@code NAME:ARG}, optionally
+ * followed by {@code @FROM..TO} to limit the behaviour to an interval.
  *
- * @param argument empty where the behaviour takes none, or none was given
- * @param fromMicros when it begins; {@code toMicros} when it ends, {@link Long#MAX_VALUE} for never
+ * @param argument the argument, or an empty string if there is none
+ * @param fromMicros the time at which the behaviour starts
+ * @param toMicros the time at which it ends, or {@link Long#MAX_VALUE} if it never does
  */
 public record BehaviourSpec(String name, String argument, long fromMicros, long toMicros) {
-    /** The behaviours of a replica. */
+    /** The names of the replica behaviours. */
     public static final List<String> REPLICA = List.of(
             "silent",
             "equivocate",
@@ -50,7 +51,7 @@ public record BehaviourSpec(String name, String argument, long fromMicros, long 
             "flood-clients",
             "false-outlines");
 
-    /** The behaviours of a client. */
+    /** The names of the client behaviours. */
     public static final List<String> CLIENT = List.of(
             "forge",
             "replay",
@@ -63,9 +64,9 @@ public record BehaviourSpec(String name, String argument, long fromMicros, long 
             "partial-spread");
 
     /**
-     * The behaviours of one replica, separated by commas.
+     * Parses the comma-separated behaviours of one replica.
      *
-     * @throws OptionError when {@code text}, the value of {@code option}, is none
+     * @throws OptionError if {@code text}, the value of {@code option}, is invalid
      */
     public static List<BehaviourSpec> ofReplica(String option, String text) {
         return parseAll(option, text, REPLICA);
@@ -112,7 +113,7 @@ public record BehaviourSpec(String name, String argument, long fromMicros, long 
         }
     }
 
-    /** The replicas that {@code selective} talks to: {@code 1,2,3} or a single one. */
+    /** Parses the replica IDs in the argument of {@code selective}, for example {@code 1,2,3}. */
     private List<Integer> ids(String option) {
         List<Integer> ids = new ArrayList<>();
         for (String id : argument.split(",", -1)) {
@@ -131,7 +132,7 @@ public record BehaviourSpec(String name, String argument, long fromMicros, long 
         return ids("selective");
     }
 
-    /** Behaviours with commas between them; a piece of digits alone belongs to the list that the piece before it began. */
+    /** Parses comma-separated behaviours. A purely numeric item continues the argument list of the previous item. */
     static List<BehaviourSpec> parseAll(String option, String text, List<String> known) {
         List<String> pieces = new ArrayList<>();
         for (String piece : text.split(",", -1)) {

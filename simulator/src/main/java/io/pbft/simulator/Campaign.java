@@ -12,9 +12,10 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Function;
 
 /**
- * Runs many seeds, a few side by side, each on one thread. One seed in a hundred runs twice, and its two traces must be equal;
- * a run that fails to be live runs again with ten times the patience, which tells slow from stuck. Which thread runs which seed
- * decides nothing: the results are those of the seeds.
+ * Runs many seeds in parallel, each on a single thread. Results depend only on the seeds, not on thread scheduling.
+ *
+ * <p>One seed in a hundred runs twice to check that both runs produce the same trace. A run that violates liveness is
+ * repeated with ten times the time limit to distinguish a slow cluster from a stuck one.
  */
 public final class Campaign {
     private static final int TWICE_EVERY = 100;
@@ -36,12 +37,14 @@ public final class Campaign {
         this.progress = progress;
     }
 
-    /** Runs all seeds of the shard. {@code progress} hears how far it is, and of each failure the command that shows it again. */
+    /**
+     * Runs all seeds of the shard. Prints progress, and the command that reproduces each failure, to {@code progress}.
+     */
     public static CampaignResult run(CampaignOptions options, PrintStream progress) throws InterruptedException {
         return run(options, run -> Simulation.run(run, false), progress);
     }
 
-    /** The same, with something else than {@link Simulation} that runs a seed. */
+    /** Runs all seeds of the shard with {@code runner} instead of {@link Simulation}. */
     static CampaignResult run(CampaignOptions options, Function<SimOptions, SimResult> runner, PrintStream progress)
             throws InterruptedException {
         return new Campaign(options, runner, progress).run();
@@ -59,7 +62,7 @@ public final class Campaign {
         }
         synchronized (lock) {
             result.count("wallMillis", (System.nanoTime() - startedNanos) / 1_000_000);
-            say(true);
+            printProgress(true);
             if (!options.plain() && !result.probesNeverHit().isEmpty()) {
                 progress.println("never seen: " + String.join("; ", result.probesNeverHit()));
             }
@@ -72,9 +75,10 @@ public final class Campaign {
         while (i < options.count()) {
             long seed = options.seed(i);
             try {
-                take(seed, i);
+                runSeed(seed, i);
             } catch (RuntimeException | Error e) {
-                // Also a stack overflow or a failed assertion: the seed counts as failed, and the others go on.
+                // // Includes stack overflows and failed assertions. The seed counts as failed and the campaign
+                // continues.
                 synchronized (lock) {
                     result.count("seeds", 1);
                     result.count("broken", 1);
@@ -90,7 +94,7 @@ public final class Campaign {
         }
     }
 
-    private void take(long seed, long index) {
+    private void runSeed(long seed, long index) {
         SimOptions run = options.run(seed);
         SimResult found = runner.apply(run);
         boolean repeats = true;
@@ -120,7 +124,7 @@ public final class Campaign {
             fail(seed, found, verdict, stuck);
         }
         if (System.nanoTime() - lastProgressNanos > PROGRESS_NANOS) {
-            say(false);
+            printProgress(false);
         }
     }
 
@@ -141,7 +145,7 @@ public final class Campaign {
         result.failure(seed, failure);
         if (result.count(verdict) <= CampaignResult.FAILURES_MAX) {
             String first = found.violations().isEmpty()
-                    ? "two runs had two traces"
+                    ? "two runs of the seed produced different traces"
                     : found.violations().get(0).check().label() + ": "
                             + found.violations().get(0).text();
             progress.println("seed " + seed + " " + verdict + " " + first);
@@ -149,7 +153,7 @@ public final class Campaign {
         }
     }
 
-    private void say(boolean last) {
+    private void printProgress(boolean last) {
         lastProgressNanos = System.nanoTime();
         long done = result.count("seeds");
         double seconds = (lastProgressNanos - startedNanos) / 1e9;

@@ -9,12 +9,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 
-/**
- * The result of a campaign, as JSON. Results of shards can be merged: counts add up, failures are collected. NOT
- * thread-safe.
- */
+/** The result of a campaign. Results of shards can be merged through their JSON form. Not thread-safe. */
 public final class CampaignResult {
-    /** Failures that are kept in full: the first ones matter. */
+    /** The maximum number of failures that are stored in detail. Later failures are only counted. */
     static final int FAILURES_MAX = 200;
 
     private final Map<String, Long> counts = new TreeMap<>();
@@ -39,12 +36,12 @@ public final class CampaignResult {
         return counts.getOrDefault(name, 0L);
     }
 
-    /** Whether every seed was well. */
+    /** Returns whether every seed passed. */
     public boolean ok() {
         return count("ok") == count("seeds");
     }
 
-    /** The rare paths that no seed took: see {@link Probes}. */
+    /** Returns the rare code paths that no seed reached. See {@link Probes}. */
     public List<String> probesNeverHit() {
         return Probes.missing(probes.keySet());
     }
@@ -62,7 +59,7 @@ public final class CampaignResult {
         return json;
     }
 
-    /** Adds another shard's result, as {@link #toJson} wrote it. */
+    /** Adds the result of another shard, in the format of {@link #toJson}. */
     public void merge(JsonNode other) {
         other.path("counts")
                 .properties()

@@ -13,9 +13,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 
-/**
- * Does to the nodes of a run what its options say, when they say it. NOT thread-safe.
- */
+/** Injects the node faults in a run's options at their scheduled times. Not thread-safe. */
 final class FaultSchedule {
     private final SimOptions options;
     private final World world;
@@ -39,7 +37,7 @@ final class FaultSchedule {
         this.processes = processes;
     }
 
-    /** Starts the replicas that are there from the beginning. */
+    /** Starts the replicas that run from the beginning. */
     void start() {
         for (ReplicaNode replica : replicas) {
             processes.watch(replica);
@@ -50,7 +48,7 @@ final class FaultSchedule {
         replicas.forEach(processes::tellWhoIsAbsent);
     }
 
-    /** Starts the schedule. */
+    /** Starts the initial clients, and schedules the remaining clients and all faults. */
     void begin() {
         for (ClientNode client : clients) {
             options.joinsMicros(client.index())
@@ -79,7 +77,7 @@ final class FaultSchedule {
         administrators.orElseThrow().tell(kind, node);
     }
 
-    /** A replica that is down from the beginning was never there: its process starts later than the others. */
+    /** A crash at time zero means that the replica's process starts later than its peers. */
     private static boolean isAbsence(NodeFault fault) {
         return fault.kind() == NodeFault.Kind.CRASH && fault.atMicros() == 0;
     }
@@ -110,12 +108,12 @@ final class FaultSchedule {
             case CORRUPT_DISK -> () -> replica(fault).disk().corruptNext();
             case MISDIRECT_DISK -> () -> replica(fault).disk().misdirect();
             case CONFIGURE -> () -> configure(fault);
-            // Clocks are read from the options when they are needed: here their steps are only told of.
+            // // Clocks read their steps directly from the options, so a step only needs to be traced here.
             case STEP_CLOCK -> () -> tell(fault, replica(fault).name());
             case STEP_CLIENT_CLOCK ->
                 () -> tell(fault, clients.get(fault.replica()).name());
             case RESTART_CLIENT -> clients.get(fault.replica())::restart;
-            // All that this one brings along are told of when they join.
+            // // Handled in begin(), which notifies the administrators when each added client joins.
             case ADD_CLIENT -> () -> {};
             case REVOKE_CLIENT,
                     ROTATE_CLIENT,
@@ -165,7 +163,10 @@ final class FaultSchedule {
         };
     }
 
-    /** As {@code TermsChange} of the server: what is executed under changes after a number that nobody has reached. */
+    /**
+     * Mirrors the server's {@code TermsChange}. The new execution parameters apply after a sequence number that no
+     * replica has reached.
+     */
     private void configure(NodeFault fault) {
         if (replicas.stream().anyMatch(ReplicaNode::isUp) || options.borders() > 0) {
             world.trace().event("configure", "world", 0, 0, "refused, a replica runs: " + fault.argument());
@@ -176,7 +177,7 @@ final class FaultSchedule {
         for (ReplicaNode replica : replicas) {
             List<ExecutionParameters> terms = replica.config().terms();
             after = Math.max(after, terms.get(terms.size() - 1).after() + 1);
-            // What stands on a spoilt disk cannot be read, and its replica does not start again.
+            // // A corrupt disk cannot be read, and its replica does not restart.
             after = Math.max(after, replica.correct() ? replica.reached() : 0);
         }
         for (ReplicaNode replica : replicas) {

@@ -7,14 +7,15 @@ import java.util.Optional;
 import java.util.TreeMap;
 
 /**
- * A fault of one replica, one client, or the cluster, at a time that the options give.
+ * A scheduled fault of a replica, a client or the cluster.
  *
- * @param replica the number of the replica, or of the client where the kind is one of clients; 0 where it is done to the cluster
- * @param untilMicros the end of what lasts; equal to {@code atMicros} otherwise
- * @param argument what else the kind needs, as its {@link Kind#form} writes it; empty for most
+ * @param replica the ID of the affected replica, client, administrator or version, depending on the kind; 0 for the
+ *     cluster
+ * @param untilMicros the end of a fault that has a duration; otherwise equal to {@code atMicros}
+ * @param argument the additional value described by {@link Kind#form}; empty for most kinds
  */
 public record NodeFault(Kind kind, int replica, long atMicros, long untilMicros, String argument) {
-    /** What it happens to. */
+    /** The target of a fault. */
     private enum Of {
         REPLICA,
         CLIENT,
@@ -23,7 +24,7 @@ public record NodeFault(Kind kind, int replica, long atMicros, long untilMicros,
         CLUSTER
     }
 
-    /** The form of an option's value. */
+    /** The syntax of an option's value. */
     private enum Form {
         MOMENT("NODE@TIME"),
         SPAN("NODE@FROM..TO"),
@@ -37,17 +38,17 @@ public record NodeFault(Kind kind, int replica, long atMicros, long untilMicros,
         }
     }
 
-    /** The effect on the replica, for the count of faulty ones. */
+    /** The effect on the replica, used to count faulty replicas. */
     enum Harm {
-        /** It is as correct as before. */
+        /** The replica is unaffected. */
         NONE,
-        /** It is down until something starts it. */
+        /** The replica is down until it is restarted. */
         DOWN,
-        /** It is up again. */
+        /** The replica is running again. */
         UP,
-        /** Its disk lost or damaged what it had promised: from then on it counts as faulty. */
+        /** The disk lost or corrupted journaled messages, so the replica counts as faulty from now on. */
         DISK_SPOILT,
-        /** Likewise, and it is up again. */
+        /** Like {@link #DISK_SPOILT}, but the replica is running again. */
         DISK_LOST;
 
         boolean isOfDisk() {
@@ -56,53 +57,53 @@ public record NodeFault(Kind kind, int replica, long atMicros, long untilMicros,
     }
 
     /**
-     * What is done. This is the one place that names the kinds: command line, minimizer and campaign read them here, and
-     * {@link FaultSchedule}, which carries them out, does not compile without one of them.
+     * The kinds of fault. The command line, the minimizer and campaigns all use this list, and {@link FaultSchedule}
+     * does not compile unless it handles every kind.
      */
     public enum Kind {
-        /** The process ends at once: what is not durable is gone. */
+        /** Kills the process. Data that is not durable is lost. */
         CRASH("--crash", Of.REPLICA, Form.MOMENT, Harm.DOWN),
-        /** The process ends in order, as a server that is told to. */
+        /** Shuts the process down gracefully. */
         STOP("--stop", Of.REPLICA, Form.MOMENT, Harm.DOWN),
         RESTART("--restart", Of.REPLICA, Form.MOMENT, Harm.UP),
         PAUSE("--pause", Of.REPLICA, Form.SPAN, Harm.NONE),
-        /** The replica stops and comes back with an empty disk, told to rejoin. */
+        /** Stops the replica and restarts it in rejoin mode with an empty disk. */
         LOSE_DISK("--lose-disk", Of.REPLICA, Form.MOMENT, Harm.DISK_LOST),
-        /** From then on the disk cannot be trusted: a byte is flipped in what is written next. */
+        /** Flips a byte in the next write. The disk is untrusted from then on. */
         CORRUPT_DISK("--corrupt-disk", Of.REPLICA, Form.MOMENT, Harm.DISK_SPOILT),
-        /** From then on the disk cannot be trusted: now and then a write lands where something else was. */
+        /** Makes occasional writes overwrite the wrong location. The disk is untrusted from then on. */
         MISDIRECT_DISK("--misdirect-disk", Of.REPLICA, Form.MOMENT, Harm.DISK_SPOILT),
-        /** Writes and synchronizations report errors: the replica halts, and starts again when that is over. */
+        /** Makes writes and fsyncs fail. The replica halts, and restarts when the fault ends. */
         FAIL_DISK("--fail-disk", Of.REPLICA, Form.SPAN, Harm.NONE),
-        /** Writes take ten to a hundred times as long. */
+        /** Makes writes 10 to 100 times slower. */
         SLOW_DISK("--slow-disk", Of.REPLICA, Form.SPAN, Harm.NONE),
-        /** The clock is set: from then on it is further ahead, or behind. */
+        /** Steps the replica's clock forward or backward. */
         STEP_CLOCK("--step-clock", Of.REPLICA, Form.STEP, Harm.NONE),
         /**
-         * Parameters and the number of clients change in the configuration of all replicas, as {@code pbft params set} does it:
-         * while all of them are stopped, and not at all while one runs.
+         * Changes the parameters and the number of clients in every replica's configuration, like {@code pbft params
+         * set}. Has no effect unless all replicas are stopped.
          */
         CONFIGURE("--configure", Of.CLUSTER, Form.SETTINGS, Harm.NONE),
         STEP_CLIENT_CLOCK("--step-client-clock", Of.CLIENT, Form.STEP, Harm.NONE),
-        /** The client's process ends with what it waits for, and another one begins with the same key. */
+        /** Restarts the client with the same key. Its outstanding requests are abandoned. */
         RESTART_CLIENT("--restart-client", Of.CLIENT, Form.MOMENT, Harm.NONE),
-        /** The client begins, and administrators add it: it was not there, nor were those with higher numbers. */
+        /** Starts the client and has administrators register it. Clients with higher IDs are also absent until then. */
         ADD_CLIENT("--add-client", Of.CLIENT, Form.MOMENT, Harm.NONE),
-        /** Administrators revoke the client, which goes on asking. */
+        /** Has administrators revoke the client, which continues to send requests. */
         REVOKE_CLIENT("--revoke-client", Of.CLIENT, Form.MOMENT, Harm.NONE),
-        /** Administrators give the client another key, with which it begins anew. The one before gets out. */
+        /** Has administrators rotate the client's key. The client restarts with the new key and the old key leaks. */
         ROTATE_CLIENT("--rotate-client", Of.CLIENT, Form.MOMENT, Harm.NONE),
-        /** Administrators let the client do something else than before. */
+        /** Has administrators change the client's permissions. */
         CHANGE_RIGHTS("--change-rights", Of.CLIENT, Form.MOMENT, Harm.NONE),
-        /** An administrator gets another key, and the one before gets out. */
+        /** Rotates an administrator's key. The old key leaks. */
         ROTATE_ADMINISTRATOR("--rotate-administrator", Of.ADMINISTRATOR, Form.MOMENT, Harm.NONE),
-        /** Administrators activate this version of the application: see {@link io.pbft.simulator.workload.Versions}. */
+        /** Has administrators activate an application version. See {@link io.pbft.simulator.workload.Versions}. */
         ACTIVATE_VERSION("--activate-version", Of.VERSION, Form.MOMENT, Harm.NONE),
-        /** Administrators put a new replica in the place of this one, which ends afterwards. */
+        /** Has administrators replace the replica. The old replica shuts down afterwards. */
         REPLACE_REPLICA("--replace-replica", Of.REPLICA, Form.MOMENT, Harm.NONE),
-        /** Administrators give the replica another key. */
+        /** Has administrators rotate the replica's key. */
         ROTATE_REPLICA("--rotate-replica", Of.REPLICA, Form.MOMENT, Harm.NONE),
-        /** Administrators change parameters while the replicas run. */
+        /** Has administrators change parameters while the replicas run. */
         CHANGE_PARAMETERS("--change-parameters", Of.CLUSTER, Form.SETTINGS, Harm.NONE);
 
         private final String option;
@@ -117,19 +118,19 @@ public record NodeFault(Kind kind, int replica, long atMicros, long untilMicros,
             this.harm = harm;
         }
 
-        /** The kind that {@code option} stands for. */
+        /** Returns the kind that the command-line option {@code option} selects. */
         public static Optional<Kind> of(String option) {
             return Arrays.stream(values())
                     .filter(kind -> kind.option.equals(option))
                     .findFirst();
         }
 
-        /** Whether it has an end of its own. */
+        /** Returns whether the fault has a duration. */
         public boolean lasts() {
             return form == Form.SPAN;
         }
 
-        /** How many nodes there are that it can happen to. */
+        /** Returns the number of possible targets. */
         int nodes(int replicas, int clients) {
             return switch (node) {
                 case REPLICA -> replicas;
@@ -140,7 +141,7 @@ public record NodeFault(Kind kind, int replica, long atMicros, long untilMicros,
             };
         }
 
-        /** Whether administrators do it: a change of who may do what, and no fault of anybody's. */
+        /** Returns whether this is an administrative change rather than a failure. */
         public boolean isAdministered() {
             return switch (this) {
                 case ADD_CLIENT, REVOKE_CLIENT, ROTATE_CLIENT, CHANGE_RIGHTS, ROTATE_ADMINISTRATOR, ACTIVATE_VERSION ->
@@ -149,7 +150,7 @@ public record NodeFault(Kind kind, int replica, long atMicros, long untilMicros,
             };
         }
 
-        /** Whether the replicas agree on another era for it. */
+        /** Returns whether the change starts a new era. */
         public boolean endsEra() {
             return this == REPLACE_REPLICA || this == ROTATE_REPLICA || this == CHANGE_PARAMETERS;
         }
@@ -158,7 +159,7 @@ public record NodeFault(Kind kind, int replica, long atMicros, long untilMicros,
             return option;
         }
 
-        /** How a value of the option is written. */
+        /** Returns the syntax of the option's value. */
         public String form() {
             return form.text.replace("NODE", node.name());
         }
@@ -168,7 +169,7 @@ public record NodeFault(Kind kind, int replica, long atMicros, long untilMicros,
         }
     }
 
-    /** The field of {@link Kind#CONFIGURE} that is no parameter of the protocol. */
+    /** The only field of {@link Kind#CONFIGURE} that is not a protocol parameter. */
     static final String CLIENTS = "clients";
 
     public NodeFault(Kind kind, int replica, long atMicros, long untilMicros) {
@@ -202,7 +203,7 @@ public record NodeFault(Kind kind, int replica, long atMicros, long untilMicros,
         return fault;
     }
 
-    /** By how much a clock is set forward; negative: back. */
+    /** Returns the size of a clock step. A negative value sets the clock back. */
     long stepMicros() {
         boolean back = argument.startsWith("-");
         long micros =
@@ -210,7 +211,7 @@ public record NodeFault(Kind kind, int replica, long atMicros, long untilMicros,
         return back ? -micros : micros;
     }
 
-    /** What {@link Kind#CONFIGURE} and {@link Kind#CHANGE_PARAMETERS} change. */
+    /** Returns the fields that {@link Kind#CONFIGURE} or {@link Kind#CHANGE_PARAMETERS} changes. */
     public Map<String, Integer> settings() {
         Map<String, Integer> settings = new TreeMap<>();
         for (String field : argument.split(",", -1)) {

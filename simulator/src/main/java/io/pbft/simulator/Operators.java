@@ -6,8 +6,8 @@ import java.util.SortedSet;
 import java.util.TreeSet;
 
 /**
- * Draws what operators do to a healthy cluster: they stop and start its processes, set its clocks, and change its
- * configuration. None of it makes a replica faulty. NOT thread-safe.
+ * Generates random operator actions on a healthy cluster: restarts, clock changes and reconfigurations. None of them
+ * makes a replica faulty. Not thread-safe.
  */
 final class Operators {
     private static final int CLOCK_SECONDS_MAX = 3_600;
@@ -32,7 +32,7 @@ final class Operators {
         return chance.between(0, horizonMicros);
     }
 
-    /** Orderly ends with restarts: one after the other, as for an update, or any of them. */
+    /** Schedules graceful restarts, either as a rolling upgrade or of random replicas. */
     void stops() {
         boolean inTurn = chance(40);
         long at = moment();
@@ -46,10 +46,9 @@ final class Operators {
     }
 
     /**
-     * Clocks are wrong from the beginning, or are set wrongly while the cluster runs, and are set right: of one replica or of
-     * all.
+     * Sets the clock of one replica or all replicas incorrectly, at startup or later, and then corrects it.
      *
-     * @param wrongForEver the one that nobody sets right; negative: none
+     * @param wrongForEver a replica whose clock is never corrected, or a negative value for none
      */
     void clocks(int wrongForEver) {
         long ahead = chance.between(1, CLOCK_SECONDS_MAX) * (chance(50) ? 1 : -1);
@@ -73,7 +72,7 @@ final class Operators {
         options.fault(NodeFault.Kind.STEP_CLOCK, replica, micros, seconds + "s");
     }
 
-    /** Clients' processes end and begin anew, some with a clock that was set meanwhile. */
+    /** Restarts clients, some of them with a stepped clock. */
     void clients() {
         for (long i = chance.between(1, 3); i > 0; i--) {
             int client = (int) chance.between(0, options.clients - 1L);
@@ -86,7 +85,7 @@ final class Operators {
         }
     }
 
-    /** Administrators add clients, revoke some, give others keys and rights, and get other keys themselves. */
+    /** Schedules administrative changes: added and revoked clients, key rotations, new permissions and activations. */
     void changes() {
         int founders = options.clients;
         for (long i = chance.between(0, 2); i > 0; i--) {
@@ -104,7 +103,7 @@ final class Operators {
                             (int) chance.between(0, options.administrators - 1L),
                             at);
                 case 3 -> {
-                    // One at least is served to the end.
+                    // // Client 0 is never revoked, so at least one client is served until the end.
                     if (client > 0 && client < founders) {
                         options.fault(NodeFault.Kind.REVOKE_CLIENT, client, at);
                     }
@@ -118,9 +117,9 @@ final class Operators {
     }
 
     /**
-     * Administrators replace replicas, give some other keys, and change parameters, while the cluster runs.
+     * Schedules online reconfigurations that replace replicas, rotate their keys or change parameters.
      *
-     * @param replacedMax how many may go: clients are not told who came
+     * @param replacedMax the maximum number of replicas to replace, because clients are not notified of new replicas
      */
     void borders(int replacedMax) {
         SortedSet<Integer> replaced = new TreeSet<>();
@@ -147,7 +146,7 @@ final class Operators {
         }
     }
 
-    /** All replicas end, in order or not, and begin again under other parameters and with more clients. */
+    /** Stops or crashes all replicas, and restarts them with different parameters and possibly more clients. */
     void configuration() {
         long at = moment();
         NodeFault.Kind end = chance(50) ? NodeFault.Kind.STOP : NodeFault.Kind.CRASH;

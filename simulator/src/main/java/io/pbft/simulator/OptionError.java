@@ -1,6 +1,6 @@
 package io.pbft.simulator;
 
-/** An option that cannot be used: the message names it, says what was expected and what was found. */
+/** Reports an invalid option. The message names the option and the problem. */
 public final class OptionError extends IllegalArgumentException {
     private static final long serialVersionUID = 1L;
 

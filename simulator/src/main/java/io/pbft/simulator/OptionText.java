@@ -6,14 +6,14 @@ import java.util.List;
 import java.util.SortedSet;
 import java.util.TreeSet;
 
-/** Reads and writes the values of options: times, ranges, sets of nodes. */
+/** Parses and formats option values: times, ranges and sets of nodes. */
 public final class OptionText {
     static final String TIME = "a time such as 250, 1.5ms, 300us or 2s (milliseconds without a unit)";
     private static final long MICROS_MAX = 3_600_000_000L;
 
     private OptionText() {}
 
-    /** Virtual microseconds of a time of at most an hour. */
+    /** Parses a time of at most one hour into virtual microseconds. */
     static long micros(String option, String text) {
         String number = text;
         long unit = 1_000;
@@ -36,12 +36,12 @@ public final class OptionText {
         return micros;
     }
 
-    /** As options are written: {@code 20ms}. */
+    /** Formats a time in option syntax, for example {@code 20ms}. */
     public static String time(long micros) {
         return micros % 1_000 == 0 ? micros / 1_000 + "ms" : micros + "us";
     }
 
-    /** {@code FROM..TO} of times, the first not after the second. */
+    /** Parses an interval {@code FROM..TO}. FROM must not be later than TO. */
     static long[] interval(String option, String text) {
         int dots = text.indexOf("..");
         if (dots < 0) {
@@ -90,7 +90,7 @@ public final class OptionText {
         return BigDecimal.valueOf(value).stripTrailingZeros().toPlainString();
     }
 
-    /** {@code {0,1}|{2,3}}: disjoint sets of replicas. */
+    /** Parses disjoint sets of replicas, for example {@code {0,1}|{2,3}}. */
     static List<SortedSet<Integer>> groups(String option, String text, int replicas) {
         String expected = "groups of replicas such as {0,1}|{2,3}";
         List<SortedSet<Integer>> groups = new ArrayList<>();

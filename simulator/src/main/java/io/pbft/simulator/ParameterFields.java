@@ -4,14 +4,13 @@ import io.pbft.protocol.ProtocolParameters;
 import java.util.Map;
 import java.util.TreeMap;
 
-/** The fields of {@link ProtocolParameters} by name, as options write them. */
+/** Accesses the fields of {@link ProtocolParameters} by the names that options use. */
 final class ParameterFields {
-    /** No field is greater. */
+    /** The upper bound for every field. */
     static final int VALUE_MAX = 100_000_000;
 
     private ParameterFields() {}
 
-    /** All fields of {@code p}. */
     static Map<String, Integer> of(ProtocolParameters p) {
         Map<String, Integer> fields = new TreeMap<>();
         fields.put("checkpointInterval", p.checkpointInterval());
@@ -34,14 +33,18 @@ final class ParameterFields {
         return fields;
     }
 
-    /** {@code p} with other values in the fields that {@code changes} names. */
+    /** Returns a copy of {@code p} with {@code changes} applied. */
     static ProtocolParameters with(ProtocolParameters p, Map<String, Integer> changes) {
         Map<String, Integer> fields = of(p);
         fields.putAll(changes);
         return parameters(fields);
     }
 
-    /** @throws IllegalArgumentException when a field is out of its range, or two do not go together */
+    /**
+     * Builds parameters from named fields.
+     *
+     * @throws IllegalArgumentException if a field is out of range or two fields conflict
+     */
     static ProtocolParameters parameters(Map<String, Integer> fields) {
         return new ProtocolParameters(
                 fields.getOrDefault("checkpointInterval", 0),

@@ -10,12 +10,12 @@ import io.pbft.simulator.world.Fault;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Starts and ends the processes of replicas, and tells each which of the others come and go. NOT thread-safe. */
+/** Starts and stops replica processes, and notifies each replica when peers connect or disconnect. Not thread-safe. */
 final class Processes implements AdministratorNode.Machines {
-    /** How long it takes until a replica goes on in another era, at most. */
+    /** The maximum delay before a replica continues in the next era. */
     private static final long BETWEEN_ERAS_MICROS_MAX = 30_000;
 
-    /** How long a primary that is told to stop stays at most: the next one leads by then, or does not. */
+    /** The maximum time that a stopping primary waits, whether or not its successor has taken over. */
     private static final long HAND_OVER_MICROS_MAX = 30_000;
 
     private final SimOptions options;
@@ -23,14 +23,14 @@ final class Processes implements AdministratorNode.Machines {
     private final List<ReplicaNode> replicas;
     private final List<ReplicaNode> twins = new ArrayList<>();
 
-    /** @param replicas all that there will ever be, each in the place of its number */
+    /** @param replicas all replicas of the run, including future members, indexed by ID */
     Processes(SimOptions options, World world, List<ReplicaNode> replicas) {
         this.options = options;
         this.world = world;
         this.replicas = replicas;
     }
 
-    /** Is told of every end that is nobody's doing. */
+    /** Handles the cases in which a replica stops by itself: a disk failure and the end of an era. */
     void watch(ReplicaNode node) {
         node.onStoppedByDisk(() -> tellOthers(node, false));
         node.onEraEnded(() -> {
@@ -42,7 +42,7 @@ final class Processes implements AdministratorNode.Machines {
         });
     }
 
-    /** The second half of twins, of whom nobody hears. */
+    /** Registers the second instance of a twin. Peers are not notified when it starts or stops. */
     void watchTwin(ReplicaNode twin) {
         twins.add(twin);
         twin.onEraEnded(() -> goesOnLater(twin, () -> {}));
@@ -63,7 +63,7 @@ final class Processes implements AdministratorNode.Machines {
         tellOthers(node, false);
     }
 
-    /** It is told to stop, and does so at once where it leads nobody. */
+    /** Shuts a replica down gracefully. It stops immediately unless it first has to hand over as primary. */
     void stops(ReplicaNode node) {
         if (!node.handsOver()) {
             goes(node, node::stop);
@@ -88,8 +88,8 @@ final class Processes implements AdministratorNode.Machines {
     }
 
     /**
-     * A replica that starts learns to whom it has no connection. Where an era follows another, the others are not known to have
-     * come there, whatever is connected.
+     * Notifies a starting replica of the peers that it is not connected to. At the start of a later era, every peer is
+     * first reported as absent, because a connection does not prove that the peer has reached that era.
      */
     void tellWhoIsAbsent(ReplicaNode node) {
         for (ReplicaNode other : replicas) {
@@ -103,7 +103,7 @@ final class Processes implements AdministratorNode.Machines {
         }
     }
 
-    /** Connections break, and come back, within a latency. */
+    /** Notifies the peers of a lost or restored connection after one network latency. */
     void tellOthers(ReplicaNode node, boolean up) {
         for (ReplicaNode other : replicas) {
             if (other != node) {

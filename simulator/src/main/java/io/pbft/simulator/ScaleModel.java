@@ -10,17 +10,17 @@ import java.util.List;
 import java.util.SortedMap;
 
 /**
- * What the protocol costs as a cluster grows, counted in the simulator: a fault-free run for each size and batch size, every
- * message encoded. Processors cost nothing there, so that latency is that of the network and the disk, and throughput what the
- * pipeline lets through; what a processor pays grows with the counted messages.
+ * Measures the cost of the protocol as a cluster grows. Each cluster size and batch size gets one fault-free run in
+ * which every message is encoded.
+ *
+ * <p>The simulator does not model CPU time. Latency therefore reflects only the network and the disk, and only the
+ * pipeline limits throughput. Real CPU cost grows with the message counts.
  */
 public final class ScaleModel {
-    /**
-     * The rows of the table: each size tolerates one fault more than the one before; the last is the largest possible.
-     */
+    /** The cluster sizes in the table. The last is the largest supported size. */
     public static final List<Integer> SIZES = List.of(4, 7, 10, 13, 19, 31);
 
-    /** Operations that one batch holds at most. */
+    /** The batch size limits in the table, in operations. */
     public static final List<Integer> BATCHES = List.of(1, 8, 64);
 
     private static final int OPERATIONS_PER_BATCH_SIZE = 40;
@@ -30,9 +30,12 @@ public final class ScaleModel {
     /**
      * A row of the table.
      *
-     * @param batch operations in a batch at most; {@code perBatch} are those that were in one on average
-     * @param agreement PROPOSAL, PREPARE and COMMIT messages for each batch, counted; {@code formula} by the paper
-     * @param messages all messages for each operation, and {@code bytes} theirs
+     * @param batch the maximum number of operations in a batch
+     * @param perBatch the average number of operations in a batch
+     * @param agreement the measured number of PROPOSAL, PREPARE and COMMIT messages per batch
+     * @param formula the number of those messages that the paper predicts
+     * @param messages the number of messages of all types per operation
+     * @param bytes the number of bytes per operation
      */
     public record Row(
             int replicas,
@@ -48,7 +51,11 @@ public final class ScaleModel {
 
     private ScaleModel() {}
 
-    /** One row. It is an {@link IllegalStateException} when the run does not hold what it must, or changes its view. */
+    /**
+     * Measures one row.
+     *
+     * @throws IllegalStateException if the run fails a check or has a view change
+     */
     public static Row measure(int replicas, int batch, Topology topology, long seed) {
         SimOptions.Builder options =
                 new SimOptions.Builder().seed(seed).replicas(replicas).clients(CLIENTS);
@@ -65,7 +72,7 @@ public final class ScaleModel {
         return row(result, batch);
     }
 
-    /** Timers far beyond the longest way around the world, and a window that never stops the pipeline. */
+    /** Uses timeouts far above the longest WAN latency, and a window that never stalls the pipeline. */
     private static ProtocolParameters parameters(int batch) {
         ProtocolParameters p = SimOptions.PARAMETERS;
         return new ProtocolParameters(
@@ -91,7 +98,7 @@ public final class ScaleModel {
         SortedMap<MessageType, Traffic> traffic = result.traffic();
         int n = result.options().replicas();
         double operations = result.committed();
-        // The primary sends each batch to all others once: that is how many there were.
+        // // The primary sends each batch once to each backup.
         double batches = (double) messages(traffic, MessageType.PROPOSAL) / (n - 1);
         long agreement = messages(traffic, MessageType.PROPOSAL)
                 + messages(traffic, MessageType.PREPARE)
@@ -122,8 +129,9 @@ public final class ScaleModel {
     }
 
     /**
-     * Messages for a batch in the normal case (OSDI'99, section 4.2): the primary's PRE-PREPARE to n - 1 backups, the PREPARE of
-     * each of them to all others, the COMMIT of each replica to all others; 2 n (n - 1) together.
+     * Returns the number of messages per batch in the normal case (OSDI'99, section 4.2). The primary sends a
+     * PRE-PREPARE to n - 1 backups, each backup broadcasts a PREPARE, and each replica broadcasts a COMMIT, for a total
+     * of 2n(n - 1).
      */
     static long formula(Quorum quorum) {
         long n = quorum.replicas();

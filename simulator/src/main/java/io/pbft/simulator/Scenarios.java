@@ -10,16 +10,17 @@ import java.util.SortedSet;
 import java.util.TreeSet;
 
 /**
- * Coincidences that have revealed bugs, or would: each scenario sets up one, in the options, and draws the details.
- * Each returns when the network becomes stable, in virtual microseconds; 0: it always is. NOT thread-safe.
+ * Combinations of faults that have exposed bugs or are likely to. Each scenario adds one combination to the options and
+ * randomizes the details. It returns the virtual time in microseconds at which the network stabilizes, or 0 if the
+ * network is always stable. Not thread-safe.
  */
 final class Scenarios {
-    /** Draws a number between two, both included. */
+    /** Generates a random number in an inclusive range. */
     interface Chance {
         long between(long min, long max);
     }
 
-    /** Longer than any run, and something that an option can say. */
+    /** A time that is longer than any run but still valid in an option. */
     private static final long FOR_EVER_MICROS = 3_600_000_000L;
 
     private final SimOptions.Builder options;
@@ -42,7 +43,7 @@ final class Scenarios {
         return (int) chance.between(0, replicas - 1L);
     }
 
-    /** Cuts {@code alone} off from all others. */
+    /** Partitions {@code alone} from all its peers. */
     private void isolate(int alone, long from, long to) {
         SortedSet<Integer> others = new TreeSet<>();
         for (int i = 0; i < replicas; i++) {
@@ -65,8 +66,8 @@ final class Scenarios {
     }
 
     /**
-     * One replica after the other is cut off, each for about as long as it takes to change the view, while votes get lost: so
-     * the same number prepares in one view here and in a later one there, and what each replica shows differs.
+     * Isolates replicas one at a time, each for about the duration of a view change, while votes are dropped. The same
+     * sequence number then prepares in different views at different replicas, so their certificates differ.
      */
     long isolateInTurn(long horizonMicros) {
         long now = chance.between(0, horizonMicros / 2);
@@ -93,7 +94,7 @@ final class Scenarios {
         switch ((int) chance.between(0, 4)) {
             case 0, 1 -> lie(replica(), 0, "conflicting-view-change");
             case 2 -> lie(replica(), 0, "sequence-jump");
-            // A quorum is all that is left.
+            // // Leaves exactly a quorum.
             case 3 -> lie(replica(), now, "mute");
             default -> {}
         }
@@ -102,8 +103,8 @@ final class Scenarios {
     }
 
     /**
-     * Liars answer reads with what was before, COMMITs get lost, and now and then a replica is cut off from the others, though
-     * not from clients: so correct replicas lag and could say the same.
+     * A Byzantine replica returns stale reads while COMMITs are dropped and replicas are occasionally partitioned from
+     * their peers, but not from clients. Correct replicas therefore lag and could return the same stale values.
      */
     long lieToReaders(long horizonMicros) {
         options.workload = Workload.KV;
@@ -124,11 +125,11 @@ final class Scenarios {
     }
 
     /**
-     * A replica loses its disk, and with it what it has agreed to, and from then on another one lies about what it knows. The
-     * replicas that were cut off before and after know different things.
+     * A replica loses its disk, and with it its votes. Two other replicas are isolated before and after the loss, so
+     * they have seen different messages.
      *
-     * @param withLiar whether another one lies: two are faulty then, one of them without a vote. Where that is more than f,
-     *     everything may stop, and nothing may break
+     * @param withLiar whether a second replica misreports its state after the loss. Two replicas are then faulty, one
+     *     of which cannot vote. If that exceeds f, the cluster may stall but must remain safe.
      */
     long loseMemory(long horizonMicros, boolean withLiar) {
         int forgetful = replica();
@@ -158,13 +159,13 @@ final class Scenarios {
         return end;
     }
 
-    /** Nothing gets through for so long that every timeout has doubled to its limit. */
+    /** Blocks progress until every timeout has backed off to its maximum. */
     long longStorm() {
         long end = chance.between(15_000_000, 40_000_000);
         if (chance(30)) {
             options.drop = chance.between(50, 90) / 100.0;
         } else {
-            // Every view is wanted by a quorum, and none of them ever begins.
+            // // Every view change reaches a quorum, but no view ever starts.
             options.dropTypes.put(MessageType.PROPOSAL, 1.0);
             options.dropTypes.put(MessageType.NEW_VIEW, 1.0);
         }
@@ -173,7 +174,7 @@ final class Scenarios {
     }
 
     /**
-     * A replica is cut off for so long that the others' window leaves it behind, and has to fetch the state, also from a liar.
+     * Isolates a replica until it falls behind the log window and needs a state transfer, partly from a Byzantine peer.
      */
     long farBehind(long horizonMicros) {
         int late = replica();
@@ -187,7 +188,7 @@ final class Scenarios {
         return end;
     }
 
-    /** Replicas, one by one or all together, start again from small checkpoints, and old messages come once more. */
+    /** Restarts replicas from frequent checkpoints, singly or all together, while old messages are replayed. */
     long restartAndReplay(long horizonMicros) {
         checkpointOften();
         long end = horizonMicros;
@@ -210,7 +211,7 @@ final class Scenarios {
                     options.clients - 1, List.of(new BehaviourSpec("replay", "", 0, Long.MAX_VALUE)));
         }
         if (chance(50)) {
-            // What was executed is asked for again, when the replicas have started again.
+            // // Clients then retransmit executed requests after the replicas have restarted.
             lose(MessageType.REPLY, 30, 95);
         }
         options.duplicate = chance.between(0, 30) / 100.0;
@@ -222,8 +223,8 @@ final class Scenarios {
     }
 
     /**
-     * The first primary fails, and while the others change the view, on slow disks, they die and start again, alone or all
-     * together: some between one promise and the next. The primary that follows may be a liar.
+     * The first primary fails. During the view change, replicas with slow disks crash and restart, singly or all
+     * together, sometimes between two journal writes. The next primary may be Byzantine.
      */
     long dieWhileTheViewChanges(long horizonMicros) {
         if (chance(50)) {
@@ -237,12 +238,12 @@ final class Scenarios {
         for (int first = 0; first < rounds; first++) {
             long left = at + requestMicros;
             isolate(first, at, left + chance.between(0, requestMicros));
-            // VIEW-CHANGE, NEW-VIEW and what follows from it: three writes and two messages.
+            // // VIEW-CHANGE, NEW-VIEW and the resulting votes need three writes and two messages.
             long change = 3 * diskMicros + 2 * options.latencyMaxMicros + requestMicros / 8;
             boolean all = chance(30);
             for (int replica = 0; replica < replicas; replica++) {
                 long died = left + chance.between(0, change);
-                // Some die again and again, each time a little further on.
+                // // Some replicas crash repeatedly, each time slightly later in the view change.
                 for (long times = all || chance(40) ? chance.between(1, 4) : 0; times > 0; times--) {
                     long back = died + chance.between(1_000, 50_000);
                     options.fault(NodeFault.Kind.CRASH, replica, died);
@@ -259,7 +260,7 @@ final class Scenarios {
         }
         options.thinkMicros = Math.max(1_000, end * options.clients / 48);
         if (chance(50)) {
-            // What has prepared and is not decided is what the next view carries over.
+            // // Leaves batches prepared but undecided, so the next view has to carry them over.
             lose(MessageType.COMMIT, 30, 90);
             lose(MessageType.DECISION, 30, 90);
         }
@@ -267,8 +268,9 @@ final class Scenarios {
     }
 
     /**
-     * A replica was away while the others took checkpoints, and comes back when the first primary fails: the view changes with
-     * it, begins where it has not been, and is led by a liar. What it learns on a slow disk it may forget by dying at once.
+     * A replica misses several checkpoints and returns when the first primary fails. It takes part in a view change
+     * whose new view starts beyond its log and has a Byzantine primary. With a slow disk, it may crash before it has
+     * persisted the new view.
      */
     long comeBackToALiar(long horizonMicros) {
         checkpointOften();
@@ -292,8 +294,9 @@ final class Scenarios {
     }
 
     /**
-     * A replica was away for longer than a window. Back again it votes at once, beyond where it had been, while the state comes
-     * slowly; dies meanwhile, perhaps again and again; and then the primary is cut off, so that the others need its VIEW-CHANGE.
+     * A replica misses more than a log window. On its return it immediately votes beyond its old position while a slow
+     * state transfer runs, and crashes one or more times. The primary is then isolated, so the peers need this
+     * replica's VIEW-CHANGE.
      */
     long dieWhileTheStateComes(long horizonMicros) {
         checkpointOften();
@@ -302,7 +305,7 @@ final class Scenarios {
         isolate(late, chance.between(0, back / 4), back);
         lose(MessageType.STATE_NODES, 50, 95);
         if (chance(50)) {
-            // What has prepared and is not decided is what the next view carries over.
+            // // Leaves batches prepared but undecided, so the next view has to carry them over.
             lose(MessageType.COMMIT, 30, 80);
             lose(MessageType.DECISION, 30, 80);
         }
@@ -322,9 +325,9 @@ final class Scenarios {
     }
 
     /**
-     * A replica was never there and has to fetch the state, which comes slowly; another one is gone for good; and the two
-     * that are left start again meanwhile, perhaps more than once. Only they have the checkpoint that the first one needs,
-     * and its vote is needed.
+     * One replica starts late and needs a slow state transfer, a second has crashed permanently, and the remaining
+     * replicas restart once or twice during the transfer. Only they have the checkpoint that the late replica needs,
+     * and they need its vote.
      */
     long restartWhileOneFetches(long horizonMicros) {
         checkpointOften();
@@ -351,8 +354,9 @@ final class Scenarios {
     }
 
     /**
-     * Votes get lost, so each replica lacks something else. Just before the network becomes stable one dies for good, often the
-     * primary, and another one starts again: it has executed more than the others, and has lost the certificates that prove it.
+     * Votes are dropped, so each replica misses different messages. Just before the network stabilizes, one replica
+     * (often the primary) crashes permanently and a second restarts. The second has executed more than its peers, but
+     * has lost the certificates that prove it.
      */
     long forgetWhatOthersLack(long horizonMicros) {
         int interval = (int) chance.between(1, 3);
@@ -375,12 +379,12 @@ final class Scenarios {
     }
 
     /**
-     * A replica is away while it is decided where its era ends. It comes back shortly before the others are there, and another
-     * one dies at that moment: the era goes on until the first one has the state, which comes slowly, and is led by a liar. Or
-     * it comes back when they have gone on.
+     * A replica is offline while the cluster agrees on the end of the era. It returns either after the next era has
+     * started, or shortly before the boundary, just as a peer crashes. In the latter case the era, which has a
+     * Byzantine primary, cannot end until the returning replica completes a slow state transfer.
      */
     long missTheBorder(long horizonMicros) {
-        // One number after the other: the way to the border is long enough to die there.
+        // // With a pipeline depth of one, reaching the boundary takes long enough for a crash to occur.
         agreeOn(3, (int) chance.between(8, 12), 1, options.parameters.batchOperationsMax());
         options.parameters = ParameterFields.with(options.parameters, Map.of("statusIntervalMillis", 50));
         int late = (int) chance.between(1, replicas - 1L);
@@ -410,7 +414,7 @@ final class Scenarios {
         return end;
     }
 
-    /** A replica loses its disk soon after an era has begun: with it, what it has promised in that one and in the last. */
+    /** A replica loses its disk soon after an era starts, and with it its votes in this era and the previous era. */
     long loseDiskBehindTheBorder(long horizonMicros) {
         checkpointOften();
         long asked = chance.between(0, horizonMicros / 2);
@@ -446,8 +450,7 @@ final class Scenarios {
     }
 
     /**
-     * Nothing goes wrong. There is always more to do than can be done, or nothing for a long time: no reason for a view
-     * change.
+     * No faults occur. The cluster is either overloaded or idle for long periods, and neither justifies a view change.
      */
     long calm() {
         agreeOn(options.parameters.checkpointInterval(), options.parameters.window(), 1, 1);

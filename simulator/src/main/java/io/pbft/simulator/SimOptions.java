@@ -19,20 +19,21 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 
 /**
- * Everything that a run is made of: the same options give the same run, on every machine. {@link #parse} reads the
- * words of a command line, {@link #toArguments} writes them, and the one undoes the other.
+ * The complete input of a run. The same options produce the same run on every machine. {@link #parse} and {@link
+ * #toArguments} convert from and to command-line arguments, and are inverses of each other.
  *
- * @param seed what all chance of the run is drawn from
- * @param spreadBytes from which size on clients spread their requests to all replicas; 0: never
- * @param byzantine the behaviours of each Byzantine replica, and {@code byzantineClients} of each Byzantine client
+ * @param seed the source of all randomness in the run
+ * @param spreadBytes the size from which clients broadcast requests to all replicas, or 0 for never
+ * @param byzantine the behaviours of each Byzantine replica
+ * @param byzantineClients the behaviours of each Byzantine client
  * @param atLeastAdministrators see {@link #administrators}
- * @param administratorsAfter the sequence number up to which the cluster is one of version 1, where it has administrators;
- *     {@link GenesisRegistry#NOT_YET}: until the first of them asks
- * @param faults what is done to single replicas, in the order in which it was given
- * @param codec whether every message goes through the real encoding; {@code flip} is the probability with which a byte
- *     of it is spoilt on the way
- * @param removed decisions of chance that are taken out of the run (see {@link io.pbft.simulator.world.FaultPlan})
- * @param only where present, the only faults that chance may bring about: all other decisions are taken out
+ * @param administratorsAfter the sequence number up to which a cluster with administrators runs version 1, or {@link
+ *     GenesisRegistry#NOT_YET} to run it until the first administrative request
+ * @param faults the scheduled node faults, in the order given
+ * @param codec whether every message passes through the real wire encoding
+ * @param flip the probability that a byte of an encoded message is corrupted in transit
+ * @param removed the random faults to suppress (see {@link io.pbft.simulator.world.FaultPlan})
+ * @param only if present, the only random faults that may occur
  */
 public record SimOptions(
         long seed,
@@ -60,8 +61,8 @@ public record SimOptions(
         Output output) {
 
     /**
-     * The network. Times in virtual microseconds; {@code dropTypes} has the types that are lost more often than others.
-     * After {@code gstMicros} nothing is lost and delays keep to the latency.
+     * The network options, with times in virtual microseconds. {@code dropTypes} lists message types with a higher loss
+     * rate. After {@code gstMicros}, no message is lost and delays stay within the latency range.
      */
     public record Net(
             Topology topology,
@@ -82,20 +83,17 @@ public record SimOptions(
         }
     }
 
-    /**
-     * How far each replica's clock is ahead, in milliseconds, and how fast every clock may run wrong, in parts per
-     * million.
-     */
+    /** Each replica's clock offset in milliseconds, and the maximum clock drift in parts per million. */
     public record Clocks(SortedMap<Integer, Integer> skewMillis, int driftPpm) {
         public Clocks {
             skewMillis = Collections.unmodifiableSortedMap(new TreeMap<>(skewMillis));
         }
     }
 
-    /** How long a synchronous write takes, in virtual microseconds. */
+    /** The latency range of a write with fsync, in virtual microseconds. */
     public record Disk(long latencyMinMicros, long latencyMaxMicros) {}
 
-    /** What is printed and written. */
+    /** The output options. */
     public record Output(boolean json, Optional<String> report, Optional<String> trace, boolean minimize) {}
 
     public SimOptions {
@@ -116,7 +114,11 @@ public record SimOptions(
         return new Builder().build();
     }
 
-    /** @throws OptionError when {@code arguments} are not options of a run */
+    /**
+     * Parses command-line arguments.
+     *
+     * @throws OptionError if {@code arguments} are not valid options for a run
+     */
     public static SimOptions parse(List<String> arguments) {
         return new SimOptionsParser().parse(arguments);
     }
@@ -135,8 +137,8 @@ public record SimOptions(
     }
 
     /**
-     * How many administrators change who may do what; half of them have to agree. 0: nobody does, and all clients are the same
-     * from the beginning to the end.
+     * Returns the number of administrators, half of which must approve a change. If it is 0, the clients and their
+     * permissions never change.
      */
     public int administrators() {
         return faults.stream()
@@ -145,7 +147,7 @@ public record SimOptions(
                 .reduce(Math.max(atLeastAdministrators, spreadBytes > 0 ? 1 : 0), Math::max);
     }
 
-    /** Clients that are there from the beginning on. */
+    /** Returns the number of clients that are registered from the start. */
     public int founders() {
         int founders = 0;
         while (founders < clients && joinsMicros(founders).isEmpty()) {
@@ -154,7 +156,7 @@ public record SimOptions(
         return founders;
     }
 
-    /** When a client is added; empty for a founder. Clients are added in the order of their numbers. */
+    /** Returns the time at which a client is added, or empty for an initial client. Clients are added in ID order. */
     public OptionalLong joinsMicros(int client) {
         return faults.stream()
                 .filter(fault -> fault.kind() == NodeFault.Kind.ADD_CLIENT && fault.replica() <= client)
@@ -162,7 +164,7 @@ public record SimOptions(
                 .max();
     }
 
-    /** Clients that get another key; the one before gets out. */
+    /** Returns the clients whose key is rotated. Their old keys leak. */
     public SortedSet<Integer> rotated() {
         SortedSet<Integer> rotated = new TreeSet<>();
         for (NodeFault fault : faults) {
@@ -173,7 +175,7 @@ public record SimOptions(
         return rotated;
     }
 
-    /** New replicas that come in the place of others. */
+    /** Returns the number of replacement replicas. */
     public int spares() {
         return (int) faults.stream()
                 .filter(fault -> fault.kind() == NodeFault.Kind.REPLACE_REPLICA)
@@ -182,7 +184,7 @@ public record SimOptions(
                 .count();
     }
 
-    /** How many times the replicas go on in another era. */
+    /** Returns the number of era changes. */
     public int borders() {
         return (int) faults.stream().filter(fault -> fault.kind().endsEra()).count();
     }
@@ -192,12 +194,12 @@ public record SimOptions(
                 .anyMatch(fault -> fault.kind() == NodeFault.Kind.REPLACE_REPLICA && fault.replica() == replica);
     }
 
-    /** Whether a client is to be served in the end. */
+    /** Returns whether the cluster must still serve the client at the end of the run. */
     public boolean isServed(int client) {
         return !happens(NodeFault.Kind.REVOKE_CLIENT, client);
     }
 
-    /** Whether a client gets other rights than all. */
+    /** Returns whether the client's permissions are changed during the run. */
     public boolean isLimited(int client) {
         return happens(NodeFault.Kind.CHANGE_RIGHTS, client);
     }
@@ -206,7 +208,7 @@ public record SimOptions(
         return faults.stream().anyMatch(fault -> fault.kind() == kind && fault.replica() == node);
     }
 
-    /** Replicas that may do anything: the Byzantine ones, and those whose disk is lost or spoilt. */
+    /** Returns the replicas that may behave arbitrarily because they are Byzantine or have a lost or corrupt disk. */
     public SortedSet<Integer> faulty() {
         SortedSet<Integer> faulty = new TreeSet<>(byzantine.keySet());
         for (NodeFault fault : faults) {
@@ -217,7 +219,7 @@ public record SimOptions(
         return faulty;
     }
 
-    /** Replicas that crash and never come back. */
+    /** Returns the replicas that stop and never restart. */
     public SortedSet<Integer> gone() {
         SortedMap<Integer, Long> downSince = new TreeMap<>();
         List<NodeFault> inOrder = new ArrayList<>(faults);
@@ -232,14 +234,14 @@ public record SimOptions(
         return new TreeSet<>(downSince.keySet());
     }
 
-    /** Whether {@code replica} has to be up and at work again in the end, whatever happened to it. */
+    /** Returns whether {@code replica} must be running and participating at the end of the run. */
     public boolean recovers(int replica) {
         boolean spoilt = faults.stream()
                 .anyMatch(fault -> fault.replica() == replica && fault.kind().harm() == NodeFault.Harm.DISK_SPOILT);
         return !spoilt && !byzantine.containsKey(replica) && !gone().contains(replica) && !isReplaced(replica);
     }
 
-    /** When the last fault is over that is not for ever: from then on the promise of liveness counts. */
+    /** Returns the time at which the last temporary fault ends. The liveness guarantee applies from then on. */
     public long quietMicros() {
         long quiet = net.gstMicros();
         for (NodeFault fault : faults) {
@@ -248,19 +250,19 @@ public record SimOptions(
         return quiet;
     }
 
-    /** Of a message in a stable network, with the write to the disk that it waits for. */
+    /** Returns the maximum latency of a message in a stable network, including the disk write that precedes it. */
     public long latencyMaxMicros() {
         return net.latencyMaxMicros()
                 + (net.topology() == Topology.WAN5 ? Topology.oneWayMicrosMax() : 0)
                 + disk.latencyMaxMicros();
     }
 
-    /** The most clients that any configuration names. */
+    /** Returns the largest number of clients in any configuration of the run. */
     public int clientsMax() {
         return most(NodeFault.CLIENTS, clients);
     }
 
-    /** The greatest values that the limits have in any configuration. */
+    /** Returns the largest value of each parameter in any configuration of the run. */
     public ProtocolParameters greatestLimits() {
         Map<String, Integer> fields = ParameterFields.of(parameters);
         fields.replaceAll(this::most);
@@ -275,12 +277,12 @@ public record SimOptions(
                 .reduce(begun, Math::max);
     }
 
-    /** How far the clock of {@code replica} is ahead at {@code micros}, drift apart. */
+    /** Returns the clock offset of {@code replica} at {@code micros}, excluding drift. */
     public long clockAheadMillis(int replica, long micros) {
         return clocks.skewMillis().getOrDefault(replica, 0) + steppedMillis(NodeFault.Kind.STEP_CLOCK, replica, micros);
     }
 
-    /** How far the clock of {@code client} is ahead at {@code micros}. */
+    /** Returns the clock offset of {@code client} at {@code micros}. */
     public long clientClockAheadMillis(int client, long micros) {
         return steppedMillis(NodeFault.Kind.STEP_CLIENT_CLOCK, client, micros);
     }
@@ -295,12 +297,12 @@ public record SimOptions(
         return stepped / 1_000;
     }
 
-    /** The words of a command line that mean these options; what stands at its default is left out. */
+    /** Returns the equivalent command-line arguments, omitting options that have their default value. */
     public List<String> toArguments() {
         return SimOptionsParser.write(this);
     }
 
-    /** {@link #toArguments} in one line, fit for a shell. */
+    /** Returns {@link #toArguments} as one line, quoted for a shell. */
     public String toCommandLine() {
         StringBuilder line = new StringBuilder();
         for (String word : toArguments()) {
@@ -310,11 +312,11 @@ public record SimOptions(
         return line.toString();
     }
 
-    /** The defaults of a simulated cluster: small windows and short timers, so that rare things happen often. */
+    /** The default parameters of a simulated cluster. Small windows and short timeouts make rare events frequent. */
     public static final ProtocolParameters PARAMETERS =
             new ProtocolParameters(8, 32, 4, 16, 1 << 16, 10, 300, 100, 1_200, 300, 4_000, 100, 2_000, 64, 8, 1 << 20);
 
-    /** Options under construction. NOT thread-safe. */
+    /** Builds {@link SimOptions}. Not thread-safe. */
     public static final class Builder {
         long seed;
         int replicas = 4;
@@ -423,13 +425,13 @@ public record SimOptions(
             return this;
         }
 
-        /** A fault that {@linkplain NodeFault.Kind#lasts lasts}. */
+        /** Adds a fault that {@linkplain NodeFault.Kind#lasts has a duration}. */
         public Builder fault(NodeFault.Kind kind, int replica, long fromMicros, long toMicros) {
             faults.add(new NodeFault(kind, replica, fromMicros, toMicros));
             return this;
         }
 
-        /** A fault that needs more to be said: see {@link NodeFault#argument}. */
+        /** Adds a fault with an {@linkplain NodeFault#argument argument}. */
         public Builder fault(NodeFault.Kind kind, int replica, long atMicros, String argument) {
             faults.add(new NodeFault(kind, replica, atMicros, atMicros, argument));
             return this;

@@ -17,7 +17,9 @@ import java.util.SortedSet;
 import java.util.TreeSet;
 import java.util.stream.Stream;
 
-/** Reads options from the words of a command line and writes them back. NOT thread-safe; one parser reads one line. */
+/**
+ * Converts between command-line arguments and {@link SimOptions}. An instance parses one command line. Not thread-safe.
+ */
 final class SimOptionsParser {
     static final int CLIENTS_MAX = 1_000;
     static final int ADMINISTRATORS_MAX = 8;
@@ -26,13 +28,13 @@ final class SimOptionsParser {
     private final SimOptions.Builder options = new SimOptions.Builder();
     private boolean gstGiven;
 
-    /** Of a cluster of version 1 that gets administrators while it runs. */
+    /** The value of {@code --administrators-after} that activates administrators on their first request. */
     private static final String ASKED = "asked";
 
-    /** The options that come without a value. */
+    /** The options that take no value. */
     private static final List<String> SWITCHES = List.of("--json", "--minimize", "--codec");
 
-    /** The options that come with one, besides those of {@link NodeFault.Kind}. */
+    /** The options that take a value, in addition to those of {@link NodeFault.Kind}. */
     private static final List<String> VALUED = List.of(
             "--seed",
             "--replicas",
@@ -67,7 +69,7 @@ final class SimOptionsParser {
             "--report",
             "--trace");
 
-    /** Every option there is. */
+    /** Returns the names of all options. */
     static List<String> names() {
         Stream<String> faults = Arrays.stream(NodeFault.Kind.values()).map(NodeFault.Kind::option);
         return Stream.of(VALUED.stream(), faults, SWITCHES.stream())
@@ -77,7 +79,7 @@ final class SimOptionsParser {
 
     SimOptions parse(List<String> arguments) {
         List<Map.Entry<String, String>> pairs = pairs(arguments);
-        // The sizes come first: whatever names a replica or client is checked against them.
+        // // Parse the sizes first, because replica and client IDs in other options are validated against them.
         for (Map.Entry<String, String> pair : pairs) {
             switch (pair.getKey()) {
                 case "--replicas" ->
@@ -295,7 +297,7 @@ final class SimOptionsParser {
         return value.name().toLowerCase(Locale.ROOT);
     }
 
-    /** {@code checkpointInterval=8,window=32}: fields of {@link ProtocolParameters} by name, the others as they are. */
+    /** Parses overrides of the default parameters, for example {@code checkpointInterval=8,window=32}. */
     private static ProtocolParameters parameters(String name, String value) {
         Map<String, Integer> fields = ParameterFields.of(SimOptions.PARAMETERS);
         for (String field : value.split(",", -1)) {
@@ -313,7 +315,7 @@ final class SimOptionsParser {
         }
     }
 
-    /** Writes options as words; the inverse of {@link #parse}. */
+    /** Formats options as command-line arguments. This is the inverse of {@link #parse}. */
     static List<String> write(SimOptions options) {
         SimOptions defaults = SimOptions.defaults();
         Words words = new Words();

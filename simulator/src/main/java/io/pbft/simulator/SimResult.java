@@ -17,15 +17,16 @@ import java.util.TreeMap;
 /**
  * The result of a run.
  *
- * @param verdict safety counts before liveness
- * @param committed operations that correct replicas executed
- * @param views the highest view that a correct replica was in
- * @param wallMillis of the machine: the only value here that another run of the same seed may have differently
- * @param messages messages sent, one for each receiver; {@code traffic} has them by type
- * @param latenciesMicros how long clients waited for each answer, in virtual microseconds
- * @param traceHash equal for equal histories
- * @param decided whether the search for a linearization came to an end for every key
- * @param plan the faults that chance brought about
+ * @param verdict the outcome; a safety violation takes precedence over a liveness violation
+ * @param committed the number of operations that correct replicas executed
+ * @param views the highest view that a correct replica reached
+ * @param wallMillis the elapsed real time, which is the only value that can differ between runs of the same seed
+ * @param messages the number of messages sent, counted once per receiver
+ * @param traffic the messages by type
+ * @param latenciesMicros the client latency of each reply, in virtual microseconds
+ * @param traceHash a hash that is equal for equal histories
+ * @param decided whether the linearizability search finished for every key
+ * @param plan the random faults that occurred
  */
 public record SimResult(
         SimOptions options,
@@ -46,7 +47,7 @@ public record SimResult(
         Map<String, Long> probes,
         List<FaultPlan.Decision> plan,
         String trace) {
-    /** The result in one word. */
+    /** The overall outcome of a run. */
     public enum Verdict {
         OK("ok"),
         SAFETY("safety"),
@@ -71,7 +72,7 @@ public record SimResult(
         plan = List.copyOf(plan);
     }
 
-    /** The command that shows this run again. */
+    /** Returns the command that reproduces this run. */
     public String command() {
         return "./pbft sim " + options.toCommandLine();
     }

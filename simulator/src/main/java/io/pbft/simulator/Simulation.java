@@ -26,15 +26,17 @@ import java.util.TreeSet;
 import java.util.function.Function;
 
 /**
- * One simulated run: the real replicas, drivers and clients under virtual time, until every request is answered and every correct
- * replica has caught up, or until the time is up in which they must.
+ * Runs the real replicas, drivers and clients in virtual time. A run ends when every request has a reply and every
+ * correct replica has caught up, or when the liveness deadline expires.
  *
- * <p>That time is computed, not guessed. Once the last fault is over (the network stable, every crashed replica back, every pause
- * ended), at most f replicas are faulty, and each view they lead costs one view-change timeout, which has doubled at most to its
- * cap; see {@link #boundMicros}. NOT thread-safe: one thread runs a run; several may run side by side.
+ * <p>The deadline is derived from the options. After the last fault has ended (the network is stable, crashed replicas
+ * have restarted and pauses are over), at most f replicas are faulty. Each view that one of them leads costs one
+ * view-change timeout, which is bounded by its backoff limit. See {@link #boundMicros}.
+ *
+ * <p>Not thread-safe. Each run uses one thread, and separate runs may execute in parallel.
  */
 public final class Simulation {
-    /** When the network becomes stable, where it is unreliable and nothing else is said. */
+    /** The default time at which an unreliable network stabilizes (the global stabilization time, GST). */
     public static final long GST_DEFAULT_MICROS = 2_000_000;
 
     private static final long WAIT_STEP_EVENTS = 64;
@@ -48,7 +50,7 @@ public final class Simulation {
     private final List<Thief> thieves = new ArrayList<>();
     private final Processes processes;
 
-    /** Who changes who may do what, where anybody does. */
+    /** The administrators, if the run has any. */
     private final Optional<AdministratorNode> administrators;
 
     private final boolean tooManyFaulty;
@@ -69,7 +71,7 @@ public final class Simulation {
         this.administrators = administrators();
     }
 
-    /** Runs it; the trace's text is kept only when the options name a file for it. */
+    /** Runs a simulation. The trace text is retained only if the options request a trace file or a report. */
     public static SimResult run(SimOptions options) {
         return run(
                 options,
@@ -81,12 +83,14 @@ public final class Simulation {
         return new Simulation(options, new World(options, keepTrace), 1).run();
     }
 
-    /** Runs it with another application than the simulator's own: the options' workload counts for nothing then. */
+    /** Runs a simulation of a custom application. The workload in the options is ignored. */
     public static SimResult run(SimOptions options, boolean keepTrace, Function<Keyed, Application> application) {
         return new Simulation(options, new World(options, keepTrace, application), 1).run();
     }
 
-    /** Waits {@code patience} times as long for what must happen in the end: tells slow from stuck. */
+    /**
+     * Runs a simulation with {@code patience} times the liveness bound, to distinguish a slow cluster from a stuck one.
+     */
     public static SimResult runPatiently(SimOptions options, int patience) {
         return new Simulation(options, new World(options, false), patience).run();
     }
@@ -141,8 +145,8 @@ public final class Simulation {
     }
 
     /**
-     * The halves of a pair of twins hear different parts of the cluster, drawn anew every so often (Bano et al., "Twins: BFT
-     * systems made robust", OPODIS'21): mostly one half each, sometimes both.
+     * Splits incoming traffic between two twins (Bano et al., "Twins: BFT systems made robust", OPODIS'21). Each sender
+     * reaches the first twin, the second or both, and the assignment changes periodically.
      */
     private void listenApart(ReplicaNode first, ReplicaNode second) {
         long epochMicros = 150_000;
@@ -186,7 +190,7 @@ public final class Simulation {
         }
     }
 
-    /** Whether every correct client has its answers, and every correct replica that is up has executed all there is. */
+    /** Returns whether every correct client has its replies and every correct replica has executed the whole log. */
     private boolean isSettled() {
         for (ClientNode client : clients) {
             if (isExpected(client) && !(client.isDone() && isTold(client))) {
@@ -206,17 +210,17 @@ public final class Simulation {
         return true;
     }
 
-    /** Whether it has to be answered: a correct one, unless it is revoked. */
+    /** Correct clients must receive their replies unless they are revoked. */
     private boolean isExpected(ClientNode client) {
         return client.correct() && options.isServed(client.index());
     }
 
-    /** One whose rights change may be refused what it follows. */
+    /** A client whose permissions change may be denied the events that it subscribes to. */
     private boolean isTold(ClientNode client) {
         return client.isTold() || options.isLimited(client.index());
     }
 
-    /** Whether it has to catch up: also one that lost its disk and rejoined, which is no fault for ever. */
+    /** Returns whether the replica must catch up. This includes a replica that lost its disk and rejoined. */
     private boolean isExpected(ReplicaNode replica) {
         return options.recovers(replica.index());
     }
@@ -261,11 +265,13 @@ public final class Simulation {
     }
 
     /**
-     * How long after that everything must be done. Timers may have doubled to their cap before. Then come at most f views in a
-     * row whose primary is faulty, one that was begun before the replicas heard of each other, and a good one: each costs the
-     * time until the primary is suspected and the cap of the view change's timeout. A primary that is just fast enough holds a
-     * request up for the fairness timeout. What is left to ask, to fetch and to catch up with comes on top, at ten latencies
-     * and a status interval each.
+     * Returns the time after the last fault within which all work must complete.
+     *
+     * <p>Timeouts may already have reached their backoff limit. The cluster may then pass through f consecutive views
+     * with a faulty primary, one view that started before the replicas could communicate, and one good view. Each view
+     * costs the time to suspect the primary plus the maximum view-change timeout. A primary that is barely fast enough
+     * can delay a request for the fairness timeout. The bound also includes the remaining operations, state transfer
+     * and catch-up, which are budgeted in multiples of the latency and the status interval.
      */
     static long boundMicros(SimOptions options) {
         ProtocolParameters p = options.parameters();
@@ -277,7 +283,8 @@ public final class Simulation {
         long operations = (options.ops() + options.clients() - 1L) / options.clients() + 1;
         long clientBackOff = 8_000L * p.requestTimeoutMillis();
         long catchUp = 20L * (1_000L * p.statusIntervalMillis() + 4 * latency);
-        // To each border lead null requests where nothing else does, and the era behind it begins as the cluster did.
+        // // An idle cluster reaches each era boundary with null requests, and the new era then starts like a new
+        // cluster.
         long perBorder = 2L * options.greatestLimits().window() * 10 * latency
                 + catchUp
                 + perView
@@ -291,15 +298,16 @@ public final class Simulation {
     }
 
     /**
-     * What administrators do one after the other takes three operations each, and more where a first attempt is in vain; whose
-     * key is replaced begins anew. The first administrator may have to try both of its keys, for longer and longer.
+     * Returns the time allowed for administrative tasks. They run one at a time and need three operations each, or more
+     * after a failed attempt. A node whose key is rotated restarts. The first administrator may have to try both of its
+     * keys, with increasing timeouts.
      */
     private static long administrationMicros(SimOptions options) {
         long tasks = options.faults().stream()
                 .filter(fault -> fault.kind().isAdministered())
                 .count();
         long operationMicros = 1_000L * options.parameters().requestTimeoutMillis() + 20 * options.latencyMaxMicros();
-        // Where nobody asks for anything, null requests bring a cluster of version 1 to its administrators.
+        // // An idle version 1 cluster uses null requests to reach the sequence number that activates administrators.
         long begins = options.administratorsAfter() == 0
                 ? 0
                 : 20

@@ -15,16 +15,18 @@ import java.util.SortedSet;
 import java.util.TreeSet;
 
 /**
- * Draws from a seed which faults a run has and how strong they are. A random subset of all faults finds more than all of them at
- * once (Groce et al., "Swarm testing", ISSTA'12), since many a fault hides another's effect. The default portfolio: of ten seeds
- * six are a swarm, two have twins, one has everything at once, one has faults of the network and crashes alone. A third of
- * the swarm are {@link Scenarios}: coincidences that are known to matter and that chance hardly ever brings about.
+ * Generates the faults of a run, and their intensity, from a seed. A random subset of faults finds more bugs than all
+ * faults together, because one fault often masks another (Groce et al., "Swarm testing", ISSTA'12).
  *
- * <p>What is drawn is spelled out in options, so that a run can be repeated, and made smaller, without this class. At most f
- * replicas are ever faulty, unless more are asked for. NOT thread-safe; one for each seed.
+ * <p>Of every ten seeds, six use a random subset, two use twins, one enables everything, and one has only network
+ * faults and crashes. About a third of the first group use {@link Scenarios}, which are important combinations that
+ * rarely arise by chance.
+ *
+ * <p>The result is expressed as ordinary options, so a run can be reproduced and minimized without this class. At most
+ * f replicas are faulty unless the caller requests more. Each seed uses its own instance. Not thread-safe.
  */
 public final class Swarm {
-    /** The parts of the portfolio. */
+    /** The kinds of generated run. */
     public enum Style {
         SWARM,
         TWINS,
@@ -32,10 +34,10 @@ public final class Swarm {
         NETWORK
     }
 
-    /** What goes wrong at the same replica at the same time, besides what is said of twins. */
+    /** The maximum number of behaviours that {@link #byzantine} assigns to one replica. */
     private static final int BEHAVIOURS_MAX = 3;
 
-    /** Types that are worth losing more often than others. */
+    /** The message types that are candidates for a higher loss rate. */
     private static final List<MessageType> LOSSY_TYPES = List.of(
             MessageType.COMMIT,
             MessageType.COMMIT,
@@ -50,22 +52,22 @@ public final class Swarm {
             MessageType.STABLE_PROOF,
             MessageType.STATUS);
 
-    /** Of results: each client's share holds one entry of who is registered. */
+    /** The minimum result capacity at which each client's share can hold one registry entry. */
     private static final int ROOM_FOR_ADMINISTRATORS = 4 << 10;
 
-    /** Numbers of a session: as many as a replica queues requests of one client. */
+    /** The session window for a greedy client, equal to the number of requests that a replica queues per client. */
     private static final int GREEDY_WINDOW = 4_096;
 
-    /** Where there are administrators. */
+    /** A behaviour that requires administrators. */
     private static final String OWN_KEYS = "own-keys";
 
-    /** Where requests are spread. */
+    /** A behaviour that requires clients to broadcast requests. */
     private static final String FALSE_OUTLINES = "false-outlines";
 
-    /** What is aimed at clients alone, or harms nobody else. */
+    /** The behaviours that affect only clients. */
     private static final List<String> CLIENT_LIES = List.of("other-cluster", "false-view", "refuse", "flood-clients");
 
-    /** What a replica does wrong by itself: neither as one of twins nor with others, nor drawn apart from the rest. */
+    /** The behaviours that a replica can have on its own and that are not selected separately. */
     private static final List<String> ALONE = BehaviourSpec.REPLICA.stream()
             .filter(name -> !List.of("twin", "collude", "old-requests", "lie-events", "beyond-border", OWN_KEYS)
                     .contains(name))
@@ -95,20 +97,20 @@ public final class Swarm {
         this.horizonMicros = 300_000 + upTo(1_200_000);
     }
 
-    /** The run of {@code seed}: sizes, operations and output as in {@code base}, all else drawn. */
+    /** Generates the options for {@code seed}. The cluster size, operation count and output come from {@code base}. */
     public static SimOptions draw(long seed, SimOptions base) {
         return new Swarm(seed, base, false).draw();
     }
 
     /**
-     * The same, but one replica more than f may be faulty where it has lost its disk, and with it its vote: everything may
-     * stop, and nothing may break.
+     * Like {@link #draw}, but allows f + 1 faulty replicas if one of them has lost its disk and therefore cannot vote.
+     * The cluster may then stall, but must remain safe.
      */
     public static SimOptions drawMoreThanF(long seed, SimOptions base) {
         return new Swarm(seed, base, true).draw();
     }
 
-    /** Which part of the portfolio {@code seed} belongs to. */
+    /** Returns the kind of run that {@code seed} generates. */
     public static Style style(long seed, SimOptions base) {
         return new Swarm(seed, base, false).style;
     }
@@ -125,7 +127,7 @@ public final class Swarm {
         return min + upTo(max - min);
     }
 
-    /** True with this chance; always when everything is to happen at once. */
+    /** Returns true with the given probability, or always in the {@link Style#EVERYTHING} style. */
     private boolean maybe(int percent) {
         boolean drawn = upTo(99) < percent;
         return drawn || (style == Style.EVERYTHING && percent > 0);
@@ -174,7 +176,7 @@ public final class Swarm {
             byzantineClient();
         }
         encoding();
-        // What came later is drawn last, so that what seeds drew before stays as it was.
+        // // Add new random choices at the end, so that existing seeds keep their earlier choices.
         if (maybe(20)) {
             disks();
         }
@@ -200,13 +202,13 @@ public final class Swarm {
         return options.build();
     }
 
-    /** Where there are administrators: clients that send requests to all replicas, and those who lie about that. */
+    /** In runs with administrators, adds clients that broadcast requests and nodes that abuse this mechanism. */
     private void spreading(boolean toSomeOnly) {
         if (base.administrators() == 0) {
             return;
         }
         if (chance(30)) {
-            // So that requests of some bytes are large ones, which are named and not sent again.
+            // // Makes even small requests count as large, so that proposals reference them by digest.
             options.parameters =
                     ParameterFields.with(options.parameters, Map.of("batchBytesMax", (int) between(64, 1_000)));
         }
@@ -222,7 +224,7 @@ public final class Swarm {
         }
     }
 
-    /** Where there are any: they change who may do what, and a primary may act in the name of others. */
+    /** In runs with administrators, adds administrative changes and possibly a primary that forges client requests. */
     private void administrators(boolean withLiars) {
         if (base.administrators() == 0) {
             return;
@@ -251,7 +253,7 @@ public final class Swarm {
         }
     }
 
-    /** In place of everything else that was drawn: what is done to a border is over within a few messages. */
+    /** Replaces all generated faults with an era scenario, because an era boundary lasts only a few messages. */
     private void scenarioOfEras() {
         options.dropTypes.clear();
         options.partitions.clear();
@@ -270,7 +272,7 @@ public final class Swarm {
         }
     }
 
-    /** Clients that follow events, of which little is kept at times; and a replica that lies to them. */
+    /** Adds event subscribers, sometimes with little retention, and possibly a replica that sends them false events. */
     private void followers() {
         if (chance(30)) {
             int room = (int) (chance(50) ? between(300, 2_000) : between(8 << 10, 64 << 10));
@@ -281,7 +283,7 @@ public final class Swarm {
         }
     }
 
-    /** What those do who run the cluster: start and stop, set clocks, change the configuration, delete and load in bulk. */
+    /** Adds operator actions: restarts, clock changes, configuration changes and bulk writes. */
     private void operators() {
         if (chance(40) && options.faults.isEmpty() && options.byzantine.isEmpty()) {
             Scenarios scenarios = new Scenarios(options, base.replicas(), this::between);
@@ -352,7 +354,7 @@ public final class Swarm {
         int interval = (int) between(3, 16);
         int window = (int) between(2L * interval, 4L * interval);
         int request = (int) between(15, 40) * 10;
-        // Java evaluates arguments in their order, so what is drawn stands in the order of drawing.
+        // // Java evaluates arguments from left to right, so reordering these entries changes what each seed generates.
         options.parameters = ParameterFields.with(
                 base.parameters(),
                 Map.ofEntries(
@@ -379,7 +381,7 @@ public final class Swarm {
         } else if (chance(30)) {
             options.topology = Topology.WAN5;
         } else {
-            // Longer than the first timeouts: without back-off nothing would ever be agreed on.
+            // // Exceeds the initial timeouts, so the cluster can make progress only through backoff.
             options.latencyMinMicros = 50_000;
             options.latencyMaxMicros = between(150_000, 400_000);
         }
@@ -392,7 +394,7 @@ public final class Swarm {
             options.drop = between(1, 20) / 100.0;
         }
         if (maybe(40)) {
-            // What was prepared here and not there, or committed by one alone, is where view changes go wrong.
+            // // View changes are most likely to fail if only some replicas have prepared or committed a batch.
             for (long i = between(1, 2); i > 0; i--) {
                 MessageType type = LOSSY_TYPES.get((int) upTo(LOSSY_TYPES.size() - 1L));
                 options.dropTypes.put(type, between(30, 90) / 100.0);
@@ -439,7 +441,7 @@ public final class Swarm {
         return (int) upTo(base.replicas() - 1L);
     }
 
-    /** A replica that is not faulty yet; often the first primary. */
+    /** Marks a correct replica as faulty and returns it. The first primary is chosen most often. */
     private int nextFaulty() {
         int replica = chance(40) ? 0 : replica();
         while (!faulty.add(replica)) {
@@ -492,7 +494,7 @@ public final class Swarm {
         return String.join(",", ids.stream().map(String::valueOf).toList());
     }
 
-    /** Crashes with restarts: of any number of replicas, also of all at once. */
+    /** Crashes and restarts any number of replicas, sometimes all of them simultaneously. */
     private void crashes() {
         if (chance(15)) {
             long at = upTo(horizonMicros);
@@ -519,7 +521,7 @@ public final class Swarm {
         }
     }
 
-    /** A replica that never comes back, or comes back without its disk, or with one that lies. */
+    /** Makes a replica crash permanently, lose its disk, or restart with a corrupt disk. */
     private void lossForGood() {
         int replica = nextFaulty();
         long at = upTo(horizonMicros);
@@ -533,7 +535,7 @@ public final class Swarm {
         }
     }
 
-    /** Disks that report errors, or are slow, for a while; and one that writes where it should not. */
+    /** Adds temporary disk errors and slowdowns, and possibly a disk that misdirects writes. */
     private void disks() {
         for (long i = between(1, 3); i > 0; i--) {
             long from = upTo(horizonMicros);
@@ -548,7 +550,7 @@ public final class Swarm {
         }
     }
 
-    /** Every Byzantine replica lies together with the others, besides what it does by itself. */
+    /** Adds collusion to the behaviours of every Byzantine replica. */
     private void collusion() {
         options.byzantine.replaceAll((replica, specs) -> {
             List<BehaviourSpec> more = new ArrayList<>(specs);
@@ -557,7 +559,7 @@ public final class Swarm {
         });
     }
 
-    /** One behaviour more for a replica: one that lies already, or one more where there may be one. */
+    /** Adds a behaviour to an existing Byzantine replica, or to a new one if the fault budget allows. */
     private void alsoLies(String behaviour) {
         int replica;
         if (!options.byzantine.isEmpty()) {
@@ -594,14 +596,17 @@ public final class Swarm {
         options.byzantineClients.put((int) upTo(options.clients - 1L), specs);
     }
 
-    /** A client that keeps large results waiting, where there is little room for them. */
+    /** Adds a client that never acknowledges its large results, and reduces the result capacity. */
     private void hoarder() {
         aClientAlso("hoard");
         int room = (int) between(1 << 10, 8 << 10);
         options.parameters = ParameterFields.with(options.parameters, Map.of("resultBytesMax", room));
     }
 
-    /** A client that asks for more than all others together, where a session and a batch have room for more than its turn. */
+    /**
+     * Adds a client that sends more than all other clients combined, and lets sessions and batches exceed its fair
+     * share.
+     */
     private void greedyClient() {
         aClientAlso("greedy");
         int room = (int) between(12, 48);

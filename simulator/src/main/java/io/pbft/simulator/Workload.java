@@ -1,6 +1,6 @@
 package io.pbft.simulator;
 
-/** What the clients of a run do. */
+/** The operations that the clients of a run perform. */
 public enum Workload {
     /** Puts, reads, deletes, compare-and-sets and increments on a few keys. */
     KV,
@@ -8,6 +8,6 @@ public enum Workload {
     APPEND,
     /** Increments of a few counters, and reads of them. */
     COUNTER,
-    /** Hundreds of entries written and deleted by one operation, within one checkpoint interval. */
+    /** Operations that each write or delete hundreds of entries, within one checkpoint interval. */
     BULK
 }

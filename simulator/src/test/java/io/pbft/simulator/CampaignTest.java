@@ -100,7 +100,7 @@ class CampaignTest {
         assertThat(result.count("ok")).isEqualTo(1);
         assertThat(result.toJson().path("failures").path(0).path("verdict").asText())
                 .isEqualTo("nondeterministic");
-        assertThat(heard.toString(StandardCharsets.UTF_8)).contains("seed 5 nondeterministic two runs had two traces");
+        assertThat(heard.toString(StandardCharsets.UTF_8)).contains("seed 5 nondeterministic two runs of the seed produced different traces");
     }
 
     @Test

@@ -39,7 +39,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 
-/** What any replica can do wrong: with its votes, its answers, its checkpoints, its share of the network. */
+/** Byzantine behaviours that any replica can have. They affect votes, replies, checkpoints and network load. */
 final class AnyLies {
     private AnyLies() {}
 
@@ -55,7 +55,7 @@ final class AnyLies {
         }
     }
 
-    /** Stops at the time at which it is switched on. */
+    /** Crashes the replica when the behaviour is enabled. */
     static final class Crash extends Behaviour {
         @Override
         void tick(Way way) {
@@ -63,7 +63,7 @@ final class AnyLies {
         }
     }
 
-    /** Signs results that are not what was executed, or answers with what it has not signed. */
+    /** Signs incorrect results, or sends results that its signature does not cover. */
     static final class LieReply extends Behaviour {
         @Override
         void outgoing(NodeId to, Message message, Way way) {
@@ -76,7 +76,7 @@ final class AnyLies {
             }
         }
 
-        /** The honest leaves with results that are not theirs, or with a way to the root that does not lead there. */
+        /** Keeps the correct leaves, but substitutes either different results or an invalid Merkle path. */
         private static Reply unsigned(Reply reply, boolean results) {
             List<Reply.Item> items = new ArrayList<>();
             for (Reply.Item item : reply.items()) {
@@ -94,7 +94,7 @@ final class AnyLies {
             return lie(reply, 0, way);
         }
 
-        /** Other results, signed; and, where {@code besides} is not 0, said to be those of a client so many further. */
+        /** Signs incorrect results. A nonzero {@code besides} is added to the client ID in each leaf. */
         private static Reply lie(Reply reply, int besides, Way way) {
             Bytes result = Bytes.utf8("lie");
             List<ReplyLeaf> leaves = new ArrayList<>();
@@ -124,8 +124,8 @@ final class AnyLies {
     }
 
     /**
-     * Answers reads with what was: as if nothing had ever been written, or with the answer that the same question had before it
-     * changed last. A correct replica that lags may say the same.
+     * Answers reads with stale data, either the initial state or the previous result of the same operation. A correct
+     * replica that lags could return the same data.
      */
     static final class LieRead extends Behaviour {
         private static final Bytes NOTHING = Bytes.utf8("-");
@@ -133,10 +133,10 @@ final class AnyLies {
 
         private record Question(NodeId client, long nonce) {}
 
-        /** The last two different answers to one question, by the operation. */
+        /** The last two distinct results of a read operation. */
         private record Answers(Optional<ReadReply> before, ReadReply now) {}
 
-        /** What is being asked, the oldest first. */
+        /** The pending reads, oldest first. */
         private final Map<Question, Bytes> asked = new LinkedHashMap<>();
 
         private final Map<Bytes, Answers> answers = new LinkedHashMap<>();
@@ -184,7 +184,7 @@ final class AnyLies {
                             full ? told.result() : Optional.empty()));
         }
 
-        /** What was answered to {@code operation} before it was {@code reply}. */
+        /** Records {@code reply} and returns the previous distinct result of {@code operation}. */
         private Optional<ReadReply> learn(Bytes operation, ReadReply reply) {
             Answers known = answers.get(operation);
             if (known == null) {
@@ -200,7 +200,10 @@ final class AnyLies {
         }
     }
 
-    /** Votes, decides, answers and asks in the names of others, under its own signature or under theirs for something else. */
+    /**
+     * Forges votes, decisions, replies and requests of other nodes. It uses its own signature, or a signature that the
+     * victim made for a different statement.
+     */
     static final class ForgeSignature extends Behaviour {
         private Optional<Proposal> last = Optional.empty();
 
@@ -257,14 +260,14 @@ final class AnyLies {
             return true;
         }
 
-        /** The proposal heard last, where {@code message} is a COMMIT for it. */
+        /** Returns the last proposal received if {@code message} is a COMMIT for it. */
         private Optional<Proposal> aboutLast(Message message) {
             return last.filter(proposal -> message instanceof Signed<?> signed
                     && signed.statement() instanceof Commit commit
                     && commit.seq() == proposal.prePrepare().statement().seq());
         }
 
-        /** A decision for another batch than the honest one: the COMMITs of a quorum, all with the liar's signature. */
+        /** Forges a decision for an altered batch. Every COMMIT in the quorum carries this replica's signature. */
         private static Decision decided(long view, long seq, Batch honest, Way way) {
             Batch batch = PrimaryLies.altered(honest, way.chance(Mix.mix(view, seq), 1));
             Commit own = new Commit(view, seq, batch.digest(), way.self());
@@ -276,7 +279,7 @@ final class AnyLies {
             return new Decision(new CommitCertificate(view, seq, batch.digest(), commits), batch);
         }
 
-        /** The first client's operations are the liar's, under the client's signature for its own. */
+        /** Replaces the operations of the first request but keeps the client's original signature. */
         private static Proposal forged(Proposal proposal, Way way) {
             Batch batch = proposal.batch();
             List<Signed<Request>> requests = new ArrayList<>(batch.requests());
@@ -300,7 +303,7 @@ final class AnyLies {
         }
     }
 
-    /** Vouches for states that nobody has; for each receiver another one, or the same for all. */
+    /** Signs checkpoints of nonexistent states, either a different state per receiver or the same for all. */
     static final class BadCheckpoint extends Behaviour {
         @Override
         void outgoing(NodeId to, Message message, Way way) {
@@ -318,7 +321,7 @@ final class AnyLies {
         }
     }
 
-    /** Serves damaged parts of the state. */
+    /** Serves corrupt state chunks. */
     static final class BadStateChunk extends Behaviour {
         @Override
         void outgoing(NodeId to, Message message, Way way) {
@@ -338,7 +341,7 @@ final class AnyLies {
         }
     }
 
-    /** Talks to some replicas only. */
+    /** Sends messages to only some replicas. */
     static final class Selective extends Behaviour {
         private final Set<Integer> friends;
 
@@ -357,7 +360,7 @@ final class AnyLies {
     }
 
     /**
-     * Resends old messages of its own and of others, and answers clients with old replies; as primary it also orders
+     * Replays old messages, both its own and its peers', and sends old replies to clients. As primary, it also proposes
      * old requests again.
      */
     static final class Replay extends Behaviour {
@@ -372,7 +375,7 @@ final class AnyLies {
         private final List<Message> kept = new ArrayList<>();
         private final List<Signed<Request>> requests = new ArrayList<>();
 
-        /** What is proposed instead, by view and sequence number. */
+        /** The substituted batches, by view and sequence number. */
         private final Map<Long, Optional<Batch>> told = new LinkedHashMap<>();
 
         private long count;
@@ -408,7 +411,10 @@ final class AnyLies {
             }
         }
 
-        /** The batch with an old request in it, in front or behind; seldom with the same request twice. */
+        /**
+         * Adds an old request to the start or end of the batch. Occasionally it duplicates a request of the batch
+         * instead.
+         */
         private Optional<Batch> again(Batch batch, long chance) {
             List<Signed<Request>> more = new ArrayList<>(batch.requests());
             if (!batch.requests().isEmpty() && !requests.isEmpty()) {

@@ -4,21 +4,21 @@ import io.pbft.protocol.NodeId;
 import io.pbft.protocol.message.Message;
 
 /**
- * One way of not being correct. A Byzantine replica runs the correct core; its behaviours stand between that core and the
- * network, one behind the other, and change, withhold, delay or make up what goes out, receiver by receiver, and decide what
- * comes in. They sign with the replica's own key and with no other. NOT thread-safe.
+ * A kind of Byzantine behaviour. A Byzantine replica runs the correct core, with a chain of behaviours between the core
+ * and the network. Behaviours can alter, withhold, delay or invent outgoing messages for each receiver, and can filter
+ * incoming messages. They cannot sign with the current key of any other node. Not thread-safe.
  */
 abstract class Behaviour {
-    /** The core, or the behaviour before this one, says {@code message} to {@code to}. Passing it on unchanged is honest. */
+    /** Handles a message from the core or the previous behaviour. Forwarding it unchanged is the correct behaviour. */
     void outgoing(NodeId to, Message message, Way way) {
         way.pass(to, message);
     }
 
-    /** Whether the core gets to hear this message. */
+    /** Returns whether to deliver an incoming message to the core. */
     boolean hears(NodeId from, Message message, Way way) {
         return true;
     }
 
-    /** Each tick of the replica's clock. */
+    /** Runs on each tick of the replica's clock. */
     void tick(Way way) {}
 }

@@ -4,11 +4,11 @@ import io.pbft.simulator.BehaviourSpec;
 import java.util.Optional;
 import java.util.TreeSet;
 
-/** Makes behaviours by name. */
+/** Creates behaviours by name. */
 final class Behaviours {
     private Behaviours() {}
 
-    /** Empty for {@code twin}, which is not a behaviour of one replica but two replicas with one key. */
+    /** Creates a behaviour. Returns empty for {@code twin}, which is implemented as two replicas that share a key. */
     static Optional<Behaviour> replica(BehaviourSpec spec, Host host) {
         return switch (spec.name()) {
             case "twin" -> Optional.empty();
@@ -49,7 +49,7 @@ final class Behaviours {
             case "false-view" -> Optional.of(new ClientLies.FalseView());
             case "refuse" -> Optional.of(new ClientLies.Refuse());
             case "flood-clients" -> Optional.of(new ClientLies.FloodClients());
-            default -> throw new IllegalArgumentException("no behaviour of a replica: " + spec.name());
+            default -> throw new IllegalArgumentException("unknown replica behaviour: " + spec.name());
         };
     }
 }

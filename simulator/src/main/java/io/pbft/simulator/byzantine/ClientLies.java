@@ -25,11 +25,11 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 
-/** What a replica can do to clients besides lying about results and reads. */
+/** Byzantine behaviours that target clients, other than incorrect results and stale reads. */
 final class ClientLies {
     private ClientLies() {}
 
-    /** Says what is right, under a signature that is good in another cluster with the same keys. */
+    /** Sends correct statements with signatures that are valid only in a different cluster with the same keys. */
     static final class OtherCluster extends Behaviour {
         @Override
         void outgoing(NodeId to, Message message, Way way) {
@@ -41,7 +41,7 @@ final class ClientLies {
             }
         }
 
-        /** Empty where the message is not signed by this replica. */
+        /** Returns the message signed for a different cluster, or empty if this replica did not sign it. */
         private static Optional<Message> elsewhere(Message message, Way way) {
             if (message instanceof Reply reply) {
                 return Optional.of(new Reply(way.signElsewhere(reply.root().statement()), reply.items()));
@@ -59,7 +59,7 @@ final class ClientLies {
         }
     }
 
-    /** Tells clients of a past or future view, preferably one that it leads. */
+    /** Reports a past or future view to clients, sometimes a view in which this replica is primary. */
     static final class FalseView extends Behaviour {
         private static final long FAR = 1_000_000;
 
@@ -85,8 +85,8 @@ final class ClientLies {
     }
 
     /**
-     * Refuses requests, as overloaded or as those of a session that is over: when they come, or in place of the answer, and such
-     * as nobody sent. It takes part in ordering them all the same.
+     * Rejects requests as overloaded or expired, either on arrival or instead of the reply. It also rejects requests
+     * that were never sent. The replica still takes part in ordering.
      */
     static final class Refuse extends Behaviour {
         @Override
@@ -120,14 +120,11 @@ final class ClientLies {
         }
     }
 
-    /**
-     * Sends the clients that it knows a great many messages that cost something to look at and are worth nothing. What it
-     * answers besides is honest.
-     */
+    /** Floods known clients with useless messages that are expensive to verify. Its real replies remain correct. */
     static final class FloodClients extends Behaviour {
         private static final int PER_TICK = 24;
 
-        /** What each client was answered last. */
+        /** The last reply to each client. */
         private final Map<Integer, Reply> last = new TreeMap<>();
 
         @Override
@@ -169,7 +166,7 @@ final class ClientLies {
             };
         }
 
-        /** Each time another signature that nobody has looked at yet. */
+        /** Corrupts the signature differently each time, so that no cached verification applies. */
         private static Signature spoilt(Signature signature, long chance) {
             byte[] bytes = signature.toByteArray();
             for (int i = 0; i < Long.BYTES; i++) {

@@ -18,13 +18,15 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Lies together with all others that have this behaviour; what they know is in the {@link Conspiracy}.
+ * Colludes with all replicas that have this behaviour. Their shared state is in {@link Conspiracy}.
  *
- * <p>When one of them is primary it tells two halves of the cluster of two batches, and all of them back to each receiver the
- * batch that it was told of: with f of them the first half can commit. In some slots they give their COMMITs to one replica
- * alone, in others they wait until the view is being left, so that a replica commits while the others vote for the next view.
- * In their VIEW-CHANGEs they show, for each sequence number, the newest certificate, an older one, or none, of all that any of
- * them could make of what it heard: also one that they kept back for several views.
+ * <p>A colluding primary proposes different batches to two halves of the cluster, and all colluders vote for the batch
+ * that each receiver was sent. With f colluders, the first half can commit. In some slots they send their COMMITs to
+ * only one replica. In others they delay them until a view change begins, so that one replica commits while its peers
+ * vote for the next view.
+ *
+ * <p>For each sequence number, their VIEW-CHANGEs contain the newest certificate, an older certificate or none. They
+ * choose among all certificates that they can assemble together, including certificates withheld for several views.
  */
 final class Collusion extends Behaviour {
     private static final int HELD_MAX = 256;
@@ -82,7 +84,7 @@ final class Collusion extends Behaviour {
         }
     }
 
-    /** Makes a vote for a digest. */
+    /** Creates a vote for a digest. */
     private interface Ballot {
         Vote of(Digest digest);
     }
@@ -140,7 +142,7 @@ final class Collusion extends Behaviour {
             List<PreparedCertificate> known = shared.certificates(seq, honest.view());
             long chance = shared.chance(Mix.mix(honest.view(), seq, ~way.self()));
             if (!known.isEmpty() && (chance & 3) != 0) {
-                // Ascending by view: a correct replica would show the last.
+                // // The list is sorted by view, and a correct replica would send the last certificate.
                 shown.add(known.get((chance & 3) == 1 ? 0 : known.size() - 1));
             }
         }

@@ -21,15 +21,15 @@ import java.util.TreeSet;
 import java.util.function.LongUnaryOperator;
 
 /**
- * What colluding replicas have in common: who they are, every vote and proposal that any of them heard or gave, and the plans
- * that they draw up together. Keys are not shared: whoever says something signs it as itself. What is kept is bounded, the
- * lowest sequence numbers go first. NOT thread-safe.
+ * The shared state of colluding replicas: the members, every vote and proposal that they sent or received, and their
+ * equivocation plans. Keys are not shared, so each member signs as itself. The state is bounded, and the lowest
+ * sequence numbers are evicted first. Not thread-safe.
  */
 public final class Conspiracy {
     private static final int BATCHES_MAX = 256;
     private static final int PLANS_MAX = 64;
 
-    /** A batch that somebody proposed. */
+    /** Identifies a proposed batch. */
     private record Place(long seq, long view, Digest digest) implements Comparable<Place> {
         @Override
         public int compareTo(Place other) {
@@ -39,25 +39,25 @@ public final class Conspiracy {
         }
     }
 
-    /** What is known about a batch. */
+    /** The messages collected for a batch. */
     private static final class Known {
         private Optional<Signed<PrePrepare>> header = Optional.empty();
         private final SortedMap<Integer, Signed<Prepare>> prepares = new TreeMap<>();
     }
 
-    /** When the conspirators give their COMMITs in a slot about which they lie. */
+    /** Determines when the colluders send their COMMITs in an equivocated slot. */
     enum Timing {
         AT_ONCE,
-        /** To a single replica, which then may be the only one to have committed. */
+        /** Only one replica receives them, so it may be the only replica that commits. */
         TO_ONE,
-        /** Not before one of them heard that somebody wants to leave the view. */
+        /** They are delayed until a colluder receives a VIEW-CHANGE from a non-member. */
         AT_VIEW_CHANGE
     }
 
     /**
-     * A slot in which one half of the cluster is told of one batch and the other half of another.
+     * A slot in which the two halves of the cluster receive different batches.
      *
-     * @param second what the second half hears
+     * @param second the digest of the batch for the second half
      */
     record Plan(Digest first, Digest second, long chance) {
         Timing timing() {
@@ -76,7 +76,7 @@ public final class Conspiracy {
     private final TreeMap<Long, TreeMap<Long, Plan>> plans = new TreeMap<>();
     private long viewWanted;
 
-    /** @param chance 64 bits about a number, the same for all conspirators */
+    /** @param chance maps a number to 64 random bits that are the same for all colluders */
     public Conspiracy(Quorum quorum, LongUnaryOperator chance) {
         this.quorum = quorum;
         this.chance = chance;
@@ -86,12 +86,12 @@ public final class Conspiracy {
         members.add(replica);
     }
 
-    /** Which half a replica belongs to, in this slot. The conspirators stand in the first half, so that it can commit. */
+    /** Assigns a replica to a half for this slot. Colluders are always in the first half, so that it can commit. */
     boolean isSecondHalf(long view, long seq, NodeId replica) {
         return !members.contains(replica.index()) && (chance.applyAsLong(Mix.mix(view, seq, replica.index())) & 1) == 1;
     }
 
-    /** 64 bits that all of them draw alike. */
+    /** Returns 64 random bits that are the same for all colluders. */
     long chance(long about) {
         return chance.applyAsLong(about);
     }
@@ -108,7 +108,7 @@ public final class Conspiracy {
         return Optional.ofNullable(plans.getOrDefault(seq, new TreeMap<>()).get(view));
     }
 
-    /** One of them heard {@code message} from {@code from}, or said it. Only what its signer says itself is believed. */
+    /** Records a message that a colluder sent or received. A statement counts only if {@code from} is its signer. */
     void learn(NodeId from, Message message) {
         if (message instanceof Proposal proposal) {
             learn(from, proposal.prePrepare());
@@ -132,12 +132,12 @@ public final class Conspiracy {
         return known;
     }
 
-    /** Whether somebody who does not belong to them wants to leave {@code view}. */
+    /** Returns whether a non-member has requested a view after {@code view}. */
     boolean isLeaving(long view) {
         return viewWanted > view;
     }
 
-    /** Every prepared certificate about {@code seq} that what they know amounts to, by ascending view, all below {@code view}. */
+    /** Returns all prepared certificates for {@code seq} below {@code view} that can be assembled, sorted by view. */
     List<PreparedCertificate> certificates(long seq, long view) {
         List<PreparedCertificate> found = new ArrayList<>();
         batches.forEach((place, known) -> {
@@ -155,7 +155,7 @@ public final class Conspiracy {
         return found;
     }
 
-    /** The sequence numbers above {@code stable} about which they know anything. */
+    /** Returns the sequence numbers above {@code stable} for which messages were collected. */
     SortedSet<Long> seqsAbove(long stable) {
         SortedSet<Long> seqs = new TreeSet<>();
         batches.keySet().forEach(place -> {

@@ -15,8 +15,8 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Tells those who follow something else than what happened: leaves events out, makes some up, says that there are none, that they
- * are gone, or that it is further than it is. Where it can it lies well: digests and events fit each other.
+ * Sends false event streams to subscribers. It omits or invents events, claims that there are none or that they were
+ * evicted, or overstates its progress. If possible, it keeps the digests consistent with the false events.
  */
 final class EventLies extends Behaviour {
     private static final int FAR = 1_000;
@@ -43,7 +43,7 @@ final class EventLies extends Behaviour {
             case 3 -> with(honest, Standing.KEPT, upTo, honest.marks(), Optional.empty());
             case 4 -> with(honest, Standing.KEPT, withinTheFirst(honest), List.of(), Optional.of(Bytes.EMPTY));
             case 5 -> {
-                // That nothing happened; and, where it is asked how far it is, that it has executed nothing.
+                // // Claims that no events occurred or, if there are no marks, that nothing has been executed.
                 Place told = honest.marks().isEmpty() ? Place.START : upTo;
                 yield with(honest, Standing.KEPT, told, List.of(), Optional.of(Bytes.EMPTY));
             }
@@ -51,7 +51,9 @@ final class EventLies extends Behaviour {
         };
     }
 
-    /** A place in the midst of the first batch that has any events: as if those before it did not count. */
+    /**
+     * Returns a position inside the first batch that has events, which implies that the earlier events do not exist.
+     */
     private static Place withinTheFirst(Events honest) {
         if (honest.marks().isEmpty()) {
             return honest.upTo();
@@ -60,7 +62,7 @@ final class EventLies extends Behaviour {
         return new Place(first.seq(), Math.max(0, first.index() - 1));
     }
 
-    /** One event less, or another body. */
+    /** Removes one event or replaces its body. */
     private static Events changed(Events honest, boolean less) {
         EventChain chain = new EventChain(true);
         boolean done = false;

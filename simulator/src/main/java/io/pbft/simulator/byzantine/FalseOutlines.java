@@ -15,11 +15,12 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Lies about requests that are spread. As a primary it leaves a request out whether or not the backup holds it, and may name
- * another one in its place. As a backup it hides what it holds, or says that it holds what it has thrown away.
+ * Abuses requests that clients broadcast. As primary, it omits a request from the proposal even if the backup lacks it,
+ * and may reference a different request. As backup, it conceals requests that it has, or acknowledges requests that it
+ * discarded.
  */
 final class FalseOutlines extends Behaviour {
-    /** The request that was spread last. */
+    /** The digest of the last broadcast request. */
     private @Nullable Digest last;
 
     @Override

@@ -7,42 +7,42 @@ import io.pbft.protocol.message.client.Request;
 import java.util.Optional;
 
 /**
- * Where a Byzantine replica lives: a simulated world, or a process of its own. What a {@link Liar} needs of it, and no more: its
- * own key, time, chance and a way out. NOT thread-safe.
+ * The environment of a Byzantine replica, which is either the simulator or a real process. It gives a {@link Liar} only
+ * its own key, a clock, randomness and a way to send messages. Not thread-safe.
  */
 interface Host {
     int self();
 
     int replicas();
 
-    /** Signs with the replica's own key, and with no other. */
+    /** Returns a sealer for the replica's own key. */
     Sealer sealer();
 
     /** See {@link Way#forge}. */
     OwnKeys.Forgery forge(Request request, long chance);
 
-    /** Microseconds since the world, or the process, began. */
+    /** Returns the microseconds since the simulation or the process started. */
     long nowMicros();
 
-    /** Brings {@code message} on its way, {@code delayMicros} later than now. */
+    /** Sends {@code message} after a delay of {@code delayMicros}. */
     void send(NodeId to, Message message, long delayMicros);
 
-    /** Whether the behaviour at {@code stage} lies about this: the same question gets the same answer. */
+    /** Decides whether the behaviour at {@code stage} misbehaves. Equal arguments give equal results. */
     boolean dares(double probability, int stage, NodeId to, long about);
 
-    /** 64 bits of chance for the behaviour at {@code stage}. */
+    /** Returns 64 random bits for the behaviour at {@code stage}. */
     long chance(int stage, long about, long which);
 
-    /** What this replica shares with those that it colludes with. */
+    /** Returns the state shared with colluding replicas. */
     Conspiracy conspiracy();
 
-    /** See {@link Way#lie}; {@code honest} is what it was to say, where it was to say something. */
+    /** Records a call of {@link Way#lie}. {@code honest} is the correct message that was replaced, if any. */
     void lied(NodeId to, Message message, String behaviour, Optional<Message> honest);
 
     void withheld(NodeId to, Message message, String behaviour);
 
     void delayed(NodeId to, Message message, long micros, String behaviour);
 
-    /** Takes the replica down for good. */
+    /** Crashes the replica. */
     void die();
 }

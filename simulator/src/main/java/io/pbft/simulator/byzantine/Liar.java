@@ -20,8 +20,8 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Everything that a Byzantine replica sends and receives: it passes through its {@link Behaviour}s in a row, each
- * switched on for its time. NOT thread-safe.
+ * Passes all traffic of a Byzantine replica through its chain of {@link Behaviour}s. Each behaviour applies only during
+ * its configured interval. Not thread-safe.
  */
 public final class Liar implements Outbox {
     private static final Digest ELSEWHERE = Digest.of(Bytes.utf8("another cluster"));
@@ -39,7 +39,7 @@ public final class Liar implements Outbox {
         }
     }
 
-    /** Puts {@code specs} between a replica of the simulated world and its network. */
+    /** Installs the behaviours in {@code specs} between a simulated replica and the network. */
     public static void corrupt(World world, ReplicaNode node, List<BehaviourSpec> specs, Conspiracy conspiracy) {
         Liar liar = new Liar(new SimulatedHost(world, node, conspiracy), specs);
         node.corrupt(liar, liar::hears, liar::tick);
@@ -86,7 +86,7 @@ public final class Liar implements Outbox {
         host.send(to, message, delayMicros);
     }
 
-    /** Whether the core gets to hear this message. */
+    /** Returns whether to deliver an incoming message to the core. */
     boolean hears(NodeId from, Message message) {
         for (int i = 0; i < stages.size(); i++) {
             Stage stage = stages.get(i);
@@ -98,7 +98,7 @@ public final class Liar implements Outbox {
         return true;
     }
 
-    /** Each tick of the replica's clock, before the core's. */
+    /** Runs on each tick of the replica's clock, before the core. */
     void tick() {
         for (int i = 0; i < stages.size(); i++) {
             Stage stage = stages.get(i);
@@ -108,12 +108,12 @@ public final class Liar implements Outbox {
         }
     }
 
-    /** The way out behind one behaviour. */
+    /** The remainder of the chain after one behaviour. */
     private final class StageWay implements Way {
         private final int stage;
         private final long delayMicros;
 
-        /** What the behaviour was given to send; empty where it speaks unasked. */
+        /** The message that the behaviour is handling, or empty if it acts on a tick or an incoming message. */
         private final Optional<Message> honest;
 
         StageWay(int stage, long delayMicros, Optional<Message> honest) {

@@ -27,12 +27,11 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 
 /**
- * The simulator's behaviours in a real process: the same classes between a correct core and a real network. Their time counts
- * from the start of the process, and chance comes from the seed alone, so that what is lied about depends on what there is to
- * lie about and on nothing else.
+ * Runs the simulator's Byzantine behaviours in a real process, between a correct core and a real network. Time is
+ * measured from the start of the process. Randomness depends only on the seed and the messages.
  *
- * <p>A server calls its outbox from the core's thread and from the one that signs replies. Behaviours know one thread: all that
- * goes in and out here holds one lock, which nothing below it takes again.
+ * <p>A server calls its outbox from both the core thread and the thread that signs replies. Behaviours are not
+ * thread-safe, so all traffic passes through one lock, which the code below this class never acquires.
  */
 public final class LiveLiar implements Corruption {
     private final List<BehaviourSpec> specs;
@@ -40,13 +39,15 @@ public final class LiveLiar implements Corruption {
     private final Runnable death;
 
     /**
-     * @param death ends the process at once, as a crash does
-     * @throws IllegalArgumentException for {@code twin}: two cores with one key are two processes, not one that lies
+     * Creates a Byzantine wrapper with the given behaviours.
+     *
+     * @param death terminates the process immediately, like a crash
+     * @throws IllegalArgumentException if {@code specs} contains {@code twin}, which requires two processes
      */
     public LiveLiar(List<BehaviourSpec> specs, long seed, Runnable death) {
         for (BehaviourSpec spec : specs) {
             if (spec.name().equals("twin")) {
-                throw new IllegalArgumentException("twin is two replicas with one key: copy the replica's folder and"
+                throw new IllegalArgumentException("twin is two replicas with one key: copy the replica's directory and"
                         + " start it a second time instead");
             }
         }
@@ -94,7 +95,7 @@ public final class LiveLiar implements Corruption {
         }
     }
 
-    /** The process that a liar lives in. */
+    /** The host for a real process. */
     private static final class LiveHost implements Host {
         private final Config config;
         private final Sealer sealer;
@@ -109,7 +110,7 @@ public final class LiveLiar implements Corruption {
             this.sealer = sealer;
             this.honest = honest;
             this.death = death;
-            // No plan is kept: a process lives too long for a list of all its lies.
+            // // Faults are not recorded, because the list would grow without bound in a long-running process.
             this.keyed = new Keyed(seed, new FaultPlan());
             Quorum quorum = config.quorum();
             this.conspiracy = new Conspiracy(quorum, about -> keyed.bits(Fault.TRUST, about, 0));
@@ -172,7 +173,7 @@ public final class LiveLiar implements Corruption {
 
         @Override
         public void lied(NodeId to, Message message, String behaviour, Optional<Message> honestly) {
-            // A process keeps no trace: the others' evidence says what it did.
+            // // A real process has no trace. Its peers record evidence of the misbehaviour.
         }
 
         @Override

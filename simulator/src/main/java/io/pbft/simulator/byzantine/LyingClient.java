@@ -21,23 +21,26 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * A Byzantine client's way to the network. It signs with its own key alone. Operations that it makes up carry negative numbers,
- * and the checkers are told of them: they may be executed, and nobody knows what came of them. NOT thread-safe.
+ * Intercepts the outgoing messages of a Byzantine client, which signs only with its own key. Invented operations have
+ * negative numbers. They are reported to the checkers as operations that may execute and whose result is unknown. Not
+ * thread-safe.
  */
 public final class LyingClient {
     private static final int KEPT_MAX = 64;
     private static final int FLOOD_PER_TICK = 2;
 
-    /** A limit, since operations without answers make the search for an order slow. */
+    /** Limits invented operations, because operations without replies slow down the linearizability search. */
     private static final int MADE_UP_MAX = 24;
 
-    /** What a greedy client asks for besides its own: reads of a key that nobody writes, which no order depends on. */
+    /**
+     * Limits a greedy client's extra operations. They read a key that is never written, so their order is irrelevant.
+     */
     private static final int GREEDY_MAX = 3_000;
 
     private static final int GREEDY_PER_TICK = 300;
     private static final long GREEDY_NUMBERS = 1_000_000;
 
-    /** A value whose bytes count among the results that are kept. */
+    /** A large value that consumes result capacity. */
     private static final String BULKY = "x".repeat(400);
 
     private final World world;
@@ -46,10 +49,13 @@ public final class LyingClient {
     private final Watch watch;
     private final List<Message> kept = new ArrayList<>();
 
-    /** A request's session and the first number in it. */
+    /** Identifies a request by its session and first operation number. */
     private record Place(long epoch, long first) {}
 
-    /** What a hoarder put in place of its core's operations. In another session they would be other operations. */
+    /**
+     * The operations that a hoarding client substituted. The session is part of the key, because operations in
+     * different sessions are distinct.
+     */
     private final Map<Place, List<Bytes>> bulky = new HashMap<>();
 
     private long madeUp;
@@ -72,7 +78,7 @@ public final class LyingClient {
         return specs.stream().anyMatch(spec -> spec.name().equals(name) && spec.isOn(world.now()));
     }
 
-    /** Whether it has lies left: each operation that it makes up is one of its own, so that it has one place in the order. */
+    /** Returns whether the limit allows more invented operations. Each is unique, so it has one position in the log. */
     private boolean canMakeUp(Request request) {
         return madeUp + request.operations().size() <= MADE_UP_MAX;
     }
@@ -106,7 +112,7 @@ public final class LyingClient {
         keep(message);
         long about = Mix.mix(request.first(), to);
         if (isOn("partial-spread") && request.operationBytes() > 0 && dares(0.8, Mix.mix(request.first(), ticks))) {
-            // It does not ask again in time either.
+            // // Suppress the timely retransmission as well.
             world.trace().event("withhold", node.name(), MessageKey.of(message), to, "partial-spread");
         } else if (isOn("partial-send")
                 && to != request.first() % world.options().replicas()
@@ -135,7 +141,7 @@ public final class LyingClient {
         }
     }
 
-    /** Where it is spread, a request may stay away from some replicas, or be another one at each of them. */
+    /** Withholds a broadcast request from some replicas, or sends a different request to each. */
     private void spread(int to, Spread spread) {
         Request request = spread.request().statement();
         keep(spread.request());
@@ -149,7 +155,7 @@ public final class LyingClient {
         }
     }
 
-    /** Large results, none of which it ever acknowledges. */
+    /** Requests large results and never acknowledges them. */
     private void hoard(int to, Request request, Message instead) {
         Place place = new Place(request.epoch(), request.first());
         List<Bytes> operations = bulky.get(place);
@@ -178,7 +184,7 @@ public final class LyingClient {
         }
     }
 
-    /** A request under the same session with other operations, properly signed. */
+    /** Returns a validly signed request in the same session with different operations. */
     private Signed<Request> changed(Request request, long first) {
         List<Bytes> operations = new ArrayList<>();
         for (int i = 0; i < request.operations().size(); i++) {
@@ -214,7 +220,7 @@ public final class LyingClient {
         }
     }
 
-    /** Requests that are as good as anybody's, in a session of their own, without waiting for an answer to any. */
+    /** Sends valid requests in a separate session without waiting for replies. */
     private void askForMore() {
         Request own = (Request) ((Signed<?>) kept.get(0)).statement();
         for (int i = 0; i < GREEDY_PER_TICK && greedy < GREEDY_MAX; i++) {

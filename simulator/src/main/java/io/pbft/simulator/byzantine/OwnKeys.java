@@ -17,28 +17,29 @@ import java.util.Optional;
 import java.util.TreeMap;
 
 /**
- * As primary orders requests in the names of clients that have not signed them: with keys of its own, and with such as clients
- * had once. That is possible where batches name the keys, and nothing may come of it. It chooses once what it is after.
+ * As primary, proposes forged client requests, signed with invented keys or with leaked former client keys. Batches
+ * that carry their own keys make this possible, but the forgeries must have no effect. The strategy is chosen once per
+ * run.
  */
 final class OwnKeys extends Behaviour {
     private enum Aim {
-        /** One client in two gets a twin in the place of each of its requests, and never what it asked for. */
+        /** Replaces every request of half of the clients with a forgery, so that their real requests never execute. */
         STARVE,
-        /** The numbers that clients come to next are to be taken when they do. */
+        /** Tries to use up the operation numbers that clients will need next. */
         USE_UP_NUMBERS,
-        /** What was ordered under the key that signed it comes again, under the key that its client has. */
+        /** Proposes an earlier forgery again, this time labelled with the client's real key. */
         BORROW_SIGNATURES,
-        /** One of these each time. */
+        /** Picks one of the other strategies for each proposal. */
         ANY
     }
 
-    /** A request in somebody's name. */
+    /** A forged request and the key that is claimed to have signed it. */
     record Forgery(PublicKey key, Signed<Request> request) {}
 
     private static final int TOLD_MAX = 64;
     private static final long NUMBERS = 4_000_000_000L;
 
-    /** What was made of a proposal, by its view and sequence number: all receivers are told the same. */
+    /** The altered batches by view and sequence number, so that all receivers get the same batch. */
     private final TreeMap<Long, Batch> told = new TreeMap<>();
 
     private Optional<Forgery> before = Optional.empty();
@@ -103,7 +104,7 @@ final class OwnKeys extends Behaviour {
                 .isPresent();
     }
 
-    /** In the name of the client of {@code real}; a twin may be the very same but for the signature. */
+    /** Forges a request from the client of {@code real}. It may differ from {@code real} only in its signature. */
     private static Forgery forged(Request real, long first, long about, Way way) {
         long chance = way.chance(about, 2);
         List<Bytes> operations = real.operations();

@@ -21,7 +21,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 
-/** What a primary can do wrong with its proposals. */
+/** Byzantine behaviours that affect a primary's proposals. */
 final class PrimaryLies {
     private PrimaryLies() {}
 
@@ -32,7 +32,7 @@ final class PrimaryLies {
                 : Optional.empty();
     }
 
-    /** Another batch of the same requests, or of some of them. */
+    /** Returns a different batch with the same requests, or a subset of them. */
     static Batch altered(Batch batch, long chance) {
         List<Signed<Request>> requests = new ArrayList<>(batch.requests());
         if (requests.size() > 1 && (chance & 1) == 0) {
@@ -62,11 +62,11 @@ final class PrimaryLies {
     }
 
     /**
-     * Proposes different batches to different replicas for the same sequence number, and supports both with its COMMIT.
-     * Which replica gets which is drawn for each sequence number, and is the same for all of its messages.
+     * Proposes different batches to different replicas for the same sequence number, and sends COMMITs for both. The
+     * split is random per sequence number and consistent across its messages.
      */
     static final class Equivocate extends Behaviour {
-        /** What the second group was told, by view and sequence number; the newest few. */
+        /** The digest sent to the second group, by view and sequence number. */
         private final Map<List<Long>, Digest> told = new TreeMap<>((left, right) -> {
             int byView = Long.compare(left.get(0), right.get(0));
             return byView != 0 ? byView : Long.compare(left.get(1), right.get(1));
@@ -97,7 +97,7 @@ final class PrimaryLies {
         }
     }
 
-    /** Signs a digest that is not the batch's. */
+    /** Signs a digest that does not match the batch. */
     static final class WrongDigest extends Behaviour {
         @Override
         void outgoing(NodeId to, Message message, Way way) {
@@ -116,7 +116,7 @@ final class PrimaryLies {
         }
     }
 
-    /** Proposes late: just late enough, perhaps, not to be suspected. */
+    /** Delays proposals, possibly by just too little to be suspected. */
     static final class Delay extends Behaviour {
         private final long micros;
 
@@ -156,7 +156,7 @@ final class PrimaryLies {
         }
     }
 
-    /** Turns the order of the requests in a batch round, and lets later proposals overtake earlier ones. */
+    /** Reverses the requests in a batch, and lets later proposals overtake earlier ones. */
     static final class Reorder extends Behaviour {
         private static final long LATE_MICROS = 40_000;
 
@@ -187,7 +187,7 @@ final class PrimaryLies {
         }
     }
 
-    /** Sends some replicas the PRE-PREPARE without its batch, and does not answer when they ask for it. */
+    /** Sends some replicas the PRE-PREPARE without its batch, and ignores their requests for the batch. */
     static final class WithholdBodies extends Behaviour {
         @Override
         void outgoing(NodeId to, Message message, Way way) {
@@ -202,7 +202,7 @@ final class PrimaryLies {
         }
     }
 
-    /** Leaves sequence numbers out, by a few, or far beyond the window; or goes back to numbers that were used before. */
+    /** Skips a few sequence numbers, jumps far beyond the window, or reuses earlier sequence numbers. */
     static final class SequenceJump extends Behaviour {
         @Override
         void outgoing(NodeId to, Message message, Way way) {
@@ -232,7 +232,9 @@ final class PrimaryLies {
         }
     }
 
-    /** Proposes each batch once more, beyond the end of its era, once it has told in a CHECKPOINT where that is. */
+    /**
+     * Proposes each batch a second time beyond the era boundary, after its own CHECKPOINT has announced the boundary.
+     */
     static final class BeyondBorder extends Behaviour {
         private static final int FAR = 4;
 
@@ -253,7 +255,7 @@ final class PrimaryLies {
         }
     }
 
-    /** Proposes times that go back, a little or far, or lie far ahead. */
+    /** Proposes timestamps that go backward or lie far in the future. */
     static final class BadTime extends Behaviour {
         private static final long FAR_MILLIS = 3_600_000;
 
@@ -277,7 +279,7 @@ final class PrimaryLies {
         }
     }
 
-    /** Proposes in another view that it is the primary of: one that is over, or one that has not begun. */
+    /** Proposes in a past or future view in which it is also primary. */
     static final class StaleView extends Behaviour {
         @Override
         void outgoing(NodeId to, Message message, Way way) {
@@ -294,9 +296,9 @@ final class PrimaryLies {
     }
 
     /**
-     * Orders what was executed long ago, again and again, and nothing else: the log grows, checkpoints become stable, and no
-     * client gets an answer. It begins with the first batch that it hears of, and takes the next sequence number as soon as
-     * another replica has committed the last.
+     * Proposes only requests that were already executed. The log grows and checkpoints become stable, but no client
+     * gets a reply. It repeats the first batch that it sees, and uses the next sequence number as soon as a peer
+     * commits the previous one.
      */
     static final class OldRequests extends Behaviour {
         private Optional<Batch> old = Optional.empty();
@@ -304,7 +306,7 @@ final class PrimaryLies {
         private long seq;
         private boolean committed;
 
-        /** The latest time that a proposal had, and when it was heard of. */
+        /** The latest proposal timestamp, and the local time at which it was seen. */
         private long timeMillis;
 
         private long heardMicros;
@@ -324,7 +326,7 @@ final class PrimaryLies {
                 seq = header.seq();
                 committed = true;
             }
-            // The first batch has to be executed before it can be an old one.
+            // // The first batch must be executed once before it can be replayed.
             if (first) {
                 seq = Math.max(seq, header.seq() + 1);
                 way.pass(to, message);

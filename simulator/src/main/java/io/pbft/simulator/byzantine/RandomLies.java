@@ -26,14 +26,14 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * Mutates any field of any message, in small scopes: most mutations change one field by little and hit one receiver or one
- * sequence number, which is what finds bugs (Winter et al., "Randomized testing of Byzantine fault tolerant algorithms",
- * OOPSLA'23). What it signs it signs as itself.
+ * Mutates random fields of random messages. Most mutations change one field slightly and affect one receiver or
+ * sequence number, because small-scope mutations find the most bugs (Winter et al., "Randomized testing of Byzantine
+ * fault tolerant algorithms", OOPSLA'23). It signs only as itself.
  */
 final class RandomLies extends Behaviour {
     private static final double SHARE = 0.15;
 
-    /** The last message of each type, to be sent in place of another. */
+    /** The last message of each type, kept for replay. */
     private final Map<Integer, Message> last = new TreeMap<>();
 
     @Override
@@ -154,7 +154,7 @@ final class RandomLies extends Behaviour {
         return way.sign(new ViewChange(view, s.stable(), prepared, way.self()));
     }
 
-    /** A number close by; seldom a far one. */
+    /** Returns a nearby number, or occasionally a distant number. */
     private static long near(long value, long chance) {
         long bits = Mix.mix(chance, value);
         long step = (bits & 15) == 0 ? 1_000_000 : 1 + (bits >>> 4 & 3);

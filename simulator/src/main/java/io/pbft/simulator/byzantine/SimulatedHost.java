@@ -13,7 +13,7 @@ import io.pbft.simulator.world.Mix;
 import java.util.List;
 import java.util.Optional;
 
-/** A replica of the simulated world. */
+/** The host for a simulated replica. */
 record SimulatedHost(World world, ReplicaNode node, Conspiracy conspiracy) implements Host {
     @Override
     public int self() {

@@ -20,13 +20,13 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 
-/** What can be done wrong when views change. */
+/** Byzantine behaviours that affect view changes. */
 final class ViewChangeLies {
     private ViewChangeLies() {}
 
     /**
-     * Tells each receiver of other prepared certificates: all, none, or some of those it has; seldom also of certificates
-     * that it made up, which carry signatures for something else, or too few of them.
+     * Sends each receiver a different subset of its prepared certificates. Occasionally it includes forged certificates
+     * that have too few signatures, or signatures for a different statement.
      */
     static final class Conflicting extends Behaviour {
         @Override
@@ -55,7 +55,7 @@ final class ViewChangeLies {
         }
     }
 
-    /** The null request in place of what prepared, under the signatures for that. */
+    /** Replaces the prepared batch with the null request but keeps the original signatures. */
     private static PreparedCertificate madeUp(PreparedCertificate honest) {
         PrePrepare header = honest.prePrepare().statement();
         Digest digest = Batch.NULL.digest();
@@ -69,7 +69,7 @@ final class ViewChangeLies {
         return new PreparedCertificate(new Signed<>(other, honest.prePrepare().signature()), prepares);
     }
 
-    /** What was proposed, with one PREPARE less than it takes, or with none. */
+    /** Removes one PREPARE, or all of them, from the certificate. */
     private static PreparedCertificate unsupported(PreparedCertificate honest) {
         List<Signed<Prepare>> prepares = honest.prepares();
         boolean none = (honest.seq() & 1) == 0;
@@ -77,7 +77,7 @@ final class ViewChangeLies {
                 honest.prePrepare(), prepares.subList(0, none ? 0 : Math.max(0, prepares.size() - 1)));
     }
 
-    /** A state that nobody has, under the signatures for another one. */
+    /** Replaces the state with a nonexistent state but keeps the original signatures. */
     private static CheckpointCertificate madeUp(CheckpointCertificate honest) {
         if (honest.seq() == 0) {
             return honest;
@@ -92,7 +92,7 @@ final class ViewChangeLies {
         return new CheckpointCertificate(honest.seq(), state, proof);
     }
 
-    /** Asks for one view after the other. */
+    /** Continually requests view changes. */
     static final class Spam extends Behaviour {
         private static final int EVERY_TICKS = 5;
 
@@ -116,7 +116,7 @@ final class ViewChangeLies {
         }
     }
 
-    /** Leads into a view with proposals that do not follow from the VIEW-CHANGEs, or with too few of these. */
+    /** Sends a NEW-VIEW that has too few VIEW-CHANGEs, or proposals that do not follow from them. */
     static final class BadNewView extends Behaviour {
         @Override
         void outgoing(NodeId to, Message message, Way way) {
@@ -136,7 +136,7 @@ final class ViewChangeLies {
             if ((chance & 0x70) == 0) {
                 return alone(honest, (chance & 0x80) == 0, way);
             } else if ((chance & 0x70) == 0x10 && !proposals.isEmpty()) {
-                // Of another view that it is the primary of.
+                // // Use a proposal from a later view in which this replica is also primary.
                 PrePrepare first = proposals.get(0).statement();
                 proposals.set(
                         0,
@@ -160,7 +160,10 @@ final class ViewChangeLies {
             return new NewView(honest.view(), honest.viewChanges(), proposals, way.self());
         }
 
-        /** A view that begins with nothing: only its own word stands for it, once or as often as others are needed. */
+        /**
+         * Returns an empty NEW-VIEW backed only by this replica's VIEW-CHANGE, included once or repeated to fill a
+         * quorum.
+         */
         private static NewView alone(NewView honest, boolean once, Way way) {
             Signed<ViewChange> own =
                     way.sign(new ViewChange(honest.view(), CheckpointCertificate.GENESIS, List.of(), way.self()));

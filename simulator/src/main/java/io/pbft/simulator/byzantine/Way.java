@@ -6,51 +6,48 @@ import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.client.Request;
 
-/** What a {@link Behaviour} can do: the rest of the way out, and what its replica knows. */
+/** The actions and replica state that are available to a {@link Behaviour}. Messages continue along the chain. */
 interface Way {
-    /** Passes an honest message on. */
+    /** Forwards a message unchanged. */
     void pass(NodeId to, Message message);
 
-    /** Passes an honest message on, later. */
+    /** Forwards a message unchanged after a delay. */
     void delay(NodeId to, Message message, long micros);
 
-    /** Says something that a correct replica would not have said here; the trace marks it as this behaviour's. */
+    /** Sends a message that a correct replica would not send. The trace attributes it to this behaviour. */
     void lie(NodeId to, Message message);
 
-    /** Keeps back what a correct replica would have said. */
+    /** Drops a message that a correct replica would send. */
     void withhold(NodeId to, Message message);
 
     /**
-     * Whether to lie about this now: keyed, so that a single lie can be taken out of a run.
+     * Decides whether to misbehave. The decision is keyed, so it can be removed from a run individually.
      *
-     * @param about names what the lie is about; the same name and receiver get the same answer
+     * @param about identifies the decision; the same value and receiver always give the same result
      */
     boolean dares(double probability, NodeId to, long about);
 
-    /** 64 bits of chance about {@code about}. */
+    /** Returns 64 random bits determined by {@code about} and {@code which}. */
     long chance(long about, long which);
 
-    /** Signs with the replica's own key; what it signs must name the replica as the signer. */
+    /** Signs with the replica's own key. The statement must name the replica as its signer. */
     <S extends Statement> Signed<S> sign(S statement);
 
-    /** Signs with the replica's own key what would be right in a cluster with another id. */
+    /** Signs with the replica's own key, but for a different cluster ID. */
     <S extends Statement> Signed<S> signElsewhere(S statement);
 
-    /**
-     * Signs in the name of the request's client with a key that is not the client's now: one that it had once and that got out,
-     * or one that nobody has.
-     */
+    /** Signs a client's request with a leaked former key of that client, or with an unregistered key. */
     OwnKeys.Forgery forge(Request request, long chance);
 
     int self();
 
     int replicas();
 
-    /** The highest view that the replica has spoken of. */
+    /** Returns the highest view in any message that the replica has sent. */
     long view();
 
     long nowMicros();
 
-    /** Takes the replica down for good. */
+    /** Crashes the replica. */
     void die();
 }

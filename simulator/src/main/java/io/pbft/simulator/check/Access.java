@@ -30,9 +30,9 @@ import java.util.function.BiConsumer;
 import java.util.function.Supplier;
 
 /**
- * Who may do what, told again from the agreed order: the founders, and what administrators changed since. It is a list of who is
- * registered after each sequence number, made with rules of its own. What correct replicas execute, answer and serve is held
- * against it. NOT thread-safe.
+ * Checks access control with an independent model of the client registry. It derives the registry at each sequence
+ * number from the initial members and the administrative changes in the log. It then compares the operations, replies
+ * and served keys of correct replicas with that registry. Not thread-safe.
  */
 public final class Access {
     private final Findings findings;
@@ -41,33 +41,35 @@ public final class Access {
     private final SignatureScheme scheme;
     private final Borders borders;
 
-    /** Of all that ever were replicas: nobody else may have them. */
+    /** The keys of all past and present replicas, which no client or administrator may use. */
     private final Set<PublicKey> replicaKeys = new HashSet<>();
 
-    /** Looked up, never iterated over. */
+    /** Used only for lookups, so the iteration order cannot affect a run. */
     private final Map<Digest, Batch> batches = new HashMap<>();
 
-    /** What administrators asked for, by its digest. Looked up, never iterated over. */
+    /** The administrative operations by digest. Used only for lookups. */
     private final Map<Digest, Bytes> asked = new HashMap<>();
 
-    /** Who is registered after a sequence number, where that changes. */
+    /** The registry after each sequence number at which it changes. */
     private final TreeMap<Long, TreeMap<Integer, Registration>> registered = new TreeMap<>();
 
     private long number = 1;
 
-    /** The last sequence number that was executed, and whether what administrators were answered there is taken in. */
+    /** The last executed sequence number, and whether its administrative replies have been processed. */
     private long last;
 
     private boolean answered = true;
 
-    /** What administrators do counts after this number. */
+    /** Administrative operations take effect after this sequence number. */
     private long begins;
 
     private final int window;
 
     /**
-     * @param scheme checks what administrators signed
-     * @param window of the cluster's first era
+     * Creates the checker.
+     *
+     * @param scheme verifies the signatures of administrators
+     * @param window the log window of the first era
      */
     public Access(
             Findings findings,
@@ -97,7 +99,7 @@ public final class Access {
         return Optional.ofNullable(after(seq).get(client)).filter(Registration::active);
     }
 
-    /** A correct replica's core wants this done. */
+    /** Checks an effect that a correct replica's core emitted. */
     public void wanted(int replica, Effect effect) {
         if (founders.needed() == 0) {
             return;
@@ -153,8 +155,7 @@ public final class Access {
 
     private boolean asked(long seq, Batch batch, Effect.Call call, PublicKey key) {
         if (seq <= begins || batch.keys().isEmpty()) {
-            // What the cluster ordered while it was one of version 1 names no keys: others verify it with the
-            // founders'.
+            // // Batches from version 1 carry no keys. Their requests are verified with the initial keys elsewhere.
             return seq <= begins && batch.keys().isEmpty();
         }
         for (int i = 0; i < batch.requests().size(); i++) {
@@ -168,7 +169,7 @@ public final class Access {
         return false;
     }
 
-    /** The first replica that executes a number answers all of it at once: in the order in which it was done. */
+    /** The first replica to execute a sequence number emits all its replies together, in execution order. */
     private void administered(int replica, Effect.Reply reply) {
         if (answered || reply.answers().stream().noneMatch(answer -> answer.seq() == last)) {
             return;
@@ -195,7 +196,7 @@ public final class Access {
         }
     }
 
-    /** What was asked for, found by its digest among all that was ever proposed. */
+    /** Finds an administrative operation by digest among all proposed batches. */
     private Optional<AdminOperation> operation(Digest digest) {
         return Optional.ofNullable(asked.get(digest)).map(AdminOperation::decode);
     }
@@ -254,7 +255,7 @@ public final class Access {
                         + " has the number " + number);
     }
 
-    /** Until they have begun administrators change nothing but that, and they begin once. */
+    /** Before activation, administrators can only request the activation, and it happens only once. */
     private void begin(int replica, AdminOperation operation, AdminResult told) {
         boolean asksForIt = operation instanceof AdminOperation.Begin;
         if (asksForIt && begins == GenesisRegistry.NOT_YET) {
@@ -309,7 +310,7 @@ public final class Access {
         registered.put(last, changed);
     }
 
-    /** A correct replica in {@code era} that has executed up to {@code seq} serves these from now on. */
+    /** Checks the keys that a correct replica in {@code era} accepts after it has executed {@code seq}. */
     public void serves(int replica, long era, long seq, Map<Integer, PublicKey> keys) {
         Map<Integer, PublicKey> expected = new TreeMap<>();
         after(seq).values().stream().filter(Registration::active).forEach(one -> expected.put(one.id(), one.key()));

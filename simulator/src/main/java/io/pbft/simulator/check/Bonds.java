@@ -22,35 +22,36 @@ import java.util.TreeMap;
 import java.util.function.Supplier;
 
 /**
- * What a correct replica has made durable it stands by, through view changes and restarts:
+ * Checks that a correct replica honors its durable state across view changes and restarts.
  *
  * <ul>
- *   <li>its view: it never goes back;
- *   <li>what its view began with: there it agrees to nothing else at a number that the NEW-VIEW carries over, and votes for
- *       nothing at or below the checkpoint that the NEW-VIEW proves;
- *   <li>what has prepared: a VIEW-CHANGE shows, for each number, nothing older than the newest certificate it wrote down
- *       (OSDI'99, section 4.4);
- *   <li>the batches of what has prepared: it never has to ask for one (rule: batches before the view);
- *   <li>where it may have voted and forgotten it: what it reserves in a view only grows, until its process ends in order. Then
- *       all its votes are there, and what an earlier process reserved holds on;
- *   <li>its COMMITs: an up-to-date read is answered only from a state that has executed every number for which it had
- *       promised COMMIT when the read came (SRDS'21, docs/explanation/differences.md).
+ * <li>Its view never decreases.
+ * <li>It respects the NEW-VIEW. It accepts no other batch at a sequence number that the NEW-VIEW carries over, and does
+ * not vote at or below the checkpoint that the NEW-VIEW proves.
+ * <li>For each sequence number, its VIEW-CHANGE contains a certificate at least as recent as the newest that it
+ * journaled (OSDI'99, section 4.4).
+ * <li>It never has to fetch a batch that it prepared (rule: batches before the view).
+ * <li>Its reservation, which covers votes that it may have sent and lost, only grows within a view. A graceful shutdown
+ * may shrink it because all votes are then durable, but the reservation of an earlier process must remain.
+ * <li>It answers an up-to-date read only after executing every sequence number for which it had journaled a COMMIT when
+ * the read arrived (SRDS'21, docs/explanation/differences.md).
  * </ul>
  *
- * <p>Agreement and linearizability need all of them, but show it only when several replicas forget the same at the worst moment.
- * Single votes are the business of {@link Promises}. NOT thread-safe.
+ * <p>Agreement and linearizability depend on all of these properties, but fail only if several replicas lose the same
+ * state at the worst moment, so the properties are checked directly. {@link Promises} checks individual votes. Not
+ * thread-safe.
  */
 public final class Bonds {
     private record Read(int client, long nonce) {}
 
     private record Certified(long view, Digest digest) {}
 
-    /** One replica's. */
+    /** The durable state of one replica. */
     private static final class Bound {
         /** The highest view of a durable VIEW-CHANGE or NEW-VIEW. */
         long view;
 
-        /** The view of the durable NEW-VIEW, the checkpoint that it proves, and what it carries over. */
+        /** The view of the durable NEW-VIEW, the checkpoint that it proves, and the batches that it carries over. */
         long begunView = -1;
 
         long beginsAt;
@@ -59,21 +60,21 @@ public final class Bonds {
         /** By sequence number, the highest view of a durable prepared certificate. */
         final TreeMap<Long, Long> prepared = new TreeMap<>();
 
-        /** By sequence number, the certificate that it wanted to write down last. */
+        /** By sequence number, the last certificate that the core submitted to the journal. */
         final TreeMap<Long, Certified> certified = new TreeMap<>();
 
         Reservation reserved = Reservation.NONE;
 
-        /** What was reserved when its process started. */
+        /** The reservation at the time the process started. */
         Reservation found = Reservation.NONE;
 
-        /** Whether its process is ending in order. */
+        /** Whether the process is shutting down gracefully. */
         boolean stops;
 
-        /** The highest number of a durable COMMIT. */
+        /** The highest sequence number of a durable COMMIT. */
         long committed;
 
-        /** What was {@link #committed} when a read came. Looked up, never iterated over. */
+        /** The value of {@link #committed} when each read arrived. Used only for lookups. */
         final Map<Read, Long> reads = new HashMap<>();
     }
 
@@ -88,23 +89,23 @@ public final class Bonds {
         return replicas.computeIfAbsent(replica, r -> new Bound());
     }
 
-    /** A correct replica's process begins, in this era. */
+    /** Records that a correct replica's process started in {@code era}. */
     public void started(int replica, long era) {
         Bound bound = of(replica);
         if (Era.of(bound.reserved.view()) < era) {
-            // Nothing that was signed in an earlier era counts.
+            // // Votes from an earlier era are no longer valid.
             bound.reserved = Reservation.NONE;
         }
         bound.found = bound.reserved;
         bound.stops = false;
     }
 
-    /** A correct replica's process ends in order: what becomes durable from here on is the last of it. */
+    /** Records that a correct replica began a graceful shutdown, so the following writes are its last. */
     public void stops(int replica) {
         of(replica).stops = true;
     }
 
-    /** An entry became durable at a correct replica. */
+    /** Checks an entry that became durable at a correct replica. */
     public void durable(int replica, JournalEntry entry) {
         Bound bound = of(replica);
         switch (entry.kind()) {
@@ -160,7 +161,7 @@ public final class Bonds {
         }
     }
 
-    /** Where a correct replica stands, at any time, and first of all when it has started. */
+    /** Checks a correct replica's status. It is called at any time, in particular right after a start. */
     public void reported(int replica, ReplicaReport report) {
         long view = of(replica).view;
         demand(
@@ -168,7 +169,7 @@ public final class Bonds {
                 () -> "replica " + replica + " is in view " + report.view() + " after view " + view);
     }
 
-    /** A correct replica's core gets a read. */
+    /** Records that a correct replica's core received a read. */
     public void asked(int replica, int client, ReadRequest request) {
         if (request.upToDate()) {
             Bound bound = of(replica);
@@ -176,7 +177,7 @@ public final class Bonds {
         }
     }
 
-    /** A correct replica asks others for batches; {@code stable} is its stable checkpoint. */
+    /** Checks a correct replica's request for batches. {@code stable} is its stable checkpoint. */
     public void fetches(int replica, BatchFetch fetch, long stable) {
         Bound bound = of(replica);
         bound.certified.tailMap(stable, false).forEach((seq, certificate) -> {
@@ -190,7 +191,7 @@ public final class Bonds {
         });
     }
 
-    /** A correct replica's core wants this done. */
+    /** Checks an effect that a correct replica's core emitted. */
     public void wanted(int replica, Effect effect) {
         if (effect instanceof Effect.Query query) {
             Long committed = of(replica).reads.remove(new Read(query.client(), query.nonce()));

@@ -30,13 +30,12 @@ import java.util.function.Predicate;
 import java.util.function.Supplier;
 
 /**
- * Where one era ends and the next begins, told again from the agreed order with rules of its own: which plan was
- * adopted, where the border lies for it, and who may go on there. Correct replicas cross where it says and with a proof
- * that holds, vote in one era at a time, for nothing above its border, and in a new one not before they have the state
- * that it begins with. NOT thread-safe.
+ * Checks era transitions with an independent model, which derives the adopted plan, the era boundary and the next
+ * membership from the log. A correct replica must cross at that boundary with a valid proof. It must vote in one era at
+ * a time, never above the boundary, and in a new era only after it has that era's initial state. Not thread-safe.
  */
 public final class Borders {
-    /** What a replica needs to know of an era; {@code next} and {@code border} once a plan was adopted in it. */
+    /** The model of one era. {@code next} and {@code border} are set when a plan is adopted. */
     private static final class Known {
         final long base;
         final ProtocolParameters parameters;
@@ -45,15 +44,15 @@ public final class Borders {
         Optional<Plan> next = Optional.empty();
         long border = Long.MAX_VALUE;
 
-        /** A plan that waits for who is new in it, and those who have said that they have the state. */
+        /** A plan that is waiting for its learners, and the learners that have reported ready. */
         Optional<Plan> awaited = Optional.empty();
 
         final Set<ReplicaInfo> ready = new HashSet<>();
 
-        /** Where it was last said who is to join: what is ordered there beside it makes nobody ready. */
+        /** The sequence number of the last change to the learners. Readiness reports in the same batch do not count. */
         long awaitedAt;
 
-        /** Who is to join, after each sequence number where that changes. */
+        /** The learners after each sequence number at which they change. */
         final TreeMap<Long, List<ReplicaInfo>> learners = new TreeMap<>();
 
         Known(long base, ProtocolParameters parameters, List<ReplicaInfo> members, Set<Integer> ids) {
@@ -77,15 +76,15 @@ public final class Borders {
     private final Findings findings;
     private final Predicate<Signed<?>> isSigned;
 
-    /** By their numbers. */
+    /** Indexed by era number. */
     private final List<Known> eras = new ArrayList<>();
 
     private record Read(int replica, long era, int client, long nonce) {}
 
-    /** Whether each came when its replica had nothing left to execute in its era. Looked up, never iterated over. */
+    /** Whether each read arrived after its replica had executed the whole era. Used only for lookups. */
     private final Map<Read, Boolean> reads = new HashMap<>();
 
-    /** @param isSigned whether a statement has its signer's signature, in its own era */
+    /** @param isSigned verifies a statement's signature with the keys of the statement's era */
     public Borders(Findings findings, int replicas, ProtocolParameters parameters, Predicate<Signed<?>> isSigned) {
         this.findings = findings;
         this.isSigned = isSigned;
@@ -93,7 +92,7 @@ public final class Borders {
                 0, parameters, List.of(), Set.copyOf(Members.first(replicas).ids())));
     }
 
-    /** Whether there is a checkpoint after {@code seq}; where the era in which that lies began, the one before counts. */
+    /** Returns whether a checkpoint follows {@code seq}. An era boundary belongs to the era that it ends. */
     public boolean isCheckpoint(long seq) {
         int era = eras.size() - 1;
         while (eras.get(era).base >= seq && era > 0) {
@@ -102,7 +101,7 @@ public final class Borders {
         return eras.get(era).isCheckpoint(seq);
     }
 
-    /** The agreed order has this plan wait for the replicas that are new in it, from {@code seq} on. */
+    /** Records that the plan waits for its learners from {@code seq} on. */
     void awaits(long seq, Plan plan) {
         Known era = eras.get(eras.size() - 1);
         List<ReplicaInfo> learners = era.newIn(plan);
@@ -113,7 +112,7 @@ public final class Borders {
         adoptWhenAllAreReady(seq, era);
     }
 
-    /** A replica that is to join says at {@code seq} that it has the state; returns whether it is to join. */
+    /** Records that {@code replica} reported ready at {@code seq}, and returns whether it is a learner. */
     boolean ready(long seq, int replica) {
         Known era = eras.get(eras.size() - 1);
         if (eras.stream().anyMatch(each -> each.awaitedAt == seq)) {
@@ -132,13 +131,13 @@ public final class Borders {
         era.awaited.filter(plan -> era.ready.containsAll(era.newIn(plan))).ifPresent(plan -> adopted(seq, plan));
     }
 
-    /** Who is to join as a replica in that era sees it that has executed up to {@code seq}. */
+    /** Returns the learners as seen by a replica in {@code era} that has executed up to {@code seq}. */
     List<ReplicaInfo> learners(long era, long seq) {
         Map.Entry<Long, List<ReplicaInfo>> last = eras.get((int) era).learners.floorEntry(seq);
         return last == null ? List.of() : last.getValue();
     }
 
-    /** The agreed order has this plan adopted at {@code seq}. */
+    /** Records that the plan was adopted at {@code seq}. */
     void adopted(long seq, Plan plan) {
         Known era = eras.get(eras.size() - 1);
         demand(
@@ -173,7 +172,7 @@ public final class Borders {
                 .anyMatch(known -> known.id() == one.id() && known.publicKey().equals(one.publicKey()));
     }
 
-    /** A correct replica, in the era of {@code config}, goes on in the next one. */
+    /** Checks a correct replica's transition from the era of {@code config} to the next era. */
     void crosses(int replica, Config config, Link link, Optional<Digest> state) {
         long number = config.era().number();
         Known era = eras.get((int) number);
@@ -207,15 +206,16 @@ public final class Borders {
                 () -> "replica " + replica + " leaves era " + number + " with " + voters + " alone");
     }
 
-    /** A client's read comes to a correct replica, which has executed up to {@code executed}. */
+    /** Records that a read arrived at a correct replica that has executed up to {@code executed}. */
     void asked(int replica, Config config, long executed, int client, ReadRequest request) {
         long era = config.era().number();
         reads.putIfAbsent(new Read(replica, era, client, request.nonce()), executed >= border(era));
     }
 
     /**
-     * A correct replica answers a read outside of the order. Before the next era decides anything, a quorum has come to the
-     * border. If those answer no more, nobody can be told by the others alone how things were before.
+     * Checks a read that a correct replica answers without ordering it. A quorum reaches the boundary before the next
+     * era decides anything. If those replicas stop answering reads, the remaining replicas are too few to return stale
+     * data.
      */
     void answers(int replica, Config config, Effect.Query query) {
         boolean late =
@@ -231,7 +231,9 @@ public final class Borders {
         return eras.get((int) Math.min(era, eras.size() - 1)).border;
     }
 
-    /** A correct replica, in the era of {@code config}, sends {@code message}, having executed up to {@code executed}. */
+    /**
+     * Checks a message from a correct replica in the era of {@code config} that has executed up to {@code executed}.
+     */
     void sent(int replica, Config config, long executed, Message message) {
         if (message instanceof Proposal proposal) {
             said(replica, config, executed, proposal.prePrepare().statement());

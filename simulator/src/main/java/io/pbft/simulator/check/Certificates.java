@@ -32,14 +32,15 @@ import java.util.function.Supplier;
 import java.util.stream.IntStream;
 
 /**
- * Verifies anew every certificate that a correct replica writes down or sends, with rules written from the paper (OSDI'99,
- * sections 4.2 to 4.4) and not shared with the product: it counts on its own, and computes O on its own. NOT thread-safe.
+ * Verifies every certificate that a correct replica journals or sends. The rules come directly from the paper (OSDI'99,
+ * sections 4.2 to 4.4) and share no code with the replica. In particular, this class counts quorums and computes the
+ * set O itself. Not thread-safe.
  */
 public final class Certificates {
     private final Findings findings;
     private final List<Integer> members;
 
-    /** The checkpoint that all begin with, which needs no proof. */
+    /** The initial checkpoint, which needs no proof. */
     private final long base;
 
     private final Digest baseState;
@@ -47,16 +48,18 @@ public final class Certificates {
     private final Predicate<Signed<?>> isSigned;
     private final BiPredicate<PublicKey, Signed<?>> isSignedBy;
 
-    /** What was found to be signed, by identity: the same votes come in many certificates. Looked up, never iterated over. */
+    /**
+     * The statements already verified, by identity, because votes recur in many certificates. Used only for lookups.
+     */
     private final Set<Signed<?>> signed = Collections.newSetFromMap(new IdentityHashMap<>());
 
-    /** Likewise, the certificates and NEW-VIEWs that were looked at: they are values, and come again and again. */
+    /** The certificates and NEW-VIEWs already checked, by identity. They are immutable and recur often. */
     private final Set<Object> seen = Collections.newSetFromMap(new IdentityHashMap<>());
 
-    /** Made only for a violation: there are many certificates and hardly any of those. */
+    /** The context for a violation message. It is built lazily because violations are rare. */
     private Supplier<String> place = () -> "";
 
-    /** Of a cluster whose batches name no keys. */
+    /** Creates a checker for a cluster whose batches carry no keys. */
     public Certificates(Findings findings, int replicas, int interval, Predicate<Signed<?>> isSigned) {
         this(
                 findings,
@@ -68,12 +71,12 @@ public final class Certificates {
     }
 
     /**
-     * Of one era.
+     * Creates a checker for one era.
      *
-     * @param members the replicas that vote, in ascending order of their numbers
-     * @param base the checkpoint that the era begins with
-     * @param isSigned whether a statement has the signature of the one that it names
-     * @param isSignedBy whether it has that of this key
+     * @param members the IDs of the voting replicas, in ascending order
+     * @param base the checkpoint at which the era starts
+     * @param isSigned verifies that a statement is signed by the signer that it names
+     * @param isSignedBy verifies that a statement is signed with a given key
      */
     public Certificates(
             Findings findings,
@@ -91,7 +94,7 @@ public final class Certificates {
         this.isSignedBy = isSignedBy;
     }
 
-    /** A correct replica sends {@code message}. */
+    /** Checks a message that a correct replica sends. */
     public void sent(int replica, Message message) {
         place = () -> "replica " + replica + " sends a " + message.type();
         if (message instanceof Decision decision) {
@@ -104,7 +107,7 @@ public final class Certificates {
         }
     }
 
-    /** A correct replica wants this done: what it binds itself to it writes down with its evidence. */
+    /** Checks the certificates in an effect of a correct replica, such as the proof that it journals with a vote. */
     public void wanted(int replica, Effect effect) {
         if (effect instanceof Effect.Bind bind) {
             place = () -> "replica " + replica + " writes down a "
@@ -203,7 +206,9 @@ public final class Certificates {
         checkpoint(certificate, quorum(), "stable");
     }
 
-    /** f + 1 CHECKPOINTs are one of a correct replica: enough to fetch its state, and for nothing else (TOCS'02, section 2.5). */
+    /**
+     * f + 1 CHECKPOINTs include a correct replica's. That suffices only for fetching the state (TOCS'02, section 2.5).
+     */
     private void fetched(CheckpointCertificate certificate) {
         checkpoint(certificate, (members.size() - 1) / 3 + 1, "a state to fetch");
     }
@@ -272,7 +277,10 @@ public final class Certificates {
         demand(senders.size() >= quorum(), () -> "view " + view + " begins with VIEW-CHANGEs of " + senders + " alone");
     }
 
-    /** O, from the highest stable checkpoint that V shows to the highest number that has prepared (OSDI'99, section 4.4). */
+    /**
+     * Checks O, which spans from the highest stable checkpoint in V to the highest prepared sequence number (OSDI'99,
+     * section 4.4).
+     */
     private void proposals(long view, List<Signed<ViewChange>> changes, List<PrePrepare> proposals) {
         long low = changes.stream()
                 .mapToLong(c -> c.statement().stable().seq())

@@ -2,49 +2,57 @@ package io.pbft.simulator.check;
 
 import java.util.Locale;
 
-/** What is checked while a run goes on, and whether its failure is one of safety or of liveness. */
+/** The properties that are checked during a run. Each is either a safety or a liveness property. */
 public enum Check {
-    /** Correct replicas execute the same at the same sequence number. */
+    /** Correct replicas execute the same operations at the same sequence number. */
     AGREEMENT(true),
-    /** What is executed was signed by its client; the agreed time is that of a correct clock. */
+    /** Every executed operation was signed by its client, and the agreed time is consistent with a correct clock. */
     VALIDITY(true),
-    /** Correct replicas serve whom the agreed order says, by the keys and with the rights that it says. */
+    /** Correct replicas serve exactly the clients, keys and permissions that the log defines. */
     ACCESS(true),
-    /** Correct replicas go from one era to the next where the agreed order says, with proof, and vote in one at a time. */
+    /** Correct replicas change eras at the boundary that the log defines, with proof, and vote in one era at a time. */
     BORDERS(true),
-    /** Every operation has one place in the order. */
+    /** Every operation has exactly one position in the log. */
     EXACTLY_ONCE(true),
-    /** No correct replica signs two different votes for one (type, view, seq), and none in a view that it has left. */
+    /** No correct replica signs two different votes for one (type, view, seq), or votes in a view that it has left. */
     PROMISES(true),
-    /** Every certificate that a correct replica writes down or sends is whole, and every NEW-VIEW follows from its V. */
+    /**
+     * Every certificate that a correct replica journals or sends is valid, and every NEW-VIEW follows from its set V.
+     */
     CERTIFICATES(true),
-    /** Correct replicas do only what the model of the protocol allows ({@code spec/Pbft.tla}). */
+    /** Correct replicas take only steps that the protocol model ({@code spec/Pbft.tla}) allows. */
     MODEL(true),
-    /** A vote leaves a correct replica only once it is durable there. */
+    /** A correct replica sends a vote only after the vote, or a reservation that covers it, is durable. */
     PERSISTENCE(true),
-    /** What a client was told has its place in the order, and keeps it. */
+    /** Every result that a client accepted has a permanent position in the log. */
     DURABILITY(true),
-    /** The clients' history is linearizable, by search. */
+    /** A search finds a linearization of the client history. */
     LINEARIZABILITY(true),
-    /** The clients' history is what the agreed order gives, by replay. */
+    /** Replaying the log produces the results in the client history. */
     REPLAY(true),
-    /** Correct replicas have the same state at the same checkpoint, at every one, and it is what the log makes. */
+    /** At every checkpoint, correct replicas have the same state, and it matches a replay of the log. */
     CHECKPOINTS(true),
-    /** What a client takes for proof proves it to others. */
+    /** Every receipt that a client accepts can be verified by a third party. */
     RECEIPTS(true),
-    /** Evidence that a replica keeps convicts by itself, and never names a correct one. */
+    /** Stored evidence is verifiable on its own and never accuses a correct replica. */
     EVIDENCE(true),
-    /** Whoever follows events is told each that is in the order, once, in order, and no other. */
+    /** Subscribers receive exactly the events in the log, once each and in order. */
     FOLLOWERS(true),
-    /** Windows, queues and journals keep to their limits. */
+    /** Windows, queues and journals stay within their limits. */
     MEMORY(true),
-    /** No input makes a correct replica or client throw, and no correct replica refuses what another one stands for. */
+    /**
+     * No input makes a correct replica or client throw, and no correct replica rejects a correct peer's message as
+     * invalid.
+     */
     ROBUSTNESS(true),
-    /** Once the network is stable and at most f are faulty, every request completes and every replica catches up in time. */
+    /**
+     * With a stable network and at most f faulty replicas, every request completes and every replica catches up in
+     * time.
+     */
     LIVENESS(false),
-    /** No view change without a fault, nor for the complaints of too few. */
+    /** No view change occurs without a fault, or at the request of too few replicas. */
     CALM(false),
-    /** Of the operations of a user's state machine some succeed: a run in which all are refused shows nothing. */
+    /** Some operations of a user's state machine succeed, because a run in which all are rejected proves nothing. */
     SUCCESS(false);
 
     private final boolean safety;
@@ -57,7 +65,7 @@ public enum Check {
         return safety;
     }
 
-    /** As it stands in results: lower case with dashes. */
+    /** Returns the name used in results, in lower case with dashes. */
     public String label() {
         return name().toLowerCase(Locale.ROOT).replace('_', '-');
     }

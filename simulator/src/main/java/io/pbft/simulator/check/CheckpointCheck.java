@@ -6,25 +6,25 @@ import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
 
-/** Correct replicas vouch for the same state at the same sequence number. NOT thread-safe. */
+/** Checks that correct replicas have the same state at the same sequence number. Not thread-safe. */
 public final class CheckpointCheck {
     private record First(int replica, Digest state) {}
 
     private final Findings findings;
 
-    /** Looked up, never iterated over. */
+    /** Used only for lookups, so the iteration order cannot affect a run. */
     private final Map<Long, First> first = new HashMap<>();
 
     public CheckpointCheck(Findings findings) {
         this.findings = findings;
     }
 
-    /** What the first correct replica that spoke of {@code seq} has there. */
+    /** Returns the first state that a correct replica reported for {@code seq}. */
     Optional<Digest> state(long seq) {
         return Optional.ofNullable(first.get(seq)).map(First::state);
     }
 
-    /** A correct replica that is to join says that it has the state. */
+    /** Checks the state of a correct learner that reports ready. */
     void isReady(int replica, ReplicaReport report) {
         First known = first.get(report.lastExecuted());
         if (known == null || !known.state.equals(report.stateRoot())) {
@@ -35,7 +35,7 @@ public final class CheckpointCheck {
         }
     }
 
-    /** A correct replica has, or vouches for, this state after {@code seq}. */
+    /** Checks a state that a correct replica has, or has signed, after {@code seq}. */
     public void seen(int replica, long seq, Digest state) {
         First before = first.putIfAbsent(seq, new First(replica, state));
         if (before != null && !before.state.equals(state)) {
