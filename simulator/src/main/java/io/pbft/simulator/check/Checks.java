@@ -39,9 +39,9 @@ import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.IntFunction;
 
-/** All checkers of a run. NOT thread-safe. */
+/** Dispatches the observations of a run to all checkers. Not thread-safe. */
 public final class Checks implements Watch {
-    /** Journal entries for each slot of the window and each view that is remembered there. */
+    /** The number of journal entries allowed per log slot and retained view. */
     private static final int JOURNAL_ENTRIES_PER_SLOT = 5;
 
     private static final int VIEWS_REMEMBERED = 64;
@@ -65,7 +65,7 @@ public final class Checks implements Watch {
 
     private final Certificates first;
 
-    /** Of each later era that correct replicas came to. */
+    /** The certificate checker of each later era that a correct replica has reached. */
     private final Map<Long, Certificates> certificates = new TreeMap<>();
 
     private final Borders borders;
@@ -79,12 +79,12 @@ public final class Checks implements Watch {
     private final ProtocolParameters limits;
 
     /**
-     * Whether a client may rightly be told what none of the replicas has executed that are correct from the first to
-     * the last: when more than f are faulty, though not from the beginning.
+     * Whether a client may legitimately receive a result that no always-correct replica has executed. This is possible
+     * if a lost disk raises the number of faulty replicas above f during the run.
      */
     private final boolean incomplete;
 
-    /** The checkpoint that each replica has executed up to and not taken yet; 0: none. */
+    /** For each replica, the checkpoint that it has reached but not yet taken, or 0 for none. */
     private final long[] due;
 
     private long highestView;
@@ -141,8 +141,8 @@ public final class Checks implements Watch {
     }
 
     /**
-     * Whether nothing is wrong with the network, the nodes and the clocks, so that nobody has a cause to change the view. A
-     * client that sends to some only is none.
+     * Returns whether the network, nodes and clocks are healthy, so that no view change is justified. A client that
+     * sends to only some replicas does not count as a fault.
      */
     static boolean isFaultFree(SimOptions options) {
         SimOptions.Net net = options.net();
@@ -196,17 +196,17 @@ public final class Checks implements Watch {
         return history;
     }
 
-    /** The highest view that a correct replica was in. */
+    /** Returns the highest view that a correct replica reached. */
     public long highestView() {
         return highestView;
     }
 
-    /** Whether the search for an order came to an end for every key. */
+    /** Returns whether the linearizability search finished for every key. */
     public boolean decided() {
         return decided;
     }
 
-    /** What can be checked only when the run is over. */
+    /** Runs the checks that need the complete history. */
     public void finish(List<ReplicaNode> replicas, long quietMicros) {
         Optional<Specification> own = world.application().specification();
         if (own.isPresent()) {
@@ -267,7 +267,7 @@ public final class Checks implements Watch {
         }
     }
 
-    /** What no replica's clock has shown more than, up to now. */
+    /** Returns an upper bound on every time that a replica's clock has shown so far. */
     private long latestClockMillis() {
         long latest = latestClockMillis(world.now());
         for (NodeFault fault : options.faults()) {
@@ -330,7 +330,10 @@ public final class Checks implements Watch {
                 replica, hasBorders ? replicas.apply(replica).config().era().number() : 0, seq, keys);
     }
 
-    /** A client's request may be passed on to others who do not know the client yet, or not by this key any more. */
+    /**
+     * Rejected requests are exempt, because a replica may forward a request to a peer that has a different key for the
+     * client, or none yet.
+     */
     @Override
     public void refused(int replica, NodeId from, Message message, Verdict.Rejected why) {
         if (from.isReplica()
@@ -375,7 +378,7 @@ public final class Checks implements Watch {
         lostDisks.lost(replica);
     }
 
-    /** A disk that is spoilt makes it forget without losing anything. */
+    /** Skips replicas with corrupt disks, because they can forget votes without having lost the disk. */
     @Override
     public void sentByUnreliable(int replica, long stable, Message message) {
         boolean isSpoilt = options.faults().stream()

@@ -11,18 +11,18 @@ import java.util.TreeSet;
 import java.util.function.IntFunction;
 
 /**
- * Watches correct replicas that leave a view for complaints: those who have nothing against its primary are no quorum (rule:
- * turnaround). NOT thread-safe.
+ * Checks that a correct replica leaves a view because of complaints only if the replicas that have no complaint against
+ * the primary do not form a quorum (rule: turnaround). Not thread-safe.
  */
 final class Depositions {
     private final Findings findings;
     private final Set<Integer> faulty;
     private final IntFunction<Members> membersAt;
 
-    /** Who has complained, by view. */
+    /** The replicas that have complained, by view. */
     private final Map<Long, Set<Integer>> complained = new TreeMap<>();
 
-    /** The highest view that each replica has come to. */
+    /** The highest view that each replica has reached. */
     private final Map<Integer, Long> views = new TreeMap<>();
 
     Depositions(Findings findings, Set<Integer> faulty, IntFunction<Members> membersAt) {

@@ -9,9 +9,10 @@ import java.util.function.IntPredicate;
 import java.util.function.Predicate;
 
 /**
- * Watches what replicas keep as evidence: two statements of one signer that conflict, both signatures real, and the signer
- * faulty. A correct replica is never named, whatever crashes, rejoins and liars did, not even by a liar's core. Nor is a correct
- * client ever taken for one that signs two requests for one number.
+ * Checks the evidence that replicas store. It must consist of two conflicting, validly signed statements from one
+ * faulty signer. No core, not even that of a Byzantine replica, may accuse a correct replica after any combination of
+ * crashes, rejoins and attacks. Likewise, a correct client must never be accused of signing two requests for one
+ * operation number.
  */
 final class Evidence {
     private final Findings findings;
@@ -21,9 +22,11 @@ final class Evidence {
     private final Consumer<String> probe;
 
     /**
-     * @param isFaultyClient whether a client lies
-     * @param isSigned whether a signature is its signer's, found out anew
-     * @param probe hears of each time that a correct replica names a faulty one
+     * Creates the checker.
+     *
+     * @param isFaultyClient whether a client is Byzantine
+     * @param isSigned verifies a signature independently of the replica
+     * @param probe notified whenever a correct replica accuses a faulty node
      */
     Evidence(
             Findings findings,

@@ -7,12 +7,12 @@ import java.util.Map;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 
-/** What the checkers found. NOT thread-safe. */
+/** Collects the violations that the checkers report. Not thread-safe. */
 public final class Findings {
-    /** So many are kept of each check: the first ones matter. */
+    /** The number of violations stored per check. Later violations are only counted. */
     private static final int KEPT_PER_CHECK = 5;
 
-    /** A property that does not hold: when that was seen, and what was seen. */
+    /** A violated property, with the time of detection and a description. */
     public record Violation(Check check, long atMicros, String text) {}
 
     private final LongSupplier clock;
@@ -24,7 +24,7 @@ public final class Findings {
         this(clock, violation -> {});
     }
 
-    /** {@code heard} hears of each violation that is kept, at once: what was done last is what broke the property. */
+    /** Notifies {@code heard} of each stored violation immediately, so that a trace shows it right after its cause. */
     public Findings(LongSupplier clock, Consumer<Violation> heard) {
         this.clock = clock;
         this.heard = heard;

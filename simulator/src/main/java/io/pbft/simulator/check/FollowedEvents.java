@@ -11,9 +11,9 @@ import java.util.List;
 import java.util.TreeMap;
 
 /**
- * What operations emitted, as the first correct replica that executed them has it, and whether those who follow are
- * told exactly that: each event once, in order, none left out and none made up. Of an operation that failed nothing
- * counts, whatever the replica says. NOT thread-safe.
+ * Checks that subscribers receive exactly the emitted events, once each and in order. The first correct replica to
+ * execute a batch defines its events. Events of failed operations are ignored even if the replica reports them. Not
+ * thread-safe.
  */
 public final class FollowedEvents {
     private record Event(Place place, Bytes key, Bytes body) {}
@@ -22,22 +22,22 @@ public final class FollowedEvents {
     private final int eventBytesMax;
     private final TreeMap<Place, Event> events = new TreeMap<>();
 
-    /** Sequence numbers whose operations were executed by some correct replica. */
+    /** The highest sequence number that a correct replica has executed. */
     private long executed;
 
     private long bytes;
 
-    /** Whether clients may rightly be told what no correct replica has executed yet. */
+    /** Whether clients may legitimately receive events that no correct replica has executed yet. */
     private final boolean ahead;
 
-    /** What they were told ahead: looked at as soon as the order is known. */
+    /** The checks that are deferred until a correct replica has executed their sequence number. */
     private final List<Early> early = new ArrayList<>();
 
     private record Early(long seq, Runnable check) {}
 
     /**
-     * @param ahead whether more than f replicas count as faulty, one of them only for its lost disk: then f + 1 that
-     *     vouch may all be of these, and tell the truth
+     * @param ahead whether more than f replicas count as faulty, one of them only because it lost its disk. In that
+     *     case f + 1 matching responses may all come from faulty replicas and still be true.
      */
     public FollowedEvents(Findings findings, int eventBytesMax, boolean ahead) {
         this.findings = findings;
@@ -45,7 +45,7 @@ public final class FollowedEvents {
         this.ahead = ahead;
     }
 
-    /** A correct replica executed the operations of a batch. */
+    /** Records the events of a batch that a correct replica executed. */
     public void executed(Input.Executed batch) {
         if (eventBytesMax == 0 || batch.seq() <= executed) {
             return;
@@ -94,7 +94,9 @@ public final class FollowedEvents {
         return wanted;
     }
 
-    /** A correct client that follows what begins with {@code prefix}, and stood at {@code after}, is told these. */
+    /**
+     * Checks the events delivered to a correct client that subscribes to {@code prefix} from position {@code after}.
+     */
     public void told(int client, Bytes prefix, Place after, List<Emitted> told) {
         Place upTo = told.get(told.size() - 1).place();
         List<Event> found = told.stream()
@@ -108,7 +110,10 @@ public final class FollowedEvents {
         });
     }
 
-    /** It is told that there is nothing else up to {@code upTo}, where everything up to {@code answered} had been answered. */
+    /**
+     * Checks a report that there are no more events up to {@code upTo}. Clients have received replies up to sequence
+     * number {@code answered}.
+     */
     public void quiet(int client, Bytes prefix, Place after, Place upTo, long answered) {
         onceKnown(upTo, () -> {
             List<Event> missed = wanted(prefix, after, upTo);
@@ -124,7 +129,7 @@ public final class FollowedEvents {
         }
     }
 
-    /** It is told that what it wants has left the log. */
+    /** Checks a report that the requested events were evicted from the event log. */
     public void gone(int client, Place after) {
         if (bytes <= eventBytesMax) {
             report(client, after, "is told that events are gone, and there never were too many");
@@ -144,7 +149,7 @@ public final class FollowedEvents {
         return some.stream().map(Event::place).toList();
     }
 
-    /** Whether a follower that stands there has more to be told. */
+    /** Returns whether a subscriber at position {@code after} has undelivered events. */
     public boolean hasMore(Bytes prefix, Place after) {
         return !wanted(prefix, after, Place.NOW).isEmpty();
     }

@@ -16,27 +16,27 @@ import java.util.Optional;
 import java.util.TreeMap;
 
 /**
- * What clients asked and were told, and whether that is linearizable: once by search, key by key, which knows nothing of the
- * replicas; and once by replay of the order that the replicas agreed on, which takes no search. NOT thread-safe.
+ * Records client operations and their results, and checks linearizability in two ways. A per-key search uses no
+ * information from the replicas, and a replay of the agreed log needs no search. Not thread-safe.
  */
 public final class History {
-    /** Steps of the search for each key, after which it says that it does not know. */
+    /** The number of search steps per key after which the result is unknown. */
     private static final long STEPS_MAX = 200_000;
 
-    /** One operation: {@code returnedAt} is {@link Entry#NEVER} until its answer came. */
+    /** One operation. {@code returnedAt} is {@link Entry#NEVER} until its reply arrives. */
     private static final class Asked {
         final int client;
         final Call call;
         final boolean fast;
         final long invokedAt;
-        /** The place after which it must stand: the last of those that had been answered when it was invoked. */
+        /** The highest sequence number in any reply at the time of invocation. The operation cannot precede it. */
         final long after;
 
         long returnedAt = Entry.NEVER;
         Optional<KeyModel.Answer> answer = Optional.empty();
-        /** No operation answered now can stand behind this. */
+        /** The last executed sequence number when the reply arrived. The operation cannot be later than this. */
         long lastExecuted;
-        /** The place that the answer named; 0 where it was not ordered. */
+        /** The sequence number in the reply, or 0 if the operation was not ordered. */
         long seq;
 
         Asked(int client, Call call, boolean fast, long invokedAt, long after) {
@@ -60,20 +60,23 @@ public final class History {
         this.findings = findings;
     }
 
-    /** A client asks. A Byzantine client's operations are told too: they may take effect, and nobody knows their answers. */
+    /**
+     * Records an invocation. Operations of Byzantine clients are included, because they may take effect even though
+     * their results are unknown.
+     */
     public void invoked(int client, Call call, boolean fast, long now) {
         records.putIfAbsent(call.number(), new Asked(client, call, fast, now, answeredSeq));
     }
 
-    /** An operation was certainly not executed and never will be. */
+    /** Removes an operation that was not executed and never will be. */
     public void withdrawn(long number) {
         records.remove(number);
     }
 
     /**
-     * A client is told.
+     * Records a reply.
      *
-     * @param seq the place that the answer names; 0 for one that was not ordered
+     * @param seq the sequence number in the reply, or 0 if the operation was not ordered
      * @param lastExecuted the last sequence number that any correct replica executed
      */
     public void returned(long number, KeyModel.Answer answer, long now, long seq, long lastExecuted) {
@@ -89,7 +92,7 @@ public final class History {
         answeredSeq = Math.max(answeredSeq, seq);
     }
 
-    /** Searches, key by key, for an order that explains every answer. Returns whether every search came to an end. */
+    /** Searches for a linearization of each key's operations. Returns whether every search finished. */
     public boolean search() {
         Map<String, List<Entry<Call, KeyModel.Answer>>> byKey = new TreeMap<>();
         for (Asked r : records.values()) {
@@ -110,7 +113,7 @@ public final class History {
         return decided;
     }
 
-    /** Runs the agreed order on the specification and compares each answer with what that gives at its place. */
+    /** Replays the agreed log on the specification and compares each reply with the replayed result. */
     public void replay(List<Effect.Execute> agreed) {
         Map<Long, Long> places = new HashMap<>();
         Map<Long, KeyModel.Answer> answers = new HashMap<>();
@@ -145,7 +148,7 @@ public final class History {
         }
     }
 
-    /** The same with another application than the simulator's own. */
+    /** Like {@link #replay}, but for a custom application. */
     public void replayOn(Specification specification, List<Effect.Execute> agreed) {
         Map<Long, Long> places = new HashMap<>();
         Map<Long, KeyModel.Answer> answers = new HashMap<>();
@@ -165,7 +168,7 @@ public final class History {
             }
             explain(specification, batch.seq(), reads);
         }
-        // The causes first, what clients saw of them behind.
+        // // Report the causes before the symptoms that clients saw.
         specification.findings().forEach(finding -> findings.report(Check.REPLAY, finding));
         compareOrdered(places, answers);
         for (Asked read : reads) {
@@ -176,7 +179,7 @@ public final class History {
         }
     }
 
-    /** Takes those reads away whose answer is that of the state after {@code seq}. */
+    /** Removes the reads whose result matches the state after {@code seq}. */
     private static void explain(Specification specification, long seq, List<Asked> reads) {
         reads.removeIf(read -> read.after <= seq
                 && seq <= read.lastExecuted
@@ -224,7 +227,10 @@ public final class History {
         }
     }
 
-    /** A read that was not ordered: some state between what was answered before it and what was executed when it ended. */
+    /**
+     * Checks an unordered read. It must match a state between the last reply before its invocation and the last
+     * execution before its return.
+     */
     private void compareRead(Asked record, List<Version> versions) {
         String told = record.answer.map(KeyModel.Answer::text).orElse("");
         boolean possible = false;
@@ -232,7 +238,7 @@ public final class History {
             long from = i < 0 ? 0 : versions.get(i).seq;
             long to = i + 1 < versions.size() ? versions.get(i + 1).seq - 1 : Long.MAX_VALUE;
             Optional<String> value = i < 0 ? Optional.empty() : versions.get(i).value;
-            // A value that the same batch replaced was never to be seen: then from > to.
+            // // A value that was overwritten in the same batch was never visible, and has from > to.
             possible |= Math.max(from, record.after) <= Math.min(to, record.lastExecuted) && matches(value, told);
         }
         if (!possible) {
@@ -251,7 +257,7 @@ public final class History {
                 .equals(told);
     }
 
-    /** How many operations have an answer. */
+    /** Returns the number of operations that received a reply. */
     public long answered() {
         return records.values().stream().filter(r -> r.answer.isPresent()).count();
     }

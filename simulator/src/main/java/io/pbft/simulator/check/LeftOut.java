@@ -8,8 +8,8 @@ import java.util.HashSet;
 import java.util.Set;
 
 /**
- * Watches requests that are spread: a correct primary leaves out for a correct backup only what that one has said it holds.
- * NOT thread-safe.
+ * Checks that a correct primary omits a broadcast request from a proposal to a correct backup only if the backup has
+ * acknowledged the request. Not thread-safe.
  */
 final class LeftOut {
     private record Holding(int backup, Digest request) {}
@@ -17,7 +17,7 @@ final class LeftOut {
     private final Findings findings;
     private final Set<Integer> faulty;
 
-    /** Looked up, never iterated over. */
+    /** Used only for lookups, so the iteration order cannot affect a run. */
     private final Set<Holding> said = new HashSet<>();
 
     LeftOut(Findings findings, Set<Integer> faulty) {

@@ -19,26 +19,26 @@ import java.util.Optional;
 import java.util.function.LongPredicate;
 
 /**
- * The state that a checkpoint vouches for is what the agreed order makes of an empty one: the log is applied anew, with the
- * specification in place of the machine, and the roots are compared. What the core itself adds to the state (the client table,
- * the agreed time) is taken from the first correct replica that took the checkpoint. NOT thread-safe.
+ * Checks that each signed checkpoint matches the log. It replays the log on an empty state, using the specification
+ * instead of the state machine, and compares the root hashes. The core's own state (the client table and the agreed
+ * time) is copied from the first correct replica that took the checkpoint. Not thread-safe.
  */
 public final class LogReplay {
     private final Findings findings;
 
-    /** Looked up, never iterated over. */
+    /** Used only for lookups, so the iteration order cannot affect a run. */
     private final Map<Long, Map<Bytes, Optional<Bytes>>> systemChanges = new HashMap<>();
 
     public LogReplay(Findings findings) {
         this.findings = findings;
     }
 
-    /** A correct replica takes a checkpoint. */
+    /** Records that a correct replica took a checkpoint. */
     public void taken(Effect.TakeSnapshot snapshot) {
         systemChanges.putIfAbsent(snapshot.seq(), snapshot.systemChanges());
     }
 
-    /** Compares what correct replicas vouched for with the states that {@code agreed} leads to, as far as both are known. */
+    /** Compares the checkpoints of correct replicas with a replay of {@code agreed}, as far as both are available. */
     public void finish(List<Effect.Execute> agreed, CheckpointCheck checkpoints, LongPredicate isCheckpoint) {
         MemoryStateStore store = new MemoryStateStore(new MemoryStateStore.Disk());
         for (Effect.Execute batch : agreed) {

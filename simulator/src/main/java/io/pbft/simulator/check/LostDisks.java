@@ -10,17 +10,17 @@ import java.util.HashMap;
 import java.util.Map;
 
 /**
- * A replica that lost its disk does not know what it has voted for. So it votes again only once its window begins beyond all of
- * that, in whichever era it is (docs/contributing/rules.md, lost disk). Such a replica counts as faulty, and no other checker hears
- * what it says. NOT thread-safe.
+ * Checks that a replica that lost its disk votes again only after its log window has passed all its earlier votes, in
+ * any era (docs/contributing/rules.md, lost disk). Such a replica counts as faulty, so no other checker sees its
+ * messages. Not thread-safe.
  */
 public final class LostDisks {
     private final Findings findings;
 
-    /** The highest number that each has voted for. */
+    /** The highest sequence number that each replica has voted on. */
     private final Map<Integer, Long> voted = new HashMap<>();
 
-    /** What that was when its disk was lost. */
+    /** The value in {@link #voted} at the time the replica lost its disk. */
     private final Map<Integer, Long> forgotten = new HashMap<>();
 
     public LostDisks(Findings findings) {
@@ -31,7 +31,7 @@ public final class LostDisks {
         forgotten.put(replica, voted.getOrDefault(replica, 0L));
     }
 
-    /** A replica whose disk is all that ever fails says this; {@code stable} is its stable checkpoint. */
+    /** Checks a message from a replica whose only fault is disk loss. {@code stable} is its stable checkpoint. */
     void sent(int replica, long stable, Message message) {
         if (message instanceof Proposal proposal) {
             said(replica, stable, proposal.prePrepare().statement());

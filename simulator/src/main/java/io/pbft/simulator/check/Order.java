@@ -15,8 +15,8 @@ import java.util.Set;
 import java.util.function.IntPredicate;
 
 /**
- * The order that correct replicas agreed on, as they execute it, and the checks that follow from it: agreement, validity, exactly
- * once. The first correct replica that executes a sequence number sets what the others are held against. NOT thread-safe.
+ * Records the log that correct replicas execute, and checks agreement, validity and exactly-once execution. The first
+ * correct replica to execute a sequence number defines the expected batch for its peers. Not thread-safe.
  */
 public final class Order {
     private final Findings findings;
@@ -24,24 +24,24 @@ public final class Order {
     private final List<Effect.Execute> agreed = new ArrayList<>();
     private final List<Integer> firstReplica = new ArrayList<>();
 
-    /** Looked up, never iterated over. */
+    /** Used only for lookups, so the iteration order cannot affect a run. */
     private final Map<Long, Long> places = new HashMap<>();
 
     private final Set<Long> issued = new HashSet<>();
     private long operations;
 
-    /** @param correctClient whether a client is correct: of the others nobody knows what they signed */
+    /** @param correctClient whether a client is correct; the operations that other clients signed are unknown */
     public Order(Findings findings, IntPredicate correctClient) {
         this.findings = findings;
         this.correctClient = correctClient;
     }
 
-    /** A correct client signed this operation. */
+    /** Records that a correct client signed an operation. */
     public void issued(int client, Bytes operation) {
         issued.add(key(client, operation));
     }
 
-    /** A correct replica executes a batch. */
+    /** Checks a batch that a correct replica executes. */
     public void executed(int replica, Effect.Execute batch) {
         if (batch.seq() <= agreed.size()) {
             compare(replica, batch, agreed.get((int) batch.seq() - 1));
@@ -96,22 +96,22 @@ public final class Order {
         }
     }
 
-    /** Where an operation of a correct client has its place; empty when nobody executed it. */
+    /** Returns the sequence number of a correct client's operation, or empty if it was not executed. */
     public Optional<Long> place(int client, Bytes operation) {
         return Optional.ofNullable(places.get(key(client, operation)));
     }
 
-    /** The last sequence number that any correct replica executed. */
+    /** Returns the last sequence number that any correct replica executed. */
     public long last() {
         return agreed.size();
     }
 
-    /** Operations in the order so far. */
+    /** Returns the number of operations in the log. */
     public long operations() {
         return operations;
     }
 
-    /** What was agreed on, from sequence number 1 on. */
+    /** Returns the agreed batches, starting at sequence number 1. */
     public List<Effect.Execute> agreed() {
         return List.copyOf(agreed);
     }

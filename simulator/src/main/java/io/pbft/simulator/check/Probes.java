@@ -23,8 +23,8 @@ import java.util.TreeSet;
 import java.util.function.Consumer;
 
 /**
- * Marks the rare paths that correct replicas take, by name: a campaign that never takes one of them has tested less than it
- * seems to. NOT thread-safe.
+ * Records the rare code paths that correct replicas reach. A path that a campaign never reaches is a gap in its
+ * coverage. Not thread-safe.
  */
 public final class Probes {
     static final String NULL_SLOT = "a view begins with a null request";
@@ -61,7 +61,7 @@ public final class Probes {
             NAMED,
             CAUGHT);
 
-    /** Where one replica stands, as far as its effects tell. */
+    /** The state of one replica, as inferred from its effects. */
     private static final class Stand {
         long view;
         boolean left;
@@ -74,19 +74,18 @@ public final class Probes {
     private final Consumer<String> hit;
     private final Map<Integer, Stand> stands = new TreeMap<>();
 
-    /** What was agreed to first, by view and sequence number. Looked up, never iterated over. */
+    /** The first digest accepted for each view and sequence number. Used only for lookups. */
     private final Map<Place, Digest> agreedFirst = new HashMap<>();
 
     public Probes(Consumer<String> hit) {
         this.hit = hit;
     }
 
-    /** Every probe there is: the paths above, whatever a core notes, each kind of fault, and every reason to reject a message. */
+    /** Returns the names of all probes: the paths above, core events, kinds of fault and rejection reasons. */
     public static SortedSet<String> all() {
         SortedSet<String> all = new TreeSet<>(PATHS);
         for (CoreEvent event : CoreEvent.values()) {
-            // A correct replica whose state is another one than the others' is a violation, not a rare path; and eras
-            // end only where there are administrators.
+            // // Divergence is a violation, not a rare path. The other excluded events require administrators.
             if (event != CoreEvent.CHECKPOINT_DIVERGED
                     && event != CoreEvent.ERA_ENDED
                     && event != CoreEvent.ADMINISTRATORS_BEGAN
@@ -95,7 +94,7 @@ public final class Probes {
             }
         }
         for (NodeFault.Kind fault : NodeFault.Kind.values()) {
-            // There are administrators only where somebody asks for them.
+            // // Administrative changes occur only in campaigns that enable administrators.
             if (!fault.isAdministered()) {
                 all.add(fault(fault));
             }
@@ -120,7 +119,7 @@ public final class Probes {
         return "rejected " + reason;
     }
 
-    /** A correct replica wants this done. */
+    /** Inspects an effect that a correct replica's core emitted. */
     public void wanted(int replica, Effect effect) {
         Stand stand = stands.computeIfAbsent(replica, r -> new Stand());
         if (effect instanceof Effect.Bind bind) {
@@ -138,7 +137,7 @@ public final class Probes {
         }
     }
 
-    /** A correct replica takes the checkpoint at the end of this batch. */
+    /** Records that a correct replica takes a checkpoint after this batch. */
     public void checkpointAfter(Effect.Execute batch) {
         hitIf(batch.calls().isEmpty() && batch.seed().equals(Batch.NULL.digest()), NULL_CHECKPOINT);
     }
@@ -193,7 +192,7 @@ public final class Probes {
         }
     }
 
-    /** What of {@link #all} is not among {@code seen}. */
+    /** Returns the probes in {@link #all} that are not in {@code seen}. */
     public static List<String> missing(Set<String> seen) {
         List<String> missing = new ArrayList<>(all());
         missing.removeAll(seen);

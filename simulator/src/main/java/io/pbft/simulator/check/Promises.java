@@ -17,17 +17,17 @@ import java.util.HashMap;
 import java.util.Map;
 
 /**
- * Watches what correct replicas sign, where it leaves them: no two different votes for one (type, view, seq), no new vote in a
- * view that the replica has left, none that is neither durable nor in a range that is reserved, across crashes and restarts. An
- * agreement checker alone would not see a vote that left too early: that shows only when the crash comes at the worst moment. NOT
- * thread-safe.
+ * Checks the signed messages that correct replicas send, across crashes and restarts. A replica must not sign two
+ * different votes for one (type, view, seq), or a new vote in a view that it has left. Every vote must be durable or
+ * covered by a reservation before it is sent. An agreement check alone would notice a premature vote only if a crash
+ * happened at the worst moment. Not thread-safe.
  */
 public final class Promises {
-    /** What a replica will not contradict after a crash. */
+    /** The messages that a replica cannot contradict after a crash. */
     public interface Durable {
         /**
-         * Whether there is an entry in this place, or there was one before a stable checkpoint made it superfluous, or the
-         * replica may forget what it said there, since it will say nothing in its place.
+         * Returns whether the journal contains this entry, contained it before a stable checkpoint made it obsolete, or
+         * has a reservation that prevents a conflicting vote.
          */
         boolean holds(int replica, JournalEntry.Kind kind, long seq, long view);
     }
@@ -37,7 +37,7 @@ public final class Promises {
     private final Findings findings;
     private final Durable durable;
 
-    /** Looked up, never iterated over. */
+    /** Used only for lookups, so the iteration order cannot affect a run. */
     private final Map<Place, Long> said = new HashMap<>();
 
     private final Map<Integer, Long> left = new HashMap<>();
@@ -47,7 +47,7 @@ public final class Promises {
         this.durable = durable;
     }
 
-    /** A correct replica sends {@code message}. What others signed and it passes on does not bind it. */
+    /** Checks a message that a correct replica sends. Forwarded statements of other signers are ignored. */
     public void sent(int replica, Message message) {
         if (message instanceof Proposal proposal) {
             sent(replica, proposal.prePrepare());
@@ -78,7 +78,7 @@ public final class Promises {
         place(new Place(replica, vote.type(), vote.view(), vote.seq()), content, kind);
     }
 
-    /** Something became durable at a correct replica: after a VIEW-CHANGE no vote in a lower view may. */
+    /** Checks an entry that became durable at a correct replica. No vote in a lower view may follow a VIEW-CHANGE. */
     public void durable(int replica, JournalEntry entry) {
         switch (entry.kind()) {
             case VIEW_CHANGE -> {

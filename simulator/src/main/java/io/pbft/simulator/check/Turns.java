@@ -6,9 +6,12 @@ import io.pbft.replica.core.Promise;
 import java.util.Map;
 import java.util.TreeMap;
 
-/** Watches what correct primaries propose: no client takes the place of the others. Stateless. */
+/** Checks that no client crowds other clients out of a correct primary's proposals. Stateless. */
 final class Turns {
-    /** Requests of one client in a batch that has others' too. A correct client has no more than half as many in flight. */
+    /**
+     * The maximum number of requests from one client in a shared batch. A correct client has at most half as many in
+     * flight.
+     */
     static final int REQUESTS_MAX = 8;
 
     private final Findings findings;

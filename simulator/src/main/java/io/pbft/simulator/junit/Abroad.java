@@ -5,8 +5,8 @@ import java.util.TimeZone;
 import java.util.function.Supplier;
 
 /**
- * Runs something as on a machine elsewhere: with Turkish rules for upper and lower case, Arabic digits, and the clock of the
- * Chatham Islands, which are 12 hours and 45 minutes ahead. Both settings are the whole JVM's, and are put back at once.
+ * Runs code with an unusual default locale and time zone: Turkish case rules, Arabic digits and the Chatham Islands
+ * (UTC+12:45). Both settings are global to the JVM and are restored immediately afterwards.
  */
 final class Abroad {
     private static final Locale LOCALE = Locale.forLanguageTag("tr-TR-u-nu-arab");

@@ -9,13 +9,13 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.Function;
 
-/** Compares what became of one operation in different places, and collects what a machine must not do. NOT thread-safe. */
+/** Compares the outcomes of an operation across executions, and collects state machine defects. Not thread-safe. */
 final class Divergences {
     private static final int KEPT_MAX = 5;
 
     private record Seen(String where, Outcome outcome) {}
 
-    /** What correct replicas made of an operation at its place. */
+    /** The first outcome at a correct replica, by operation and log position. */
     private final Map<Bytes, Seen> first = new TreeMap<>();
 
     private final List<String> found = new ArrayList<>();
@@ -24,18 +24,18 @@ final class Divergences {
         return List.copyOf(found);
     }
 
-    /** An operation ended in an error. */
+    /** Reports an operation that threw an {@link Error}. */
     void halts(Outcome.Halting error) {
         add(String.valueOf(error.getMessage()));
     }
 
-    /** An operation failed because of its result alone. */
+    /** Reports an operation that failed only because its result was too large. */
     void tooLong(Operation operation, Outcome outcome) {
         add("the operation " + Outcome.show(operation.payload()) + " of client " + operation.client()
                 + " cannot be answered: " + outcome.failure().orElse("") + "; give long answers in parts");
     }
 
-    /** Where replicas do not answer a question alike, it is ordered, and comes to {@code apply}. */
+    /** Reports a read that {@code apply} rejects. Reads reach {@code apply} if replicas return different results. */
     void ordered(Operation question, Outcome applied) {
         applied.failure()
                 .ifPresent(why -> add("the question " + Outcome.show(question.payload()) + " of client "
@@ -72,7 +72,7 @@ final class Divergences {
         }
     }
 
-    /** Two runs of one operation on one state. */
+    /** Compares two executions of an operation on the same state. */
     void compare(Operation operation, Outcome one, String where, Outcome other, String elsewhere) {
         if (!one.equals(other)) {
             add("the operation " + Outcome.show(operation.payload()) + " of client " + operation.client()
@@ -81,7 +81,7 @@ final class Divergences {
         }
     }
 
-    /** Holds an outcome against that of the replica that was first to run the operation at this place. */
+    /** Compares an outcome with that of the first replica that executed the operation at this log position. */
     void agree(Bytes wrapped, Operation operation, Outcome outcome, String where) {
         Bytes place = Bytes.utf8(operation.seq() + " " + operation.timeMillis() + " " + operation.client() + " ")
                 .concat(wrapped);

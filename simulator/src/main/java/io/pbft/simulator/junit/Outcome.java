@@ -14,12 +14,12 @@ import java.util.TreeMap;
 import java.util.function.Function;
 
 /**
- * What one run of an operation came to: all that replicas must have in common.
+ * The effects of one execution of an operation, which must be identical on all replicas.
  *
- * @param failure the exception as a client is told of it; empty where there was none
- * @param writes what each changed key holds afterwards; nothing for a failure, which leaves no trace
+ * @param failure the failure text that the client receives, or empty on success
+ * @param writes the new value of each changed key; empty for a failure
  * @param events the key and body of each emitted event, in order; none for a failure
- * @param tooLong it failed because its result has more bytes than a result may have
+ * @param tooLong whether the operation failed because its result exceeds the size limit
  */
 record Outcome(
         Bytes result,
@@ -27,12 +27,12 @@ record Outcome(
         SortedMap<Bytes, Optional<Bytes>> writes,
         List<StateView.Entry> events,
         boolean tooLong) {
-    /** Short enough not to be cut on its way to the client. */
+    /** Keeps the failure text short enough that a replica does not truncate it. */
     private static final int FAILURE_CHARS_MAX = 200;
 
     private static final int SHOWN_BYTES_MAX = 60;
 
-    /** An operation that ends in an error, such as an overflow of the stack: a replica halts for that. */
+    /** Reports that an operation threw an {@link Error}, such as a stack overflow, which halts a replica. */
     static final class Halting extends Error {
         private static final long serialVersionUID = 1;
 
@@ -45,7 +45,7 @@ record Outcome(
         }
     }
 
-    /** A replica answers with a failure instead, in the same words. */
+    /** Reports an oversized result with the same text as a replica. */
     private static final class TooLong extends RuntimeException {
         private static final long serialVersionUID = 1;
 
@@ -98,7 +98,7 @@ record Outcome(
         return new Outcome(Bytes.EMPTY, Optional.of(text(e)), new TreeMap<>(), List.of(), e instanceof TooLong);
     }
 
-    /** A result that is too long is a failure, here as on a replica: nothing of the operation is left. */
+    /** Fails an operation whose result is too large, and so discards its writes as a replica would. */
     private static Bytes withinLimit(Bytes result) {
         if (result.size() > Limits.RESULT_BYTES_MAX) {
             throw new TooLong(result.size());
@@ -106,12 +106,12 @@ record Outcome(
         return result;
     }
 
-    /** Bytes of the answer, of a failure's text too. */
+    /** Returns the size in bytes of the result or the failure text. */
     int size() {
         return failure.map(text -> Bytes.utf8(text).size()).orElse(result.size());
     }
 
-    /** As replicas word it: of the platform's exceptions only the name of the class counts. */
+    /** Formats an exception as a replica does. Most JDK exceptions contribute only their class name. */
     private static String text(Exception e) {
         Class<?> kind = e.getClass();
         boolean ownWords = !kind.getName().startsWith("java")
@@ -129,7 +129,7 @@ record Outcome(
         writes.forEach((key, value) -> value.ifPresentOrElse(bytes -> state.put(key, bytes), () -> state.delete(key)));
     }
 
-    /** The result, or the exception that makes the replica answer with the failure. */
+    /** Returns the result, or throws an exception that makes the replica reply with the failure. */
     Bytes answer() {
         if (failure.isPresent()) {
             throw new IllegalStateException(failure.get());

@@ -10,7 +10,7 @@ import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
 
-/** A state on top of another that it leaves as it is: what one run of an operation wrote stands here alone. NOT thread-safe. */
+/** Buffers writes on top of a base state, which it never modifies. Not thread-safe. */
 final class Overlay implements State {
     private final StateView base;
     private final SortedMap<Bytes, Optional<Bytes>> changes = new TreeMap<>();
@@ -20,7 +20,7 @@ final class Overlay implements State {
         this.base = base;
     }
 
-    /** What every changed key holds now, empty for one that was deleted. */
+    /** Returns the current value of every changed key, or empty for a deleted key. */
     SortedMap<Bytes, Optional<Bytes>> changes() {
         return new TreeMap<>(changes);
     }
@@ -33,7 +33,7 @@ final class Overlay implements State {
 
     @Override
     public List<Entry> scan(Bytes prefix, Bytes from, int limit) {
-        // Of what the base holds, at most as many entries as were changed are gone.
+        // // Each change can hide at most one entry of the base state.
         int enough = (int) Math.min(Integer.MAX_VALUE, (long) limit + (limit == 0 ? 0 : changes.size()));
         TreeMap<Bytes, Bytes> found = new TreeMap<>();
         for (Entry entry : base.scan(prefix, from, enough)) {

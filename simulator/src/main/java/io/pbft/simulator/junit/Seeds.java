@@ -9,28 +9,28 @@ import org.junit.jupiter.api.TestTemplate;
 import org.junit.jupiter.api.extension.ExtendWith;
 
 /**
- * A JUnit 5 test that runs once a seed, from {@link #first} to {@link #last}; the seed is its {@code long} parameter. A test
- * report then names the seeds that fail, and one seed can be run alone.
+ * Runs a JUnit 5 test once for each seed from {@link #first} to {@link #last}, passing the seed as its {@code long}
+ * parameter. The test report names the failing seeds, and each seed can be run individually.
  *
  * <pre>{@code
  * @Seeds(last = 50)
- * void theBankHolds(long seed) {
+ * void bankSurvivesFaults(long seed) {
  *     BANK.check(seed, seed);
  * }
  * }</pre>
  *
- * <p>Needs JUnit Jupiter, which this library does not bring along.
+ * <p>Requires JUnit Jupiter, which you must add as a dependency yourself.
  */
 @Documented
 @Target(ElementType.METHOD)
 @Retention(RetentionPolicy.RUNTIME)
 @TestTemplate
 @ExtendWith(SeedsExtension.class)
-@SuppressWarnings("exports") // The extension is no application's to use.
+@SuppressWarnings("exports") // // The extension is internal.
 public @interface Seeds {
-    /** The first seed, 0 or more. */
+    /** The first seed, which must not be negative. */
     long first() default 1;
 
-    /** The last seed, not below the first. */
+    /** The last seed, which must not be less than the first. */
     long last();
 }

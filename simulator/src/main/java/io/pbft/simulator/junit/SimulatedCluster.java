@@ -19,8 +19,8 @@ import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Runs your own state machine in the simulator, with faults drawn from seeds. Works in any test framework: where a check
- * fails, it throws an {@link AssertionError}.
+ * Runs your state machine in the simulator, with faults generated from seeds. It works with any test framework, because
+ * a failed check throws an {@link AssertionError}.
  *
  * <pre>{@code
  * @Test
@@ -31,29 +31,34 @@ import org.jspecify.annotations.Nullable;
  * }
  * }</pre>
  *
- * <p>All checks of a simulated run apply. On top of them every operation runs twice on every replica: on the replica's
- * instance, and, on the same state, on a new one, with another default locale and time zone. Results, exceptions, writes and
- * events must be equal; they must be equal on all correct replicas; and the whole agreed order runs once more at the end, some
- * milliseconds later. That finds clocks, randomness, identity hash codes, locale, time zone, and state that is kept in fields
- * (also static ones) instead of in the state. What one JVM cannot show: the order of {@code Set.of} and {@code Map.of}, whose
- * salt is drawn when a JVM starts; the environment, files and network of another machine; a clock that is read with a step of
- * a second or more; races between threads. For the first of these compare {@link Summary#fingerprint} between two starts of
- * the JVM.
+ * <p>In addition to the usual checks of a simulated run, this class checks determinism. Every replica executes each
+ * operation twice on the same state: once on its own instance, and once on a new instance with a different default
+ * locale and time zone. Results, exceptions, writes and events must match between the two executions and across all
+ * correct replicas. At the end, the whole log is replayed a few milliseconds later. These checks detect the use of
+ * clocks, randomness, identity hash codes, the locale and the time zone, as well as data stored in instance or static
+ * fields instead of the replicated state.
  *
- * <p>The final replay also runs on several copies of the application's classes, each in its own class loader. This detects
- * iteration over a hash table whose keys are the application's enum constants; see {@link Factory}.
+ * <p>The final replay also runs on several copies of the application's classes, each in its own class loader. This
+ * detects iteration over a hash table whose keys are the application's enum constants; see {@link Factory}.
  *
- * <p>A run fails in which every operation fails, since it tests nothing; and one in which an operation ends in an error, such
- * as a stack overflow, for which a replica halts. The message names the operation.
+ * <p>A single JVM cannot reveal dependencies on another machine's environment, files or network, on a clock that is
+ * read with a resolution of a second or more, or on races between threads. Nor can it reveal a dependency on the
+ * iteration order of {@code Set.of} and {@code Map.of}, which is randomized at JVM startup. To detect the latter,
+ * compare {@link Summary#fingerprint} between two JVMs.
  *
- * <p>A machine must take every operation in {@code apply}, reads too: a read without enough equal answers is ordered. It must
- * accept any bytes at all: Byzantine clients send them. NOT thread-safe; while it runs, the JVM's default locale and time zone
- * change back and forth, unless {@link #sameSurroundings} is asked for.
+ * <p>A run fails if every operation fails, because it then tests nothing. It also fails if an operation throws an
+ * {@link Error}, such as a stack overflow, because that halts a replica. The message names the operation.
+ *
+ * <p>The state machine must handle reads in {@code apply} too, because a read is ordered if too few replicas return the
+ * same result. It must also tolerate arbitrary bytes, which Byzantine clients may send.
+ *
+ * <p>Not thread-safe. A run repeatedly changes the JVM's default locale and time zone unless you call {@link
+ * #sameSurroundings}.
  */
 public final class SimulatedCluster {
     private static final int MINIMIZER_RUNS_MAX = 200;
 
-    /** Makes the operation {@code number} of a run; {@code random} is drawn from the seed and the number alone. */
+    /** Generates operation {@code number} of a run. {@code random} depends only on the seed and the number. */
     @FunctionalInterface
     public interface Operations {
         Bytes operation(long number, RandomGenerator random);
@@ -67,11 +72,11 @@ public final class SimulatedCluster {
     public interface Factory extends Supplier<StateMachine>, Serializable {}
 
     /**
-     * What was run.
+     * Statistics of the completed runs.
      *
-     * @param operations operations in the agreed orders
-     * @param viewChanges runs in which the primary changed
-     * @param fingerprint of everything that happened: equal for equal code and seeds on every machine and JVM
+     * @param operations the total number of ordered operations
+     * @param viewChanges the number of runs that had a view change
+     * @param fingerprint a hash of all runs, which is the same on every machine and JVM for the same code and seeds
      */
     public record Summary(long seeds, long operations, long viewChanges, long fingerprint) {}
 
@@ -100,13 +105,13 @@ public final class SimulatedCluster {
         return new SimulatedCluster(machines);
     }
 
-    /** What clients ask for. */
+    /** Sets the generator of the operations that clients submit. */
     public SimulatedCluster operations(Operations operations) {
         writes = operations;
         return this;
     }
 
-    /** What clients read outside of the order, and how many of all operations, from 0 to 1, are such reads. */
+    /** Sets the generator of unordered reads, and their share of all operations, from 0 to 1. */
     public SimulatedCluster reads(double share, Operations operations) {
         if (!(share >= 0 && share <= 1)) {
             throw new IllegalArgumentException("the share of reads is from 0 to 1, not " + share);
@@ -116,19 +121,21 @@ public final class SimulatedCluster {
         return this;
     }
 
-    /** 4 unless told otherwise; 4 to 31. */
+    /** Sets the number of replicas, from 4 to 31. The default is 4. */
     public SimulatedCluster replicas(int count) {
         replicas = count;
         return this;
     }
 
-    /** 48 unless told otherwise. */
+    /** Sets the number of operations in each run. The default is 48. */
     public SimulatedCluster operationsPerSeed(int count) {
         operationsPerSeed = count;
         return this;
     }
 
-    /** Leaves the JVM's default locale and time zone alone: for tests that run beside others in one JVM. */
+    /**
+     * Leaves the JVM's default locale and time zone unchanged. Use it if other tests run concurrently in the same JVM.
+     */
     public SimulatedCluster sameSurroundings() {
         travels = false;
         return this;
@@ -163,9 +170,11 @@ public final class SimulatedCluster {
     }
 
     /**
-     * Runs the seeds from {@code first} to {@code last}, each with the faults that it draws, of at most f replicas.
+     * Runs the seeds from {@code first} to {@code last}. Each seed generates its own faults, with at most f faulty
+     * replicas.
      *
-     * @throws AssertionError at the first seed that fails: it says what was violated, and the smallest run that shows it
+     * @throws AssertionError at the first failing seed; the message describes the violation and the smallest run found
+     *     that reproduces it
      */
     public Summary check(long first, long last) {
         CampaignOptions campaign = CampaignOptions.parse(
@@ -197,7 +206,7 @@ public final class SimulatedCluster {
                 .build();
     }
 
-    /** Whatever is thrown, also by what makes the operations, says at which seed. */
+    /** Adds the seed to any exception, including exceptions from the operation generator. */
     private SimResult runSeed(SimOptions options) {
         requireOperations();
         try {
@@ -211,9 +220,9 @@ public final class SimulatedCluster {
     }
 
     /**
-     * Runs once with the options that a failure named, or with any others of {@code pbft sim}.
+     * Runs once with the options from a failure message, or with any other options of {@code pbft sim}.
      *
-     * @throws AssertionError when it fails
+     * @throws AssertionError if the run fails
      */
     public void replay(String options) {
         SimResult result =

@@ -24,12 +24,12 @@ import java.util.function.Function;
 import java.util.function.Supplier;
 
 /**
- * A user's state machine in the simulator's world. Its operations travel as {@link Call}s with a number of their own, so that
- * the checkers can tell them apart; the machine sees what the user made, and of a Byzantine client whatever that sent. NOT
- * thread-safe.
+ * Adapts a user's state machine to the simulator. Operations are wrapped in uniquely numbered {@link Call}s so that the
+ * checkers can distinguish them. The state machine receives the user's original payload, or the raw bytes that a
+ * Byzantine client sent. Not thread-safe.
  */
 final class UserApplication implements Application {
-    /** The replay at the end of a run waits for the clock to have moved this far, so that a machine that reads it is seen. */
+    /** The final replay waits this long, so that a state machine that reads the clock produces different results. */
     private static final long CLOCK_MILLIS = 2;
 
     private final SimulatedCluster cluster;
@@ -79,14 +79,14 @@ final class UserApplication implements Application {
         return asked(wrapped).orElse(wrapped);
     }
 
-    /** What the user made; empty for anything else that a Byzantine client sent. */
+    /** Returns the user's payload, or empty for other bytes from a Byzantine client. */
     private static Optional<Bytes> asked(Bytes wrapped) {
         return Call.decode(wrapped)
                 .filter(call -> call.key().equals("-") && call.first().matches("([0-9a-f]{2})*"))
                 .map(call -> Bytes.fromHex(call.first()));
     }
 
-    /** Whether a correct client asked it as a read. */
+    /** Returns whether a correct client submitted the operation as a read. */
     private static boolean isQuestion(Bytes wrapped) {
         return Call.decode(wrapped)
                 .filter(call -> call.isRead() && call.number() >= 0)
@@ -102,8 +102,8 @@ final class UserApplication implements Application {
     }
 
     /**
-     * One replica's machine. Every operation runs twice, on the same state: on a new instance that knows nothing, elsewhere
-     * in the world, and on the replica's own.
+     * The state machine of one replica. It executes every operation twice on the same state: on a new instance with a
+     * different locale and time zone, and on the replica's own instance.
      */
     private final class Watched implements StateMachine {
         private final String node;
@@ -169,7 +169,7 @@ final class UserApplication implements Application {
         }
     }
 
-    /** The agreed order once more, on one machine, a little later. */
+    /** Replays the agreed log at the end of the run. */
     private final class Replay implements Specification {
         private final StateMachine machine = cluster.machine();
         private final Overlay state = new Overlay(new Nothing());

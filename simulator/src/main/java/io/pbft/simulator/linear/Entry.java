@@ -5,10 +5,10 @@ import java.util.Optional;
 /**
  * One operation of a history.
  *
- * @param client who asked: only for the reader of a counter-example
- * @param invokedAt when it was asked for
- * @param returnedAt when its answer came; {@link #NEVER} when none did: then it may have taken effect at any time after
- *     {@code invokedAt}, or not at all
+ * @param client the client that invoked it, used only to display a counterexample
+ * @param invokedAt the time of the invocation
+ * @param returnedAt the time of the reply, or {@link #NEVER} if there was none. An operation without a reply may take
+ *     effect at any time after {@code invokedAt}, or never.
  */
 public record Entry<I, O>(int client, I input, long invokedAt, Optional<O> output, long returnedAt) {
     public static final long NEVER = Long.MAX_VALUE;

@@ -11,26 +11,27 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decides whether a history of one object is linearizable: whether every operation can be given a point between its
- * invocation and its return, so that the answers are those of the model run in the order of the points.
+ * Decides whether the history of one object is linearizable. It is if every operation can be assigned a point between
+ * its invocation and its return, such that running the model in that order produces the observed results.
  *
- * <p>The search is Wing and Gong's ("Testing and verifying concurrent objects", JPDC 1993): take any operation that was
- * invoked before the first pending return, try it next, go on, and take it back when that fails. Lowe's cache ("Testing for
- * linearizability", 2017) makes it feasible: a pair (operations done, state) that failed once fails always, so it is tried
- * once. The calls and returns stand in a doubly linked list, from which lifting an operation out and putting it back is a
- * matter of four references.
+ * <p>The search follows Wing and Gong ("Testing and verifying concurrent objects", JPDC 1993). It tries any operation
+ * that was invoked before the first pending return, continues from there, and backtracks on failure. Lowe's cache
+ * ("Testing for linearizability", 2017) makes this feasible by visiting each pair of completed operations and state
+ * only once. Calls and returns are stored in a doubly linked list, so removing or restoring an operation updates four
+ * references.
  *
- * <p>The problem is NP-complete (Gibbons and Korach, 1997), so the search has a budget of steps. Histories over several objects
- * are linearizable exactly when each object's part is (Herlihy and Wing, 1990, theorem 1), so callers split them first.
+ * <p>The problem is NP-complete (Gibbons and Korach, 1997), so the search has a step limit. A history of several
+ * objects is linearizable if and only if the history of each object is (Herlihy and Wing, 1990, theorem 1), so callers
+ * split it first.
  *
- * <p>An operation without an answer has its return at the end of time and does not have to be given a point.
+ * <p>An operation without a reply returns at the end of time and does not need a linearization point.
  */
 public final class Linearizability {
-    /** What the search found. */
+    /** The result of the search. */
     public enum Verdict {
         LINEARIZABLE,
         NOT_LINEARIZABLE,
-        /** The budget ran out before an answer was found. */
+        /** The search reached its step limit. */
         UNKNOWN
     }
 
@@ -84,8 +85,7 @@ public final class Linearizability {
                 points.add(new Point(entry.returnedAt(), true, i));
                 answersLeft += entry.returnedAt() == Entry.NEVER ? 0 : 1;
             }
-            // At equal times calls come first: such operations overlap, which rules less out and accuses nobody
-            // wrongly.
+            // // At equal times, sort calls first. The operations then count as concurrent, which avoids false alarms.
             points.sort(Comparator.comparingLong(Point::time)
                     .thenComparing(Point::isReturn)
                     .thenComparingInt(Point::operation));

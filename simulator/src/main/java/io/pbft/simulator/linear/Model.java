@@ -3,19 +3,20 @@ package io.pbft.simulator.linear;
 import java.util.Optional;
 
 /**
- * What one object does, told sequentially: the specification that a history is held against.
+ * The sequential specification of one object, against which a history is checked.
  *
- * @param <S> its states: values with equals and hashCode
- * @param <I> what can be asked of it
- * @param <O> what it answers
+ * @param <S> the state type, a value type with equals and hashCode
+ * @param <I> the input type
+ * @param <O> the output type
  */
 public interface Model<S, I, O> {
     S initial();
 
     /**
-     * The state after {@code input} when it answered {@code output}; empty when it could not have answered that in this state.
+     * Returns the state after {@code input} produced {@code output}, or empty if that output is impossible in this
+     * state.
      *
-     * @param output empty when nobody knows the answer: then any will do
+     * @param output the observed output, or empty if it is unknown and any output is acceptable
      */
     Optional<S> apply(S state, I input, Optional<O> output);
 }

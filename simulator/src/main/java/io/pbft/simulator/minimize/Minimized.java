@@ -5,12 +5,12 @@ import io.pbft.simulator.SimResult;
 import io.pbft.simulator.check.Check;
 
 /**
- * The smallest run found so far that still fails.
+ * The smallest failing run found so far.
  *
- * @param check what fails in it, as in the run that it was made from
- * @param options the run; {@link SimOptions#toCommandLine} replays it
- * @param result what came of it
- * @param runs runs that it took
- * @param exhausted whether the limit of runs ended the search: then more could be left out
+ * @param check the check that fails in both this run and the original run
+ * @param options the options of the run; {@link SimOptions#toCommandLine} reproduces it
+ * @param result the result of the run
+ * @param runs the number of runs that the search used
+ * @param exhausted whether the search stopped at its run limit, in which case a smaller run may exist
  */
 public record Minimized(Check check, SimOptions options, SimResult result, int runs, boolean exhausted) {}

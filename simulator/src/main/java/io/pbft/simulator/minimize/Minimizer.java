@@ -20,28 +20,29 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * Shrinks a failing run: takes out what it does not need to fail, and stops when nothing more can be taken out alone.
+ * Shrinks a failing run by removing elements until no single element can be removed without losing the failure.
  *
- * <p>That works because chance is keyed. Every decision is a function of the seed and of what it is about, so what is left
- * decides as it did before, and the failure mostly stays. A run counts as the same failure when the same check fails: two
- * replicas that disagree are another bug than a client that waits for ever.
+ * <p>This works because randomness is keyed. Every random decision is a function of the seed and its subject, so
+ * removing one element leaves the other decisions unchanged and usually preserves the failure. A candidate counts as
+ * the same failure only if the same check fails, because a disagreement between replicas and a starved client, for
+ * example, are different bugs.
  *
- * <p>What is taken out: the behaviours of faulty nodes, partitions, crashes, pauses and every other option that is not at its
- * default, each alone; operations, clients and replicas; the decisions of chance, of which the few that matter are named with
- * {@code --only}; and the length of what lasts. Lists are shrunk by delta debugging (Zeller and Hildebrandt, "Simplifying and
- * isolating failure-inducing input", IEEE TSE 2002): large pieces first, then smaller ones, until no single element can go. No
- * more replicas become faulty than the protocol bears, unless there were in the first place.
+ * <p>The minimizer removes Byzantine behaviours, partitions, crashes, pauses and all other non-default options
+ * individually. It reduces the numbers of operations, clients and replicas, selects the relevant random faults with
+ * {@code --only}, and shortens intervals. Lists are shrunk by delta debugging (Zeller and Hildebrandt, "Simplifying and
+ * isolating failure-inducing input", IEEE TSE 2002), which removes large chunks first and then smaller chunks. A
+ * candidate may have more than f faulty replicas only if the original run did.
  *
- * <p>The search takes at most {@link #RUNS_MAX} runs and is as deterministic as the runs. NOT thread-safe.
+ * <p>The search is deterministic and uses at most {@link #RUNS_MAX} runs by default. Not thread-safe.
  */
 public final class Minimizer {
-    /** Runs of one search, unless told otherwise. */
+    /** The default limit on the number of runs in one search. */
     public static final int RUNS_MAX = 1_000;
 
-    /** Passes over everything: what one takes out may make room for the others. */
+    /** The maximum number of passes. One reduction may enable others, so a single pass is not enough. */
     private static final int ROUNDS_MAX = 5;
 
-    /** Nothing that lasts is made shorter than this. */
+    /** Intervals are not shortened below this length. */
     private static final long LASTING_MICROS_MIN = 1_000;
 
     private static final List<String> SIZES = List.of("--seed", "--replicas", "--clients", "--ops", "--gst", "--only");
@@ -55,7 +56,7 @@ public final class Minimizer {
     private final Check check;
     private final boolean tooManyFaulty;
 
-    /** Command lines that were run already, so that no pass repeats what another one tried. */
+    /** The command lines already tried, so that no run is repeated. */
     private final Set<String> tried = new HashSet<>();
 
     private int runs;
@@ -78,27 +79,27 @@ public final class Minimizer {
     }
 
     /**
-     * Shrinks the run that gave {@code failing}.
+     * Shrinks the run that produced {@code failing}.
      *
-     * @param progress hears of each smaller run that fails as well
-     * @throws IllegalArgumentException when nothing was violated in it
+     * @param progress notified of each smaller run that still fails
+     * @throws IllegalArgumentException if {@code failing} has no violation
      */
     public static Minimized minimize(SimResult failing, Consumer<Minimized> progress) {
         return minimize(failing, RUNS_MAX, options -> Simulation.run(options, false), progress);
     }
 
     /**
-     * Likewise.
+     * Shrinks a run with a custom run limit and runner.
      *
-     * @param runsMax the most runs, at least 1
-     * @param runner runs the simulation, the product under test as it was in {@code failing}
+     * @param runsMax the maximum number of runs, at least 1
+     * @param runner runs a simulation of the same code that produced {@code failing}
      */
     public static Minimized minimize(
             SimResult failing, int runsMax, Function<SimOptions, SimResult> runner, Consumer<Minimized> progress) {
         return new Minimizer(failing, runsMax, runner, progress).minimize();
     }
 
-    /** What is wrong with a run: the first violation of safety, without one the first of any kind. */
+    /** Returns the check of the first safety violation or, if there is none, of the first violation. */
     static Optional<Check> kind(SimResult result) {
         List<Check> checks =
                 result.violations().stream().map(Findings.Violation::check).toList();
@@ -123,7 +124,7 @@ public final class Minimizer {
         return found();
     }
 
-    /** Gets smaller with every step that succeeds, but for those that only shorten times. */
+    /** Returns a measure that decreases with every successful step, except steps that only shorten intervals. */
     private int size() {
         SimOptions options = bestResult.options();
         return best.parts().size()
@@ -137,7 +138,7 @@ public final class Minimizer {
         return new Minimized(check, best.options(), bestResult, runs, exhausted);
     }
 
-    /** Every option and every element of one that is not at its default. */
+    /** Tries to remove each non-default option and each element of a list option. */
     private void shrinkSettings() {
         List<Scenario.Part> fixed = new ArrayList<>();
         List<Scenario.Part> settings = new ArrayList<>();
@@ -151,7 +152,7 @@ public final class Minimizer {
         });
     }
 
-    /** The least number that fails, among few at first and more and more sparsely. */
+    /** Searches upward for a small value that still fails, with increasing step size. */
     private void shrinkNumber(String option, int min, int now) {
         for (int value = min; value < now; value += 1 + value / 8) {
             if (fails(best.with(option, Optional.of(Integer.toString(value))))) {
@@ -168,7 +169,7 @@ public final class Minimizer {
         }
     }
 
-    /** The faults that fired: without all of them first, then with ever more of them. */
+    /** Tries to remove the random faults that occurred, first all of them and then smaller subsets. */
     private void shrinkChance() {
         List<String> fired = bestResult.plan().stream()
                 .map(FaultPlan.Decision::id)
@@ -178,7 +179,7 @@ public final class Minimizer {
         shrink(fired, rest -> best.with("--only", Optional.of(rest.isEmpty() ? "none" : String.join(",", rest))));
     }
 
-    /** An empty choice among no faults at all says nothing. */
+    /** Drops {@code --only none} if the run has no random faults anyway. */
     private void forgetNeedlessChoice() {
         if (best.value("--only").filter("none"::equals).isPresent()) {
             Scenario without = best.with("--only", Optional.empty());
@@ -210,7 +211,7 @@ public final class Minimizer {
                 || NodeFault.Kind.of(option).filter(NodeFault.Kind::lasts).isPresent();
     }
 
-    /** Halves what lasts, from either end, as long as that goes. */
+    /** Repeatedly halves an interval from either end while the run still fails. */
     private void shrinkInterval(int index) {
         boolean smaller = true;
         while (smaller) {
@@ -241,7 +242,9 @@ public final class Minimizer {
         return Long.parseLong(number) * (unit.equals("ms") ? 1_000 : 1);
     }
 
-    /** Delta debugging: leaves out pieces of {@code items}, half the size each time, until no single one can go. */
+    /**
+     * Applies delta debugging. Removes chunks of {@code items}, halving the chunk size until no item can be removed.
+     */
     private <T> void shrink(List<T> items, Function<List<T>, Scenario> scenario) {
         List<T> kept = items;
         int piece = kept.size();
@@ -264,7 +267,7 @@ public final class Minimizer {
         }
     }
 
-    /** Whether {@code candidate} fails as the first run did. Then it is the best so far. */
+    /** Returns whether {@code candidate} fails like the original run, and if so makes it the best candidate. */
     private boolean fails(Scenario candidate) {
         Optional<SimResult> result = run(candidate);
         if (result.isEmpty() || !isSame(result.get())) {
@@ -274,7 +277,7 @@ public final class Minimizer {
         return true;
     }
 
-    /** Empty when it was run before, or there were runs enough. */
+    /** Runs a candidate. Returns empty if it was already tried or the run limit is reached. */
     private Optional<SimResult> run(Scenario candidate) {
         SimOptions options = candidate.options();
         if (!tried.add(options.toCommandLine())) {

@@ -7,11 +7,13 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * The options of a run taken apart: each thing that can be left out alone is one part. What is not named is at its default, so a
- * run without a part is a simpler one.
+ * The options of a run, split into individually removable parts. An omitted option takes its default, so removing a
+ * part simplifies the run.
  */
 final class Scenario {
-    /** An option and its value; of the lists of {@code --byzantine} and {@code --parameters} one element each. */
+    /**
+     * An option and its value. For {@code --byzantine} and {@code --parameters}, each list element is a separate part.
+     */
     record Part(String option, String value) {}
 
     private static final List<String> OF_THE_OUTPUT = List.of("--json", "--report", "--trace", "--minimize");
@@ -39,7 +41,7 @@ final class Scenario {
     private static void addParts(String option, String value, List<Part> parts) {
         if (option.startsWith("--byzantine")) {
             int equals = value.indexOf('=');
-            // A comma before digits belongs to a list of replicas, one before a letter begins a behaviour.
+            // // A comma before a letter starts a behaviour, whereas a comma before a digit continues a replica list.
             for (String behaviour : value.substring(equals + 1).split(",(?=[a-z])", -1)) {
                 parts.add(new Part(option, value.substring(0, equals + 1) + behaviour));
             }
@@ -63,7 +65,7 @@ final class Scenario {
                 .findFirst();
     }
 
-    /** With {@code option} at {@code value}, wherever it stood before; empty: without it. */
+    /** Returns a copy with {@code option} set to {@code value}, or removed if {@code value} is empty. */
     Scenario with(String option, Optional<String> value) {
         List<Part> changed = new ArrayList<>(parts);
         changed.removeIf(part -> part.option.equals(option));
@@ -77,7 +79,7 @@ final class Scenario {
         return new Scenario(changed);
     }
 
-    /** In a cluster of another size, without what speaks of nodes that are not there. */
+    /** Returns a copy with a different cluster size, without the parts that refer to removed nodes. */
     Scenario resized(String option, int size) {
         Scenario sized = with(option, Optional.of(Integer.toString(size)));
         List<Part> sizes = sized.parts.stream().filter(Scenario::isSize).toList();
@@ -105,7 +107,7 @@ final class Scenario {
         }
     }
 
-    /** The words of the command line, the lists put together again. */
+    /** Reassembles the parts into options. */
     SimOptions options() {
         List<String> words = new ArrayList<>();
         List<String> fields = new ArrayList<>();

@@ -8,9 +8,10 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A {@link ProtocolModel} for each era of a cluster, and between them the rules of {@code spec/Border.tla}: an era begins where a
- * quorum of the one before has come to, nobody has voted beyond that, all begin with the same members at the same place, and
- * a replica that has gone on has no vote in an earlier era. NOT thread-safe.
+ * Maintains one {@link ProtocolModel} per era and checks the transitions against {@code spec/Border.tla}. An era starts
+ * at a checkpoint that a quorum of the previous era has reached and beyond which no replica has voted. All replicas
+ * start it with the same members at the same sequence number, and never vote in an earlier era afterwards. Not
+ * thread-safe.
  */
 final class EraModels {
     private record Begun(Step.Cross how, ProtocolModel model) {}
@@ -19,26 +20,26 @@ final class EraModels {
     private final Set<Integer> liars;
     private final ProtocolModel first;
 
-    /** Those after the first. */
+    /** The eras after the first. */
     private final TreeMap<Long, Begun> later = new TreeMap<>();
 
-    /** In which era each replica is that has left the first. */
+    /** The current era of each replica that has left the first era. */
     private final Map<Integer, Long> eras = new HashMap<>();
 
-    /** @param liars of all eras: who may say whatever its key can sign */
+    /** @param liars the Byzantine replicas of all eras, which may send anything that they can sign */
     EraModels(int replicas, int interval, int window, String nullBatch, Set<Integer> liars) {
         this.nullBatch = nullBatch;
         this.liars = Set.copyOf(liars);
         this.first = new ProtocolModel(Members.first(replicas), 0, 0, interval, window, nullBatch, liars);
     }
 
-    /** As {@link ProtocolModel#take}. */
+    /** See {@link ProtocolModel#take}. */
     @Nullable
     String take(Step step) {
         return step instanceof Step.Cross cross ? cross(cross) : of(step.by()).take(step);
     }
 
-    /** As {@link ProtocolModel#broken}. */
+    /** See {@link ProtocolModel#broken}. */
     @Nullable
     String broken(Step last) {
         return last instanceof Step.Cross ? null : of(last.by()).broken(last);

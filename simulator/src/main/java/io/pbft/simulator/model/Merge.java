@@ -9,15 +9,15 @@ import java.util.Optional;
 import java.util.TreeMap;
 
 /**
- * Holds what several replicas did against the model, each in its own order, with no clock in common. A step is taken as soon as
- * the model allows it. Since nothing that was said is ever in the way of a step, this finds an order where there is one; what
- * is left waits for something that nobody has said.
+ * Checks the traces of several replicas against the model without a common clock. It preserves each replica's order and
+ * applies a step as soon as the model allows it. A sent message never disables a step, so this finds a valid
+ * interleaving if one exists. Any remaining step depends on a message that no replica sent.
  */
 public final class Merge {
     /**
      * The first step of a replica that the model does not allow.
      *
-     * @param index how many steps of this replica came before
+     * @param index the number of earlier steps of this replica
      */
     public record Refused(int index, Step step, String why) {
         @Override
@@ -26,7 +26,7 @@ public final class Merge {
         }
     }
 
-    /** @param refused one for each replica that could not go on; what hangs on another's step is among them */
+    /** @param refused one entry per blocked replica, including replicas that only wait for a blocked peer */
     public record Result(long steps, List<Refused> refused, Optional<String> broken) {
         public Result {
             refused = List.copyOf(refused);

@@ -7,15 +7,15 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * Holds a run against the model while it goes on, each step as it happens. It ends with the first one that is not allowed: what
- * comes after rests on it. NOT thread-safe.
+ * Checks each step of a run against the model as it happens. It stops at the first invalid step, because later steps
+ * depend on it. Not thread-safe.
  */
 public final class ModelFollower {
     private final EraModels model;
     private long steps;
     private boolean ended;
 
-    /** @param faulty who is not correct from the first to the last: may say anything */
+    /** @param faulty the replicas that are faulty at any time in the run, and so may send anything */
     public ModelFollower(Quorum quorum, ProtocolParameters parameters, Set<Integer> faulty) {
         this.model = new EraModels(
                 quorum.replicas(),
@@ -25,7 +25,7 @@ public final class ModelFollower {
                 faulty);
     }
 
-    /** What is wrong with this step, if it is the first with which something is. */
+    /** Applies a step, and returns an error description if it is the first invalid step. */
     public Optional<String> take(Step step) {
         if (ended) {
             return Optional.empty();

@@ -13,12 +13,12 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * {@code spec/Pbft.tla} in Java: for thousands of runs, where TLC is too slow. Each action has the name and the
- * conditions that it has there; {@code ModelGraphTest} holds the two together by searching the same scopes with both.
+ * A Java implementation of {@code spec/Pbft.tla}, for checking thousands of runs, which would take TLC too long. Each
+ * action has the same name and preconditions as in the specification. {@code SpecificationTest} keeps the two in sync
+ * by exploring the same scopes with both.
  *
- * <p>No condition asks that something was <em>not</em> said by others. So what one replica did may be taken as soon as
- * all that it rests on was said, whatever the others did meanwhile: {@link Merge} needs no common clock. NOT
- * thread-safe.
+ * <p>No precondition requires that a peer has <em>not</em> sent a message. A step can therefore be applied as soon as
+ * the messages that it depends on were sent, so {@link Merge} needs no common clock. Not thread-safe.
  */
 final class ProtocolModel {
     enum Status {
@@ -26,7 +26,7 @@ final class ProtocolModel {
         CHANGING
     }
 
-    /** What a replica remembers. */
+    /** The state of one replica. */
     record Standing(
             long view,
             Status status,
@@ -53,7 +53,7 @@ final class ProtocolModel {
                     view, status, begunView, begun, other, executed, reservedView, reservedUpTo, interval, window);
         }
 
-        /** What the NEW-VIEW of its view proposes for {@code seq}, or null where it says nothing. */
+        /** Returns the batch that the current view's NEW-VIEW proposes for {@code seq}, or null if there is none. */
         @Nullable
         String carried(long seq) {
             boolean binds = begunView == view && seq > begun.stable() && seq <= begun.last();
@@ -68,25 +68,25 @@ final class ProtocolModel {
     private final Members members;
     private final Quorum quorum;
 
-    /** The checkpoint with which all begin: nobody needs a proof of it, and nobody votes without its state. */
+    /** The initial checkpoint. It needs no proof, and a replica must have its state before voting. */
     private final long base;
 
     private final String nullBatch;
     private final Standing[] standings;
     final Said said;
 
-    /** What is decided, with the lowest view in which it is; for {@link #broken}. */
+    /** The decided batches, each with the lowest view that decided it. Used by {@link #broken}. */
     private final TreeMap<Long, Map<String, Long>> decided = new TreeMap<>();
 
-    /** The last number that anybody may vote for, once it is known where the next era begins. */
+    /** The last sequence number that replicas may vote on, once the era boundary is known. */
     private long border = Long.MAX_VALUE;
 
-    /** @param liars who may say whatever its key can sign */
+    /** @param liars the Byzantine replicas, which may send anything that they can sign */
     ProtocolModel(Quorum quorum, int interval, int window, String nullBatch, Set<Integer> liars) {
         this(Members.first(quorum.replicas()), 0, 0, interval, window, nullBatch, liars);
     }
 
-    /** @param view the one that all begin in */
+    /** @param view the initial view */
     ProtocolModel(
             Members members, long view, long base, int interval, int window, String nullBatch, Set<Integer> liars) {
         this(members, base, nullBatch, new Standing[members.end()], new Said(members, base, liars));
@@ -109,7 +109,7 @@ final class ProtocolModel {
         return copy;
     }
 
-    /** All that two equal states have in common. */
+    /** Returns a value that is equal for equal model states. */
     List<Object> content() {
         return List.of(List.of(standings), said.content());
     }
@@ -119,9 +119,10 @@ final class ProtocolModel {
     }
 
     /**
-     * Takes one step, where the model allows it.
+     * Applies a step if the model allows it.
      *
-     * @return null, or why it does not: nothing has changed then. A later step of another replica may change that
+     * @return null on success, or the reason for the rejection. A rejected step changes nothing, and may become valid
+     *     after a step of a different replica.
      */
     @Nullable
     String take(Step step) {
@@ -181,7 +182,7 @@ final class ProtocolModel {
         return null;
     }
 
-    /** Why nobody who stands there may vote at {@code seq} in this era, or null. */
+    /** Returns the reason why the replica may not vote on {@code seq} in this era, or null if it may. */
     private @Nullable String outOfEra(Standing r, long seq) {
         if (r.executed < base) {
             return "it lacks the state that the era begins with, at " + base;
@@ -189,15 +190,15 @@ final class ProtocolModel {
         return seq > border ? "the era ends at " + border : null;
     }
 
-    /** Whether votes at {@code seq} are looked at: above what the view began with, and not beyond the window. */
+    /** Returns whether {@code seq} is above the view's initial checkpoint and within the log window. */
     private boolean inWindow(Standing r, long seq) {
         return seq > r.begun.stable() && seq <= r.stable + r.window;
     }
 
     /**
-     * The next era begins behind {@code seq}.
+     * Ends the era after {@code seq}.
      *
-     * @return null, or why it cannot
+     * @return null on success, or the reason why the era cannot end there
      */
     @Nullable
     String endsAt(long seq) {
@@ -273,7 +274,7 @@ final class ProtocolModel {
         return null;
     }
 
-    /** Notes a decision, where there is one: a quorum of equal COMMITs. */
+    /** Records a decision if there is a quorum of matching COMMITs. */
     private void decide(Step.Certificate committed) {
         if (said.committed(new Place(committed.view(), committed.seq()), committed.batch())) {
             decided.computeIfAbsent(committed.seq(), none -> new TreeMap<>())
@@ -294,14 +295,14 @@ final class ProtocolModel {
         return null;
     }
 
-    /** Whether a quorum has committed to it, in any view. */
+    /** Returns whether a quorum has committed the batch in any view. */
     private boolean isDecided(long seq, String batch) {
         return decided.getOrDefault(seq, Map.of()).containsKey(batch);
     }
 
     /**
-     * At each multiple of the interval, and at null requests: those behind the usual end of a window, or of an era, are
-     * there for agreeing on a state once more where states differ.
+     * Checkpoints are allowed at multiples of the interval and at null requests. Replicas whose states differ use null
+     * requests beyond the usual end of a window or era to try to agree on a state again.
      */
     private boolean mayHaveCheckpoint(Standing r, long seq) {
         return (seq - base) % r.interval == 0 || isDecided(seq, nullBatch);
@@ -375,8 +376,9 @@ final class ProtocolModel {
     }
 
     /**
-     * Whether it shows what prepared at its sender. A slow disk may hold it back, and COMMITs with it, until a later checkpoint
-     * is stable: those up to there are given up, unsaid, and what they were for had prepared all the same.
+     * Returns whether a VIEW-CHANGE contains everything that its sender prepared. A slow disk may delay the message,
+     * and earlier COMMITs, until a later checkpoint is stable. COMMITs up to that checkpoint are then never sent,
+     * although their batches were prepared.
      */
     private boolean showsAll(Step.Change change, long stable) {
         List<Step.Certificate> own = shown(change.by(), change.stable());
@@ -390,8 +392,9 @@ final class ProtocolModel {
     }
 
     /**
-     * The lowest checkpoint with which a VIEW-CHANGE may begin. A slow disk holds back a NEW-VIEW, and behind it the
-     * VIEW-CHANGE of its sender, which gave up that view before it began: it shows what was stable then.
+     * Returns the lowest checkpoint that a replica's VIEW-CHANGE may contain. A slow disk can delay a primary's
+     * NEW-VIEW, and behind it the VIEW-CHANGE with which it abandoned that view before the view started. That
+     * VIEW-CHANGE contains the checkpoint that was stable at the time.
      */
     private long lowestStable(int replica) {
         Standing r = standings[replica];
@@ -418,12 +421,12 @@ final class ProtocolModel {
         return count;
     }
 
-    /** What {@code replica} has prepared above {@code low}: the certificate of the highest view for each number. */
+    /** Returns the highest-view certificate of {@code replica} for each sequence number above {@code low}. */
     List<Step.Certificate> shown(int replica, long low) {
         return List.copyOf(said.prepared(replica).tailMap(low, false).values());
     }
 
-    /** O, as it follows from V. */
+    /** Computes the set O from the set V. */
     Step.Plan plan(List<Step.Change> viewChanges) {
         long low = 0;
         for (Step.Change change : viewChanges) {
@@ -464,7 +467,7 @@ final class ProtocolModel {
         return plan.equals(begins) ? null : "from its VIEW-CHANGEs follows " + plan;
     }
 
-    /** What a liar can have others believe: a VIEW-CHANGE whose every part is proven. */
+    /** Returns whether every part of a VIEW-CHANGE is provable, as even a Byzantine sender needs it to be. */
     private boolean isWhole(Step.Change change) {
         for (Step.Certificate certificate : change.prepared()) {
             if (certificate.view() >= change.view()
@@ -583,7 +586,10 @@ final class ProtocolModel {
         return null;
     }
 
-    /** What must hold after each step and does not, or null: no number is decided twice, and what was answered stays. */
+    /**
+     * Returns a description of a violated invariant, or null. No sequence number may have two decisions, and every
+     * later view must preserve each decision.
+     */
     @Nullable
     String broken(Step last) {
         if (last instanceof Step.Commit s

@@ -8,11 +8,11 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
 
-/** Writes the trace of a replica in a real process. The replica is as correct as without it. */
+/** Records the trace of a replica in a real process, without changing the replica's behaviour. */
 public final class Recording implements Corruption {
     private final Path file;
 
-    /** @param file goes on where an earlier process of the same replica ended */
+    /** @param file the trace file, which is appended to if an earlier process of the replica created it */
     public Recording(Path file) {
         this.file = file;
     }

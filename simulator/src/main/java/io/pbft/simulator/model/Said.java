@@ -12,14 +12,14 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What correct replicas have said: only added to. What the liars among them say is not written down; they may say whatever
- * their key can sign, so they count for everything. NOT thread-safe.
+ * The messages that correct replicas have sent. The set only grows. Messages of Byzantine replicas are not recorded,
+ * because these replicas may send anything and therefore count toward every quorum. Not thread-safe.
  */
 final class Said {
     /** A sequence number in a view. */
     record Place(long view, long seq) {}
 
-    /** PREPAREs or COMMITs: for each place, who said which batch. */
+    /** The PREPAREs or COMMITs, as the batch that each replica voted for in each view and sequence number. */
     static final class Votes {
         private final Map<Place, Map<Integer, String>> byPlace;
 
@@ -50,7 +50,7 @@ final class Said {
     private final Members members;
     private final Quorum quorum;
 
-    /** The checkpoint that all of them begin with. */
+    /** The initial checkpoint. */
     private final long base;
 
     final Set<Integer> liars;
@@ -58,7 +58,7 @@ final class Said {
     Votes prepares = new Votes();
     Votes commits = new Votes();
 
-    /** Of each replica's COMMITs those of the highest view, by sequence number: what it shows in a VIEW-CHANGE. */
+    /** Each replica's highest-view COMMIT per sequence number, which its VIEW-CHANGE must include. */
     private final Map<Integer, TreeMap<Long, Step.Certificate>> prepared = new TreeMap<>();
 
     final Map<Long, Set<Integer>> checkpoints = new HashMap<>();
@@ -85,7 +85,7 @@ final class Said {
         return copy;
     }
 
-    /** All of it, for comparing two states. */
+    /** Returns a value that is equal for equal states. */
     List<Object> content() {
         return List.of(proposals, prepares.byPlace, commits.byPlace, checkpoints, changes, newViews, liars);
     }
@@ -120,12 +120,12 @@ final class Said {
         prepared(by).merge(place.seq(), certificate, (known, other) -> known.view() > other.view() ? known : other);
     }
 
-    /** What {@code replica} has committed to, by sequence number, in the highest view each. */
+    /** Returns the highest-view COMMIT of {@code replica} for each sequence number. */
     TreeMap<Long, Step.Certificate> prepared(int replica) {
         return prepared.computeIfAbsent(replica, none -> new TreeMap<>());
     }
 
-    /** For which sequence number and batch there are COMMITs, and in which view. */
+    /** Returns every combination of sequence number, view and batch that has a COMMIT. */
     Set<Step.Certificate> committedTo() {
         Set<Step.Certificate> all = new HashSet<>();
         commits.byPlace.forEach((place, votes) ->
@@ -133,7 +133,7 @@ final class Said {
         return all;
     }
 
-    /** Where a correct replica has voted for a number above {@code seq}, or null. */
+    /** Returns the position of any correct replica's vote above {@code seq}, or null. */
     @Nullable
     Place votedBeyond(long seq) {
         return Stream.of(proposals.keySet(), prepares.byPlace.keySet(), commits.byPlace.keySet())
@@ -149,7 +149,7 @@ final class Said {
         return seq == base || by.size() >= enough;
     }
 
-    /** The VIEW-CHANGE of a correct replica for {@code view}, or null. */
+    /** Returns the VIEW-CHANGE of a correct replica for {@code view}, or null. */
     Step.@Nullable Change change(int by, long view) {
         TreeMap<Long, Step.Change> sent = changes.get(by);
         return sent == null ? null : sent.get(view);

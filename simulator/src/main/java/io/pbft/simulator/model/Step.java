@@ -5,8 +5,8 @@ import com.fasterxml.jackson.annotation.JsonTypeInfo;
 import java.util.List;
 
 /**
- * One action of a correct replica, as {@code spec/Pbft.tla} has it, with all that it depends on. A batch is its digest, in
- * hexadecimal. As JSON it is a line of a trace.
+ * One action of a correct replica in {@code spec/Pbft.tla}, with all its arguments. A batch is represented by its
+ * digest in hexadecimal. Each line of a trace is one step in JSON.
  */
 @JsonTypeInfo(use = JsonTypeInfo.Id.NAME, property = "step")
 @JsonSubTypes({
@@ -25,7 +25,7 @@ import java.util.List;
     @JsonSubTypes.Type(value = Step.Cross.class, name = "era")
 })
 public sealed interface Step {
-    /** Who does it. */
+    /** Returns the ID of the acting replica. */
     int by();
 
     /** PRE-PREPARE of a new batch by the primary of {@code view}. */
@@ -44,7 +44,7 @@ public sealed interface Step {
     /** The window begins at the stable checkpoint {@code seq}. */
     record Stabilize(int by, long seq) implements Step {}
 
-    /** The state at {@code seq} takes the place of the one that was here. */
+    /** Replaces the local state with the state at {@code seq}. */
     record Install(int by, long seq) implements Step {}
 
     /** VIEW-CHANGE. */
@@ -55,7 +55,7 @@ public sealed interface Step {
         }
     }
 
-    /** NEW-VIEW, by which its sender enters the view as well. */
+    /** NEW-VIEW. Its sender also enters the view. */
     record LeadView(int by, long view, List<Change> viewChanges, Plan begins) implements Step {
         public LeadView {
             viewChanges = List.copyOf(viewChanges);
@@ -70,14 +70,15 @@ public sealed interface Step {
     }
 
     /**
-     * A process begins with what the one before has left on the disk.
+     * A process starts from the data on its disk.
      *
-     * @param executed where the state stands
-     * @param stable where the window begins
-     * @param reservedView the view in which it may have voted up to {@code reservedUpTo}, and not know of it
-     * @param interval at which numbers checkpoints stand while this process runs
-     * @param window how far beyond the stable one it votes
-     * @param kept in ascending order, for which numbers of its view it knows its PRE-PREPAREs and PREPAREs
+     * @param executed the sequence number of the recovered state
+     * @param stable the start of the log window
+     * @param reservedView the view in which it may have sent unrecorded votes up to {@code reservedUpTo}
+     * @param interval the checkpoint interval of this process
+     * @param window the size of the log window
+     * @param kept the sequence numbers in its view for which it recovered its PRE-PREPAREs and PREPAREs, in ascending
+     *     order
      */
     record Restart(
             int by,
@@ -94,14 +95,14 @@ public sealed interface Step {
         }
     }
 
-    /** A process begins without its disk. From here on the model takes it for one that may say anything. */
+    /** A process starts without its disk. The model treats the replica as Byzantine from then on. */
     record LoseDisk(int by) implements Step {}
 
     /**
-     * A process begins in an era after the first.
+     * A process starts in an era after the first.
      *
-     * @param view that in which the era begins
-     * @param base the checkpoint at which it does: the border of the one before
+     * @param view the first view of the era
+     * @param base the initial checkpoint of the era, which is the boundary of the previous era
      */
     record Cross(int by, long era, long view, long base, List<Integer> members, int interval, int window)
             implements Step {
@@ -109,14 +110,16 @@ public sealed interface Step {
             members = List.copyOf(members);
         }
 
-        /** Whether {@code other} says the same of the era. */
+        /** Returns whether {@code other} describes the era identically. */
         boolean agreesWith(Cross other) {
             return equals(
                     new Cross(by, other.era, other.view, other.base, other.members, other.interval, other.window));
         }
     }
 
-    /** A VIEW-CHANGE: the stable checkpoint that it proves, and what prepared above it, one for each number, ascending. */
+    /**
+     * A VIEW-CHANGE, with its stable checkpoint and one certificate per prepared sequence number, in ascending order.
+     */
     record Change(int by, long view, long stable, List<Certificate> prepared) {
         public Change {
             prepared = List.copyOf(prepared);
@@ -126,7 +129,7 @@ public sealed interface Step {
     /** A prepared certificate. */
     record Certificate(long seq, long view, String batch) {}
 
-    /** What a view begins with: a stable checkpoint, and the batches for the numbers that follow it. */
+    /** The initial content of a view: a stable checkpoint and the batches for the following sequence numbers. */
     record Plan(long stable, List<String> batches) {
         public Plan {
             batches = List.copyOf(batches);

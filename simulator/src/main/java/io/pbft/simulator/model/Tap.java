@@ -39,17 +39,17 @@ import java.util.TreeSet;
 import java.util.function.Consumer;
 
 /**
- * Writes down what one process of a replica does, as the model's actions. It stands around the core and before the outbox, in
- * a simulation and in a server, and changes nothing.
+ * Records the activity of one replica process as model steps. It wraps the core and the outbox, in a simulation or a
+ * server, without changing their behaviour.
  *
- * <p>A promise is a step when it leaves, right before others can hear it. What a process had promised, and nobody heard
- * because it died, is a step of the next one, which stands by it. NOT thread-safe: the core's thread uses it.
+ * <p>A vote becomes a step just before it is sent. If a process journals a vote and crashes before sending it, the vote
+ * becomes a step of the next process, which is bound by it. Not thread-safe; only the core thread uses it.
  */
 public final class Tap {
-    /** Statements that are said again and again are written once; so many are remembered. */
+    /** The number of statements remembered to avoid recording retransmissions. */
     private static final int REMEMBERED_MAX = 4_096;
 
-    /** Of a digest's hexadecimal digits so many name a batch. */
+    /** The number of hexadecimal digits of a digest that identify a batch. */
     private static final int DIGITS = 16;
 
     private final int self;
@@ -65,19 +65,22 @@ public final class Tap {
 
     private long stable;
 
-    /** By view, entered in memory; a step with the first promise that rests on it, since it is durable before that. */
+    /**
+     * The views entered only in memory. Each becomes a step with the first vote that depends on it, because the
+     * NEW-VIEW is durable by then.
+     */
     private final SortedMap<Long, NewView> entered;
 
-    /** @param recovered what the process found on its disk */
+    /** @param recovered the state that the process recovered from its disk */
     public Tap(Config config, Recovered recovered, Consumer<Step> steps) {
         this(config, recovered, steps, new TreeMap<>());
     }
 
     /**
-     * The same where more than the disk is known of the process before.
+     * Creates a tap that also has information from the previous process's memory.
      *
-     * @param entered the views that it had entered while nobody heard a promise in them: a later NEW-VIEW may have taken their
-     *     place on the disk, and the promises are there
+     * @param entered the views that the previous process entered without sending a vote in them. A later NEW-VIEW may
+     *     have replaced them on disk while their votes remain.
      */
     public Tap(Config config, Recovered recovered, Consumer<Step> steps, SortedMap<Long, NewView> entered) {
         this.self = config.self();
@@ -108,7 +111,7 @@ public final class Tap {
             @Override
             public void step(Input input, Effects out) {
                 core.step(input, effects);
-                // A core that wants a later state by now passes over this one. After a crash it is there all the same.
+                // // The core may skip this state in favor of a later one, but it is still on disk after a crash.
                 if (input instanceof Input.StateInstalled installed
                         && core.report().lastExecuted() <= installed.seq()) {
                     steps.accept(new Step.Install(self, installed.seq()));
@@ -183,7 +186,7 @@ public final class Tap {
         } else if (statement instanceof Checkpoint s) {
             once(new Step.Vouch(self, s.seq()));
         } else if (statement instanceof ViewChange s) {
-            // It was entered before it is left, if it is left for a later one.
+            // // Record any pending entry into an earlier view before the step that leaves it.
             vote(s.view() - 1, new Step.LeaveView(change(s)));
         } else if (statement instanceof NewView s) {
             once(new Step.LeadView(self, s.view(), changes(s), plan(s)));
@@ -216,7 +219,7 @@ public final class Tap {
                 parameters.window());
     }
 
-    /** What the process before this one promised, and then how this one begins. */
+    /** Records the journaled votes of the previous process, followed by the start of this process. */
     private void begin(Recovered recovered, long firstView, ProtocolParameters parameters) {
         NewView newView = recovered.newView().map(Signed::statement).orElse(null);
         long view = newView == null ? firstView : newView.view();
@@ -255,7 +258,7 @@ public final class Tap {
                 List.copyOf(kept)));
     }
 
-    /** What the journal holds of its votes, view by view: PRE-PREPAREs and PREPAREs first, since the COMMITs rest on them. */
+    /** Returns the journaled votes by view. PRE-PREPAREs and PREPAREs come first because COMMITs depend on them. */
     private List<Step> votes(Recovered recovered) {
         List<Step> votes = new ArrayList<>();
         for (Proposal proposal : recovered.proposals()) {
@@ -297,7 +300,7 @@ public final class Tap {
                 .toList();
     }
 
-    /** As the NEW-VIEW says, not as it should: the model finds out. */
+    /** Copies the plan from the NEW-VIEW without validating it, which is the model's job. */
     private static Step.Plan plan(NewView newView) {
         long low = newView.viewChanges().stream()
                 .mapToLong(vote -> vote.statement().stable().seq())

@@ -23,19 +23,19 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The trace of a replica, over all its processes: a line of JSON for each step, and one before them that says how large the
- * cluster is. A line is with the operating system before what it tells of can be heard: killing the process loses none that
- * others may know of.
+ * The trace of a replica across all its processes. It has a header line with the cluster parameters, followed by one
+ * JSON line per step. Each line reaches the operating system before the corresponding message is sent, so killing the
+ * process cannot lose a step that a peer has observed.
  */
 public final class TraceFile implements Consumer<Step>, AutoCloseable {
     /**
-     * What the checker needs to know besides the steps.
+     * The cluster parameters that the checker needs.
      *
-     * @param era in which the trace begins; what is said here holds there
+     * @param era the era in which the trace starts and to which the parameters apply
      */
     record Header(int replicas, int interval, int window, long era) {}
 
-    /** Something in a trace is not what {@code pbft replica --trace} writes. */
+    /** Reports content that {@code pbft replica --trace} cannot have written. */
     public static final class TraceException extends RuntimeException {
         private static final long serialVersionUID = 1;
 
@@ -52,7 +52,7 @@ public final class TraceFile implements Consumer<Step>, AutoCloseable {
     private final OutputStream out;
     private boolean broken;
 
-    /** Goes on with {@code file} where it exists. */
+    /** Opens {@code file}, appending to it if it exists. */
     public TraceFile(Path file, Config config) throws IOException {
         this.file = file;
         boolean begins = !Files.exists(file) || Files.size(file) == 0;
@@ -79,7 +79,7 @@ public final class TraceFile implements Consumer<Step>, AutoCloseable {
         try {
             out.write((JSON.writeValueAsString(line) + "\n").getBytes(StandardCharsets.UTF_8));
         } catch (IOException e) {
-            // Somebody looks at this replica; that must not stop it.
+            // // Tracing is only a diagnostic aid, so a failure must not stop the replica.
             broken = true;
             LOG.warn("the trace {} ends here, and is of no use to check: {}", file, e.toString());
         }
@@ -91,9 +91,9 @@ public final class TraceFile implements Consumer<Step>, AutoCloseable {
     }
 
     /**
-     * Checks the traces of one cluster together. A replica without one counts as a liar: it may have said anything.
+     * Checks the traces of one cluster together. A replica without a trace is treated as Byzantine.
      *
-     * @throws TraceException when a file is no trace, or they are not of one cluster
+     * @throws TraceException if a file is not a trace, or the files belong to different clusters
      */
     public static Merge.Result check(List<Path> files) throws IOException {
         Map<Integer, List<Step>> traces = new TreeMap<>();
@@ -130,7 +130,7 @@ public final class TraceFile implements Consumer<Step>, AutoCloseable {
         return Merge.check(model, traces);
     }
 
-    /** Whoever was a member at some time, and has no trace. */
+    /** Returns the past and present members that have no trace. */
     private static Set<Integer> without(Map<Integer, List<Step>> traces, int replicas) {
         Set<Integer> members = new HashSet<>(Members.first(replicas).ids());
         for (List<Step> steps : traces.values()) {

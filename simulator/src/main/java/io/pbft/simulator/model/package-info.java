@@ -1,5 +1,5 @@
 /**
- * The model of the protocol ({@code spec/Pbft.tla}) as a checker: what a run did, as the model's actions, is held against the
- * model's rules. {@code docs/contributing/model.md} explains both.
+ * Checks runs against the protocol model ({@code spec/Pbft.tla}) by translating replica activity into the model's
+ * actions. See {@code docs/contributing/model.md}.
  */
 package io.pbft.simulator.model;

@@ -35,41 +35,45 @@ import java.util.Optional;
 import java.util.function.UnaryOperator;
 
 /**
- * The administrators of a cluster, who sit together: the first of them asks who is registered, as many sign as are needed, and
- * they ask again until everything is as it was to be. A key that they replace gets out, and thieves try what it is good for.
+ * Simulates all administrators of a cluster as one node. The first administrator queries the registry, the required
+ * number of administrators sign each change, and they retry until the change has taken effect. Replaced keys leak, and
+ * {@link Thief} nodes try to use leaked client keys.
  *
- * <p>Where the first administrator's own key is replaced, nobody answers it: it may have the new one already, or nothing may get
- * through. So it tries one after the other, as the command does. NOT thread-safe.
+ * <p>If the first administrator gets no reply while its own key is being rotated, either the new key is already active
+ * or the network is down. It therefore alternates between both keys, as the command-line tool does. Not thread-safe.
  */
 public final class AdministratorNode implements SimNetwork.Endpoint {
-    /** What they do to replicas themselves, beside what these agree on. */
+    /** The actions that administrators perform directly on replica hosts, outside the protocol. */
     public interface Machines {
-        /** Puts the key there that the replica is to go on with in the next era. */
+        /** Installs the key that the replica will use in the next era. */
         void prepare(int replica, NodeKey next);
 
-        /** Starts a new replica in the era that is in force. */
+        /** Starts a new replica in the current era. */
         void start(int replica, AdminResult.Standing now);
 
         void stop(int replica);
 
-        /** Of any replica, for what does not change. */
+        /** Returns the configuration of any replica, for the fields that never change. */
         Config config();
     }
 
-    /** Something that they were told to do; {@code change} is for parameters. */
+    /** A pending task. {@code change} is present only for parameter changes. */
     private record Task(NodeFault.Kind kind, int node, Optional<UnaryOperator<ProtocolParameters>> change) {
         Task(NodeFault.Kind kind, int node) {
             this(kind, node, Optional.empty());
         }
     }
 
-    /** Between two looks at whether an era has come. */
+    /** The interval between polls for a new era. */
     private static final long PAUSE_MICROS = 50_000;
 
-    /** More than any clock here is wrong. */
+    /** The validity period of a change, which exceeds any simulated clock error. */
     static final long VALID_MILLIS = 4 * 3_600_000L;
 
-    /** Of these, and of latencies, without an answer the first administrator tries its other key; then twice as many. */
+    /**
+     * The first administrator tries its other key after this many request timeouts plus {@link #PATIENCE_LATENCIES}
+     * latencies without a reply. The wait doubles each time.
+     */
     private static final int PATIENCE_TIMEOUTS = 8;
 
     private static final int PATIENCE_LATENCIES = 40;
@@ -81,20 +85,20 @@ public final class AdministratorNode implements SimNetwork.Endpoint {
     private final int endpoint;
     private final Deque<Task> tasks = new ArrayDeque<>();
 
-    /** Of each administrator, as far as it is known that it is registered. */
+    /** The last key of each administrator that is known to be registered. */
     private final List<NodeKey> keys = new ArrayList<>();
 
-    /** What administrators signed with before. */
+    /** The former keys of administrators. */
     private final List<Signer> retired = new ArrayList<>();
 
-    /** The key that is to take the place of another one; made once for each task. */
+    /** The new key of a rotation, generated once per task. */
     private Optional<NodeKey> next = Optional.empty();
 
     private final Planner planner;
     private final Machines machines;
     private long ticket;
 
-    /** Where they wait for an era, when they look again; 0: they do not. */
+    /** The time of the next poll while waiting for an era, or 0 if not waiting. */
     private long looksAgainMicros;
 
     private long askedMicros;
@@ -102,10 +106,10 @@ public final class AdministratorNode implements SimNetwork.Endpoint {
     private boolean asks;
     private long finished;
 
-    /** Whether the next new replica was started before it is a member. */
+    /** Whether the next new replica was started as a learner. */
     private boolean copies;
 
-    /** Whether what they change holds, or will soon: a cluster of version 1 waits for them. */
+    /** Whether administrative changes are enabled, or soon will be. A version 1 cluster must activate them first. */
     private boolean begun;
 
     public AdministratorNode(World world, List<ClientNode> clients, Machines machines, Watch watch) {
@@ -122,7 +126,7 @@ public final class AdministratorNode implements SimNetwork.Endpoint {
         this.endpoint = world.network().add(this);
     }
 
-    /** How long the first administrator waits at first. */
+    /** Returns the first administrator's initial timeout. */
     public static long patienceMicros(SimOptions options) {
         return PATIENCE_TIMEOUTS * 1_000L * options.parameters().requestTimeoutMillis()
                 + PATIENCE_LATENCIES * options.latencyMaxMicros();
@@ -178,7 +182,8 @@ public final class AdministratorNode implements SimNetwork.Endpoint {
             boolean waitsForEra =
                     asks && !tasks.isEmpty() && tasks.element().kind().endsEra();
             if (waitsForEra && world.now() - askedMicros >= patienceMicros(world.options())) {
-                // The read may wait to be ordered, and the members for the new one that it is to start.
+                // // The read may be waiting to be ordered while the members wait for this node to start the new
+                // replica.
                 process.restart(process.key());
                 asks = false;
                 look();
@@ -187,13 +192,13 @@ public final class AdministratorNode implements SimNetwork.Endpoint {
         });
     }
 
-    /** Tells them to do this behind all else. */
+    /** Appends a task to the queue. */
     public void tell(NodeFault.Kind kind, int about) {
         tasks.add(new Task(kind, about));
         look();
     }
 
-    /** The same for the parameters of the cluster. */
+    /** Appends a change of the cluster parameters to the queue. */
     public void tellToChange(UnaryOperator<ProtocolParameters> parameters) {
         tasks.add(new Task(NodeFault.Kind.CHANGE_PARAMETERS, 0, Optional.of(parameters)));
         look();
@@ -203,12 +208,12 @@ public final class AdministratorNode implements SimNetwork.Endpoint {
         return tasks.isEmpty();
     }
 
-    /** What they have not done yet. */
+    /** Returns the number of unfinished tasks. */
     public int waiting() {
         return tasks.size();
     }
 
-    /** Everything begins with a look at who is registered, and ends with one. */
+    /** Queries the current state. Every task starts and ends with such a query. */
     private void look() {
         if (asks || tasks.isEmpty() || world.now() < looksAgainMicros) {
             return;
@@ -230,7 +235,7 @@ public final class AdministratorNode implements SimNetwork.Endpoint {
         }
     }
 
-    /** Another version of the application; 0: they only ask which one is in force. */
+    /** Activates an application version, or only queries the active version if {@code to} is 0. */
     private void activate(int from, int to) {
         long until = World.WALL_MILLIS + world.now() / 1_000 + VALID_MILLIS;
         String service = world.application().versionedService();
@@ -249,7 +254,7 @@ public final class AdministratorNode implements SimNetwork.Endpoint {
         }
     }
 
-    /** Each plan names the era that it makes: one that was made already is refused, and they look again. */
+    /** Each plan names the era that it creates, so a repeated plan is rejected and the administrators poll again. */
     private void standing(AdminResult.Standing now) {
         Task task = tasks.element();
         if (task.kind() == NodeFault.Kind.ROTATE_REPLICA && next.isEmpty()) {
@@ -281,14 +286,14 @@ public final class AdministratorNode implements SimNetwork.Endpoint {
                 copies = true;
                 machines.start(planner.newcomer(), now);
             } else if ((world.keyed().bits(Fault.KEY, Mix.mix(8, task.node()), ticket) & 7) == 0) {
-                // They think again, and once more after that.
+                // // Occasionally cancel the pending plan. A later poll submits it again.
                 List<Signer> signers = signers(world.founders().needed(), task.node());
                 ask(new AdminOperation.Await(planner.nobodyNew(now).approveWaiting(world.clusterId(), signers)));
             }
         } else {
             looksAgainMicros = world.now() + PAUSE_MICROS;
             List<Signer> signers = signers(world.founders().needed(), task.node());
-            // Most let the new one copy the state first. Some are in a hurry.
+            // // Usually let the new replica copy the state as a learner first, but sometimes skip that step.
             boolean waits = task.kind() == NodeFault.Kind.REPLACE_REPLICA
                     && (copies || (world.keyed().bits(Fault.KEY, Mix.mix(7, task.node()), finished) & 3) != 0);
             ask(
@@ -304,14 +309,14 @@ public final class AdministratorNode implements SimNetwork.Endpoint {
                 .isPresent();
     }
 
-    /** Whether the next new replica is a member: it is not where the one to be replaced had left before. */
+    /** Returns whether the next new replica is a member. It is not if the replica to be replaced had already left. */
     private boolean hasCome(AdminResult.Standing now) {
         return now.plan()
                 .filter(approved -> approved.plan().members().has(planner.newcomer()))
                 .isPresent();
     }
 
-    /** Whom a task is about, by the number that replicas know it by. */
+    /** Returns the registry ID of the task's subject. */
     private static int id(Task task) {
         return task.kind() == NodeFault.Kind.ROTATE_ADMINISTRATOR ? Administrators.FIRST_ID + task.node() : task.node();
     }
@@ -348,7 +353,7 @@ public final class AdministratorNode implements SimNetwork.Endpoint {
                 versionInForce(Math.toIntExact(made.number()));
             }
         } else {
-            // The first answer of all is to that question.
+            // // The first reply is the reply to the Begin operation.
             begun = true;
         }
     }
@@ -365,7 +370,7 @@ public final class AdministratorNode implements SimNetwork.Endpoint {
         }
     }
 
-    /** What is to be registered in the place of {@code now}; empty: there is nothing that could change. */
+    /** Returns the registration that should replace {@code now}, or empty if there is nothing to change. */
     private Optional<Registration> wanted(Task task, Optional<Registration> now) {
         if (task.kind() == NodeFault.Kind.ADD_CLIENT) {
             PublicKey key = clients.get(task.node()).key().publicKey();
@@ -397,7 +402,7 @@ public final class AdministratorNode implements SimNetwork.Endpoint {
         return new Rights((chance & 1) == 0, List.of(Bytes.utf8("k" + ((chance >>> 1) & 3))));
     }
 
-    /** Now and then with keys that were replaced: those sign nothing that counts, and the next attempt is a better one. */
+    /** Signs a change, occasionally with a retired key. That attempt must be rejected, and the change is retried. */
     private Change.Approved signed(Registration wanted, int needed) {
         long until = World.WALL_MILLIS + world.now() / 1_000 + VALID_MILLIS;
         return new Change(wanted, until).approve(world.clusterId(), signers(needed, wanted.id()));

@@ -25,14 +25,14 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 
 /**
- * One client of the world: the real core, and somebody who asks it for one operation after another, with pauses, a few at a time.
- * NOT thread-safe.
+ * A simulated client. It drives the real client core with a sequence of operations, pausing between them and keeping a
+ * few in flight. Not thread-safe.
  */
 public final class ClientNode implements SimNetwork.Endpoint {
-    /** Operations of one client that wait for their answers at the same time, at most. */
+    /** The maximum number of operations that one client has in flight. */
     private static final int OUTSTANDING_MAX = 3;
 
-    /** Carries a client's messages to the network, changed or not. */
+    /** Sends a client's messages to the network, possibly after altering them. */
     @FunctionalInterface
     public interface Outbox {
         void send(int to, Message message);
@@ -49,7 +49,7 @@ public final class ClientNode implements SimNetwork.Endpoint {
     private final int endpoint;
     private final long quietMicros;
 
-    /** What waits for an answer, by ticket. A ticket is the operation's number. */
+    /** The operations in flight, by ticket. The ticket is the operation number. */
     private final Map<Long, Call> waiting = new TreeMap<>();
 
     private final Map<Long, Long> askedMicros = new TreeMap<>();
@@ -57,10 +57,10 @@ public final class ClientNode implements SimNetwork.Endpoint {
     private Outbox outbox;
     private Runnable onTick = () -> {};
     private long next;
-    /** Whether an ordered operation was answered that it asked for after the last fault: only that shows a live cluster. */
+    /** Whether an ordered operation submitted after the last fault has completed. Only that proves liveness. */
     private boolean servedInTheEnd;
 
-    /** Whether it wants to ask and waits until it may. */
+    /** Whether the next operation is waiting for an in-flight operation to finish. */
     private boolean blocked;
 
     private final Optional<EventReader> reader;
@@ -135,12 +135,12 @@ public final class ClientNode implements SimNetwork.Endpoint {
         onTick = everyTick;
     }
 
-    /** Whether it has asked for everything and has been answered, also after the last fault. */
+    /** Returns whether all operations are complete, including one submitted after the last fault. */
     public boolean isDone() {
         return hasAskedAll() && waiting.isEmpty() && wasServedInTheEnd();
     }
 
-    /** Whether it was told of everything that it follows. */
+    /** Returns whether the client has received all events that it subscribes to. */
     public boolean isTold() {
         return reader.map(EventReader::isDone).orElse(true);
     }
@@ -149,7 +149,7 @@ public final class ClientNode implements SimNetwork.Endpoint {
         return next >= world.options().ops();
     }
 
-    /** Whether it was answered after the last fault, if it ever asks for anything. */
+    /** Returns whether the client was served after the last fault, or does not need to be. */
     public boolean wasServedInTheEnd() {
         return servedInTheEnd || !correct || index >= world.options().ops();
     }
@@ -158,7 +158,7 @@ public final class ClientNode implements SimNetwork.Endpoint {
         return waiting.size();
     }
 
-    /** Begins to tick and to ask. */
+    /** Starts the client's timer and workload. */
     public void start() {
         begun = true;
         process.askForSession();
@@ -168,14 +168,14 @@ public final class ClientNode implements SimNetwork.Endpoint {
     }
 
     /**
-     * The process ends, and another one begins with the same key: nobody learns what came of what waited. One that has not
-     * begun yet does so later, with the newer files.
+     * Restarts the process with the same key. The outcomes of in-flight operations remain unknown. A client that has
+     * not started yet will start later with the updated cluster files.
      */
     public void restart() {
         restart(process.key());
     }
 
-    /** Likewise, with another key; returns the one from before. */
+    /** Restarts the process with a new key and returns the previous key. */
     NodeKey restart(NodeKey next) {
         NodeKey before = process.key();
         world.trace().event("restart", name(), waiting.size(), 0, "");
@@ -203,7 +203,7 @@ public final class ClientNode implements SimNetwork.Endpoint {
     private void askLater() {
         long think = world.options().thinkMicros();
         long pause = world.keyed().between(Fault.WORKLOAD, next, 5, think / 4, think * 7 / 4);
-        // The last one waits until all faults are over: only then does its answer say that the cluster is live.
+        // // Delay the last operation until all faults have ended, so that its reply proves liveness.
         long from = isLast() ? Math.max(world.now(), quietMicros) : world.now();
         world.events().at(from + Math.max(pause, hasAskedAll() ? 1_000 : 0), this::ask);
     }
@@ -247,7 +247,7 @@ public final class ClientNode implements SimNetwork.Endpoint {
         process.verdict(parcel);
     }
 
-    /** What the client's core has to say. */
+    /** Handles the output of the client core. */
     private final class User implements ClientProcess.User {
         @Override
         public void send(int to, Message message) {
@@ -332,7 +332,7 @@ public final class ClientNode implements SimNetwork.Endpoint {
         if (correct) {
             answer.ifPresent(a -> watch.returned(index, call, a, seq));
         }
-        // A client that was refused asks for something else, as a user would, until it is served.
+        // // Like a real user, a rejected client submits further operations until one succeeds.
         boolean refused = hasAskedAll() && waiting.isEmpty() && !wasServedInTheEnd();
         if (blocked || refused) {
             blocked = false;
