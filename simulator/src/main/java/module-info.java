@@ -1,16 +1,16 @@
-/** Replicas and clients in virtual time, under any fault. */
+/** A deterministic simulator that runs replicas and clients in virtual time and injects faults. */
 @SuppressWarnings("module") // pbft-testing is compiled later.
 module io.pbft.simulator {
     requires transitive io.pbft.replica;
     requires com.fasterxml.jackson.databind;
     requires io.pbft.client;
     requires org.slf4j;
-    // For @Seeds alone.
+    // // Needed only for @Seeds.
     requires static transitive org.junit.jupiter.api;
     requires static transitive org.jspecify;
 
     exports io.pbft.simulator.junit;
-    // The lies of a replica, which pbft-testing gives real ones.
+    // // pbft-testing applies the Byzantine behaviours to real replicas.
     exports io.pbft.simulator to
             io.pbft.testing;
     exports io.pbft.simulator.byzantine to

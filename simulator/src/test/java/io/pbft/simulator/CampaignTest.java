@@ -16,19 +16,19 @@ class CampaignTest {
     private static final long SCALE = Boolean.getBoolean("tests.slow") ? 4 : 1;
 
     private static CampaignResult run(String line) throws InterruptedException {
-        ByteArrayOutputStream heard = new ByteArrayOutputStream();
-        PrintStream progress = new PrintStream(heard, true, StandardCharsets.UTF_8);
+        ByteArrayOutputStream output = new ByteArrayOutputStream();
+        PrintStream progress = new PrintStream(output, true, StandardCharsets.UTF_8);
         CampaignResult result = Campaign.run(CampaignOptions.parse(List.of(line.split(" "))), progress);
         assertThat(result.ok())
                 .as(
                         "%s%n%s",
-                        heard.toString(StandardCharsets.UTF_8), result.toJson().path("failures"))
+                        output.toString(StandardCharsets.UTF_8), result.toJson().path("failures"))
                 .isTrue();
         return result;
     }
 
     @Test
-    void fourReplicasKeepTheirPromisesUnderEveryFault() throws InterruptedException {
+    void fourReplicasPassAllChecksUnderRandomFaults() throws InterruptedException {
         CampaignResult result = run("--seeds 1.." + 60 * SCALE);
         assertThat(result.count("seeds")).isEqualTo(60 * SCALE);
         assertThat(result.count("viewChanges")).isGreaterThan(50 * SCALE / 4);
@@ -40,22 +40,24 @@ class CampaignTest {
     }
 
     @Test
-    void sevenReplicasToo() throws InterruptedException {
+    void sevenReplicasPassAllChecksUnderRandomFaults() throws InterruptedException {
         assertThat(run("--replicas 7 --ops 32 --seeds 1.." + 15 * SCALE).count("seeds"))
                 .isEqualTo(15 * SCALE);
     }
 
-    /** Clients come and go, get other keys and rights, and keys that were replaced get out, while all else goes on. */
+    /** Clients are added and revoked, keys and permissions change, and old keys leak, alongside all other faults. */
     @Test
-    void whoMayDoWhatChangesUnderEveryFault() throws InterruptedException {
+    void accessChangesPassAllChecksUnderRandomFaults() throws InterruptedException {
         CampaignResult result = run("--administrators 2 --seeds 1.." + 25 * SCALE);
         assertThat(result.toJson().path("probes").path("fault ROTATE_CLIENT").asLong())
                 .isGreaterThan(50 * SCALE / 4);
     }
 
-    /** One has lost its disk, and with it its vote, and another one lies: everything may stop, and nothing may break. */
+    /**
+     * One replica has lost its disk and cannot vote, and a second is Byzantine. The cluster may stall but stays safe.
+     */
     @Test
-    void oneMoreThanFWithoutAVoteBreaksNothing() throws InterruptedException {
+    void lostDiskInAdditionToFByzantineReplicasIsSafe() throws InterruptedException {
         List<Long> beyond = LongStream.rangeClosed(1, 600)
                 .filter(seed -> Swarm.drawMoreThanF(seed, SimOptions.defaults())
                                 .faulty()
@@ -70,12 +72,12 @@ class CampaignTest {
     }
 
     @Test
-    void withoutFaultsNothingEverHappens() throws InterruptedException {
+    void faultFreeRunsHaveNoViewChanges() throws InterruptedException {
         assertThat(run("--seeds 1..60 --plain").count("viewChanges")).isZero();
     }
 
     @Test
-    void whatWasNeverSeenIsSaid() throws InterruptedException {
+    void reportsProbesThatWereNeverHit() throws InterruptedException {
         CampaignResult calm = run("--seeds 1..2 --plain");
         assertThat(calm.probesNeverHit())
                 .contains("a view begins with a null request", "note VIEW_ENTERED", "rejected BAD_SIGNATURE")
@@ -87,25 +89,25 @@ class CampaignTest {
     }
 
     @Test
-    void aSeedWhoseTwoRunsDifferIsAFailure() throws InterruptedException {
+    void nondeterministicSeedFails() throws InterruptedException {
         AtomicLong runs = new AtomicLong();
-        ByteArrayOutputStream heard = new ByteArrayOutputStream();
+        ByteArrayOutputStream output = new ByteArrayOutputStream();
         CampaignResult result = Campaign.run(
                 CampaignOptions.parse(List.of("--seeds", "5..6", "--plain", "--ops", "2", "--threads", "1")),
                 options -> Simulation.run(
                         options.toBuilder().seed(runs.incrementAndGet()).build(), false),
-                new PrintStream(heard, true, StandardCharsets.UTF_8));
+                new PrintStream(output, true, StandardCharsets.UTF_8));
         assertThat(result.ok()).isFalse();
         assertThat(result.count("nondeterministic")).isEqualTo(1);
         assertThat(result.count("ok")).isEqualTo(1);
         assertThat(result.toJson().path("failures").path(0).path("verdict").asText())
                 .isEqualTo("nondeterministic");
-        assertThat(heard.toString(StandardCharsets.UTF_8)).contains("seed 5 nondeterministic two runs of the seed produced different traces");
+        assertThat(output.toString(StandardCharsets.UTF_8)).contains("seed 5 nondeterministic two runs of the seed produced different traces");
     }
 
     @Test
-    void aSeedThatBreaksTheSimulatorIsAFailureAndTheOthersGoOn() throws InterruptedException {
-        ByteArrayOutputStream heard = new ByteArrayOutputStream();
+    void crashingSeedFailsWithoutStoppingTheCampaign() throws InterruptedException {
+        ByteArrayOutputStream output = new ByteArrayOutputStream();
         CampaignResult result = Campaign.run(
                 CampaignOptions.parse(List.of("--seeds", "1..4", "--plain", "--ops", "2", "--threads", "1")),
                 options -> {
@@ -114,17 +116,17 @@ class CampaignTest {
                     }
                     return Simulation.run(options, false);
                 },
-                new PrintStream(heard, true, StandardCharsets.UTF_8));
+                new PrintStream(output, true, StandardCharsets.UTF_8));
         assertThat(result.ok()).isFalse();
         assertThat(result.count("seeds")).isEqualTo(4);
         assertThat(result.count("broken")).isEqualTo(1);
         assertThat(result.count("ok")).isEqualTo(3);
-        assertThat(heard.toString(StandardCharsets.UTF_8))
+        assertThat(output.toString(StandardCharsets.UTF_8))
                 .contains("seed 2 broke the simulator: java.lang.StackOverflowError: too deep");
     }
 
     @Test
-    void theShardsTogetherAreTheWhole() throws InterruptedException {
+    void mergedShardsEqualTheWholeCampaign() throws InterruptedException {
         CampaignResult whole = run("--seeds 10..21 --ops 6");
         CampaignResult merged = new CampaignResult();
         merged.merge(run("--seeds 10..21 --ops 6 --shard 1/2").toJson());

@@ -7,7 +7,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** What becomes of a replica whose disk fails, lies or is slow, and of the cluster around it. */
+/** Tests how a replica and its cluster handle a failing, corrupt or slow disk. */
 class DiskFaultsTest {
     private static SimResult run(String line) {
         return Simulation.run(SimOptions.parse(List.of(line.split(" "))), true);
@@ -33,7 +33,7 @@ class DiskFaultsTest {
 
     @ParameterizedTest
     @ValueSource(ints = {0, 2})
-    void aReplicaWhoseDiskReportsAnErrorHaltsAndComesBackWhenItIsOver(int replica) {
+    void replicaHaltsOnDiskErrorAndRestartsAfterwards(int replica) {
         SimResult result = run("--seed 21 --fail-disk " + replica + "@60..400");
         ok(result);
         String at = "\"at\":\"r" + replica + "\"";
@@ -43,12 +43,12 @@ class DiskFaultsTest {
         assertThat(lines(result, "\"e\":\"send\"", "\"from\":\"r" + replica + "\""))
                 .noneMatch(line -> time(line) > halted && time(line) < 400_000);
         assertThat(lines(result, "\"e\":\"start\"", at)).hasSize(2);
-        // A failing disk loses nothing that was durable: such a replica is not faulty.
+        // // A failing disk keeps its durable data, so the replica does not count as faulty.
         assertThat(result.options().faulty()).isEmpty();
     }
 
     @Test
-    void aClusterWhoseDisksAllFailAtOnceGoesOnFromWhatIsDurable() {
+    void clusterRecoversAfterAllDisksFailTogether() {
         SimResult result = run("--seed 22 --fail-disk 0@100..450 --fail-disk 1@100..500 --fail-disk 2@100..450"
                 + " --fail-disk 3@110..470");
         ok(result);
@@ -56,13 +56,13 @@ class DiskFaultsTest {
     }
 
     @Test
-    void aSlowDiskHoldsUpItsReplicaAlone() {
+    void slowDiskDelaysOnlyItsOwnReplica() {
         SimResult result = run("--seed 23 --slow-disk 2@0..5000 --disk-latency 500us..1ms");
         ok(result);
         assertThat(result.views()).isZero();
         long executed = time(
                 lines(result, "\"e\":\"execute\"", "\"at\":\"r1\"", "\"a\":5,").get(0));
-        // The COMMIT is the vote that waits for the disk; a PREPARE leaves under what was reserved there before.
+        // // Only the COMMIT waits for the disk, because an earlier reservation covers the PREPARE.
         String commit = "\"m\":\"COMMIT\",\"view\":0,\"seq\":5,";
         assertThat(time(lines(result, "\"e\":\"send\"", "\"from\":\"r2\"", commit)
                         .get(0)))
@@ -70,7 +70,7 @@ class DiskFaultsTest {
     }
 
     @Test
-    void flippedBitsOnDiskAreFoundAndTheReplicaDoesNotStart() {
+    void diskCorruptionPreventsStartup() {
         SimResult result = run("--seed 24 --corrupt-disk 1@50 --crash 1@200 --restart 1@300");
         ok(result);
         assertThat(lines(result, "\"e\":\"halt\"", "\"at\":\"r1\"", "is damaged"))
@@ -80,7 +80,7 @@ class DiskFaultsTest {
 
     @ParameterizedTest
     @ValueSource(ints = {25, 26, 28})
-    void writesThatLandElsewhereAreFoundAndTheReplicaDoesNotStart(int seed) {
+    void misdirectedWritesPreventStartup(int seed) {
         SimResult result = run("--seed " + seed + " --misdirect-disk 1@50 --crash 1@200 --restart 1@300");
         ok(result);
         assertThat(result.plan()).anyMatch(decision -> decision.kind().name().equals("MISDIRECT"));
@@ -90,11 +90,11 @@ class DiskFaultsTest {
     }
 
     @Test
-    void bitsFlippedOnTheWayAreRefusedWithoutHarm() {
+    void messagesCorruptedInTransitAreDiscarded() {
         SimResult result = run("--seed 28 --flip 0.05 --drop 0.01 --gst 500");
         ok(result);
         assertThat(lines(result, "\"e\":\"spoilt\"")).isNotEmpty();
-        // None of the spoilt ones is delivered: neither what no longer decodes nor what does.
+        // // No corrupted message is delivered, even if it still decodes.
         List<String> ids = lines(result, "\"e\":\"spoilt\"").stream()
                 .map(line -> line.replaceAll(".*(\"id\":[0-9]+)}", "$1}"))
                 .toList();
@@ -103,7 +103,7 @@ class DiskFaultsTest {
     }
 
     @Test
-    void theOptionsAreWrittenAsTheyAreRead() {
+    void diskOptionsRoundTrip() {
         String line = "--seed 1 --gst 0ms --misdirect-disk 1@50ms --fail-disk 0@1ms..2ms --slow-disk 3@5ms..7ms";
         assertThat(SimOptions.parse(List.of(line.split(" "))).toCommandLine())
                 .isEqualTo("--seed 1 --gst 0ms --misdirect-disk 1@50ms --fail-disk 0@1ms..2ms --slow-disk 3@5ms..7ms");

@@ -6,7 +6,7 @@ import java.util.List;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 
-/** The processes of a cluster do not start at the same moment, and clients do not wait for the last. */
+/** Tests clusters whose replicas start at different times while clients are already sending requests. */
 class LateStartTest {
     private static final int REQUEST_MILLIS = SimOptions.PARAMETERS.requestTimeoutMillis();
 
@@ -23,8 +23,8 @@ class LateStartTest {
     }
 
     @Test
-    @DisplayName("A primary that comes up after the request timeout, but soon, keeps its view")
-    void aPrimaryThatStartsLateIsWaitedFor() {
+    @DisplayName("A primary that starts shortly after the request timeout keeps its view")
+    void latePrimaryKeepsItsView() {
         for (int seed = 1; seed <= 40; seed++) {
             SimResult late = run(seed, REQUEST_MILLIS * 17 / 10);
             assertThat(late.views()).as(late.command()).isZero();
@@ -32,8 +32,8 @@ class LateStartTest {
     }
 
     @Test
-    @DisplayName("One that does not come up is replaced")
-    void aPrimaryThatDoesNotStartIsReplaced() {
+    @DisplayName("A primary that does not start is replaced")
+    void absentPrimaryIsReplaced() {
         for (int seed = 1; seed <= 20; seed++) {
             SimResult gone = run(seed, REQUEST_MILLIS * 20);
             assertThat(gone.views()).as(gone.command()).isPositive();

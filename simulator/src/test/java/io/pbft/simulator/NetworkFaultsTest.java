@@ -11,7 +11,7 @@ import java.util.Map;
 import java.util.function.Predicate;
 import org.junit.jupiter.api.Test;
 
-/** Each fault of the network and of the clocks does what its option says, as the trace shows it. */
+/** Verifies from the trace that each network and clock option has its documented effect. */
 class NetworkFaultsTest {
     private static Traced run(String line) {
         Traced traced = Traced.run(line);
@@ -31,7 +31,7 @@ class NetworkFaultsTest {
         return line -> number(line, "t") < micros;
     }
 
-    /** Microseconds on the way, by the number of the sending; of two copies the first. */
+    /** Returns the transit time of each message in microseconds, by send ID. For duplicates it uses the first copy. */
     private static Map<Long, Long> delays(Traced traced) {
         Map<Long, Long> sent = new HashMap<>();
         Map<Long, Long> delays = new HashMap<>();
@@ -47,10 +47,10 @@ class NetworkFaultsTest {
     }
 
     @Test
-    void everyDelayLiesWithinTheLatencyAndTheyDiffer() {
+    void delaysVaryWithinTheLatencyRange() {
         Traced traced = run("--seed 41 --ops 24 --latency 2..7");
         assertThat(traced.lines()).isNotEmpty();
-        // Order on a link is kept, so one may wait for another that was slower.
+        // // Links preserve order, so a message may wait behind a slower message.
         assertThat(delays(traced).values()).allMatch(delay -> delay >= 2_000 && delay <= 7_000);
         assertThat(delays(traced).values().stream().distinct()).hasSizeGreaterThan(200);
     }
@@ -63,7 +63,7 @@ class NetworkFaultsTest {
     }
 
     @Test
-    void oneTypeIsLostMoreThanTheOthers() {
+    void dropTypeAffectsOnlyThatMessageType() {
         Traced traced = run("--seed 43 --drop-type prepare=0.6 --gst 600");
         Predicate<JsonNode> prepare = line -> text(line, "m").equals("PREPARE") && number(line, "t") < 600_000;
         assertThat(share(traced, "drop", prepare)).isBetween(45L, 75L);
@@ -81,7 +81,7 @@ class NetworkFaultsTest {
     }
 
     @Test
-    void messagesOvertakeEachOtherOnALinkOnlyWhenToldTo() {
+    void linksReorderOnlyIfConfigured() {
         assertThat(overtaken(run("--seed 45 --gst 10000"))).isZero();
         assertThat(overtaken(run("--seed 45 --reorder 0.2 --gst 10000"))).isGreaterThan(20);
     }
@@ -99,14 +99,14 @@ class NetworkFaultsTest {
     }
 
     @Test
-    void someMessagesTakeVeryLong() {
+    void tailLatencyDelaysSomeMessages() {
         Traced traced = run("--seed 46 --tail 0.05 --latency 1..2 --gst 10000");
         assertThat(delays(traced).values()).anyMatch(delay -> delay > 20_000);
         assertThat(delays(run("--seed 46 --latency 1..2")).values()).noneMatch(delay -> delay > 2_000);
     }
 
     @Test
-    void nothingPassesBetweenTheGroupsOfAPartitionWhileItLasts() {
+    void partitionBlocksTrafficBetweenGroups() {
         Traced traced = run("--seed 47 --partition 100..500:{0,1}|{2,3}");
         Predicate<JsonNode> across = line -> text(line, "from").startsWith("r")
                 && text(line, "to").startsWith("r")
@@ -117,7 +117,7 @@ class NetworkFaultsTest {
         assertThat(traced.events("cut", across.and(during))).isNotEmpty();
         assertThat(traced.events("cut", across.negate())).isEmpty();
         assertThat(traced.events("deliver", across.and(during.negate()))).isNotEmpty();
-        // Clients reach everybody all the time.
+        // // Partitions do not affect clients.
         assertThat(traced.events(
                         "deliver", during.and(line -> text(line, "from").startsWith("c"))))
                 .isNotEmpty();
@@ -139,7 +139,7 @@ class NetworkFaultsTest {
     }
 
     @Test
-    void theWideAreaHasItsRoundTripTimes() {
+    void wanTopologyUsesRegionalLatencies() {
         Traced traced = run("--seed 49 --ops 12 --replicas 5 --topology wan5 --latency 0..1");
         Map<Long, Long> delays = delays(traced);
         for (JsonNode line : traced.events("send", line -> text(line, "to").startsWith("r"))) {
@@ -166,10 +166,10 @@ class NetworkFaultsTest {
         return number(traced.sent("r0", "PROPOSAL").get(0), "time");
     }
 
-    /** Clocks that run wrong by up to a twentieth: what a primary proposes is another time than that of the world. */
+    /** With up to 5% drift, the timestamps that a primary proposes deviate from the simulated time. */
     @Test
-    void driftingClocksRunAwayFromTheRightTime() {
-        // A core knows the time of its last tick.
+    void clockDriftSkewsProposalTimestamps() {
+        // // A core uses the time of its last tick.
         int tickMillis = SimOptions.PARAMETERS.tickMillis();
         long right = 0;
         long wrong = 0;
@@ -182,7 +182,7 @@ class NetworkFaultsTest {
         assertThat(wrong).isGreaterThan(2L * tickMillis);
     }
 
-    /** By how many milliseconds the time of the last proposal is not that of its sending. */
+    /** Returns how many milliseconds the proposal timestamps have drifted between the first and the last proposal. */
     private static long lateness(Traced traced) {
         List<JsonNode> sent = traced.sent("r0", "PROPOSAL");
         JsonNode first = sent.get(0);
@@ -191,7 +191,7 @@ class NetworkFaultsTest {
     }
 
     @Test
-    void whoIsPausedSaysNothingAndAnswersAfterwards() {
+    void pausedReplicaSendsNothingUntilResumed() {
         Traced traced = run("--seed 52 --pause 2@100..400");
         Predicate<JsonNode> during = line -> number(line, "t") > 100_000 && number(line, "t") < 400_000;
         assertThat(traced.events("send", during.and(line -> text(line, "from").equals("r2"))))

@@ -23,11 +23,11 @@ import java.util.Optional;
 import java.util.TreeMap;
 
 /**
- * The real core of a client, and what a process has around it: a key, sessions, and a way to the replicas. It can end and begin
- * anew, with the same key or another one. NOT thread-safe.
+ * Hosts a real client core and supplies its key, sessions and network access. It can restart with the same key or a new
+ * key. Not thread-safe.
  */
 final class ClientProcess {
-    /** Who asks, and wants to know what came of it. */
+    /** The application that submits operations and receives their outcomes. */
     interface User {
         void send(int to, Message message);
 
@@ -37,7 +37,7 @@ final class ClientProcess {
 
         void failed(long ticket, Failure failure);
 
-        /** What is for who follows events. */
+        /** Receives the effects that concern event subscriptions. */
         void told(Effect effect);
     }
 
@@ -85,30 +85,32 @@ final class ClientProcess {
         return new ClientCore(config, newEpoch());
     }
 
-    /** As a real client's: from its clock. */
+    /** Derives a session epoch from the clock, as a real client does. */
     private long newEpoch() {
         long clock = World.WALL_MILLIS + world.options().clientClockAheadMillis(index, world.now());
         return newEpoch(clock + world.now() / 1_000 + sessions);
     }
 
-    /** At this time: what the replicas may take after they refused the last one. */
+    /**
+     * Derives a session epoch from a given time, such as the time that the core suggests after a session was rejected.
+     */
     private long newEpoch(long millis) {
         sessions++;
         return millis << 20 | (world.keyed().bits(Fault.KEY, ~index, sessions) & 0xfffff);
     }
 
-    /** As a real client does before it asks for anything else. */
+    /** Opens a session, as a real client does before its first request. */
     void askForSession() {
         step(new Input.SessionBegan(newEpoch(), true));
     }
 
-    /** Ends, and begins anew with this key: nobody learns what came of what waited. */
+    /** Restarts with the given key. The outcomes of in-flight operations remain unknown. */
     void restart(NodeKey next) {
         renew(next);
         askForSession();
     }
 
-    /** The next process has this key, and has asked for nothing yet. */
+    /** Replaces the core and the key without opening a session. */
     void renew(NodeKey next) {
         key = next;
         signed.clear();

@@ -22,11 +22,11 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * The eras that replicas have come to, and whom they believe in each. All of a replica's verifiers know its own era alone. NOT
- * thread-safe.
+ * The eras that replicas have reached, and the keys that are trusted in each. A replica's verifiers accept only the
+ * replica's own era. Not thread-safe.
  */
 public final class Eras {
-    /** Who verifies: the replicas of an era that serve the same. */
+    /** Identifies the replicas that can share a verifier, because they have the same era and client keys. */
     private record Judges(long era, Map<Integer, PublicKey> served) {}
 
     private final GenesisRegistry founders;
@@ -35,7 +35,7 @@ public final class Eras {
     private final List<VerifierContext> contexts = new ArrayList<>();
     private VerifierContext told;
 
-    /** Looked up, never iterated over. */
+    /** Used only for lookups, so the iteration order cannot affect a run. */
     private final Map<Judges, Verifier> serving = new HashMap<>();
 
     private final Map<Long, Verifier> verifiers = new HashMap<>();
@@ -49,7 +49,7 @@ public final class Eras {
         this.told = first;
     }
 
-    /** What a replica is in the era that {@code link} leads to. */
+    /** Returns a replica's configuration for the era that {@code link} leads to. */
     Config next(Config before, Link link) {
         Plan plan = link.plan().plan();
         Era era = before.era().next(plan, link.border());
@@ -58,18 +58,18 @@ public final class Eras {
         return config(before.self(), before, era, plan, links);
     }
 
-    /** Administrators give this era's file to everybody who asks the replicas. */
+    /** Distributes the cluster file of this era to all clients. */
     void tell(Config any, AdminResult.Standing now) {
         joins(now.plan().orElseThrow().plan().leader(), any, now);
         told = contexts.get(Math.toIntExact(now.number()));
     }
 
-    /** The file that clients have when they begin. */
+    /** Returns the cluster file that clients read at startup. */
     VerifierContext told() {
         return told;
     }
 
-    /** What a new replica begins with, told of the era in force. */
+    /** Returns the initial configuration of a new replica that joins in the current era. */
     Config joins(int self, Config any, AdminResult.Standing now) {
         Plan plan = now.plan().orElseThrow().plan();
         CheckpointCertificate base = new CheckpointCertificate(now.base(), now.root(), List.of());
@@ -105,21 +105,21 @@ public final class Eras {
                 era, number -> new Verifier(contexts.get(Math.toIntExact(number)), scheme, cacheEntries));
     }
 
-    /** The verifier of all replicas in this era that serve these clients and administrators, as the state says. */
+    /** Returns the shared verifier for the replicas in {@code era} whose state registers the given keys. */
     Verifier verifierServing(long era, Map<Integer, PublicKey> served) {
         return serving.computeIfAbsent(new Judges(era, Map.copyOf(served)), judges -> {
             ClientKeys now = client -> {
                 PublicKey key = judges.served().get(client);
                 return key == null ? List.of() : List.of(key);
             };
-            // Batches from before there were administrators name no keys.
+            // // Batches from before the activation of administrators carry no keys.
             return era > 0 || founders.after() == 0
                     ? verifier(era).withClientsInState(now)
                     : verifier(era).withClientsInState(now, founders.keys());
         });
     }
 
-    /** Whether a statement has its signer's signature: in the era that it names, as it counts in no other. */
+    /** Verifies a statement's signature with the keys of the era that it names, the only era in which it is valid. */
     public boolean isSigned(Signed<?> statement) {
         long era = Math.max(0, Era.of(statement));
         return era < contexts.size()

@@ -11,8 +11,8 @@ import java.util.TreeMap;
 import java.util.function.Consumer;
 
 /**
- * A client that follows events besides what it asks for. When its process ends the next one goes on from the place of
- * the last event that it was told, as an application does that keeps it. NOT thread-safe.
+ * The event subscription of a client. After a restart it resumes from the last event received, like an application that
+ * persists its position. Not thread-safe.
  */
 final class EventReader {
     private final World world;
@@ -21,35 +21,35 @@ final class EventReader {
     private final FollowedEvents checks;
     private final Consumer<Input> core;
 
-    /** What had been answered when each question to the horizon was asked. */
+    /** For each horizon query, the highest sequence number in any reply at the time of the query. */
     private final TreeMap<Long, Long> answered = new TreeMap<>();
 
     private long ticket = Long.MIN_VALUE;
     private Place last = Place.START;
 
-    /** @param core takes inputs; the one of the client's process that runs now */
+    /** @param core passes inputs to the client's current process */
     EventReader(World world, int client, FollowedEvents checks, Consumer<Input> core) {
         this.world = world;
         this.client = client;
-        // Some want everything, others one key.
+        // // Some clients subscribe to all events, and the rest to a single key.
         this.prefix = client % 2 == 0 ? Bytes.EMPTY : Bytes.utf8("k" + client % 3);
         this.checks = checks;
         this.core = core;
     }
 
-    /** A process of the client begins. */
+    /** Subscribes after a client process has started. */
     void begin() {
         ticket++;
         answered.clear();
         core.accept(new Input.Follow(ticket, prefix, Bytes.EMPTY, last));
     }
 
-    /** Whether it was told of everything that happened. */
+    /** Returns whether the client has received all matching events. */
     boolean isDone() {
         return !checks.hasMore(prefix, last);
     }
 
-    /** @param highest the highest sequence number that any client had an answer from */
+    /** @param highest the highest sequence number in any reply that a client has received */
     void take(Effect effect, long highest) {
         if (effect instanceof Effect.Tell tell) {
             checks.told(client, prefix, last, tell.events());

@@ -8,8 +8,8 @@ import io.pbft.simulator.world.DiskHealth;
 import java.util.function.Consumer;
 
 /**
- * The state store of one replica in memory, on a virtual disk that outlives the replica's process and takes its time. Writes
- * become durable in the order in which they were made; what a crash overtakes never does. NOT thread-safe.
+ * Provides a replica's in-memory state store, on a virtual disk that has latency and survives restarts. Writes become
+ * durable in order, and a crash discards all pending writes. Not thread-safe.
  */
 public final class MemoryStores {
     private final World world;
@@ -19,16 +19,16 @@ public final class MemoryStores {
     private long writes;
     private long lastWriteEnds;
 
-    /** @param key names the disk to chance */
+    /** @param key identifies the disk in keyed random decisions */
     public MemoryStores(World world, long key) {
         this.world = world;
         this.key = key;
     }
 
     /**
-     * Opens what is durable.
+     * Opens a store on the durable state.
      *
-     * @param failed told when the disk does not take what is written to it, or the store cannot; it then does nothing more
+     * @param failed notified if the disk or the store fails a write; the store is inactive afterwards
      */
     public StateStore open(DiskHealth health, Consumer<Throwable> failed) {
         long self = ++opened;
@@ -62,12 +62,12 @@ public final class MemoryStores {
         }
     }
 
-    /** The process is gone: what is not durable is lost. */
+    /** Simulates a process crash, which discards all data that is not durable. */
     public void crash() {
         opened++;
     }
 
-    /** The disk is gone, and an empty one stands in its place. */
+    /** Replaces the disk with an empty disk. */
     public void lose() {
         opened++;
         disk.wipe();

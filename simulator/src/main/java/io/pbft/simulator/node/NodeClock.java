@@ -3,7 +3,7 @@ package io.pbft.simulator.node;
 import io.pbft.simulator.SimOptions;
 import io.pbft.simulator.world.Fault;
 
-/** The clock of one replica: set wrongly, too fast or too slow, and set anew while it runs. NOT thread-safe. */
+/** A replica's clock, with a configurable offset, drift and steps. Not thread-safe. */
 final class NodeClock {
     private final World world;
     private final int replica;
@@ -15,7 +15,7 @@ final class NodeClock {
         this.endpoint = endpoint;
     }
 
-    /** In parts per million: how much too fast it runs. */
+    /** Returns the drift in parts per million. A positive value means that the clock runs fast. */
     private long drift() {
         int max = world.options().clocks().driftPpm();
         return max == 0 ? 0 : world.keyed().between(Fault.LATENCY, ~endpoint, 0, -max, max);

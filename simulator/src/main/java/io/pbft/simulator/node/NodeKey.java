@@ -4,7 +4,7 @@ import io.pbft.crypto.PublicKey;
 import io.pbft.crypto.Signer;
 import io.pbft.protocol.Sealer;
 
-/** The power to sign for one node: whoever holds it speaks for the node, as long as others know the node by this key. */
+/** A node's signing key. Any holder can act as the node for as long as the key is registered. */
 public record NodeKey(Signer signer, Sealer sealer) {
     public PublicKey publicKey() {
         return signer.publicKey();

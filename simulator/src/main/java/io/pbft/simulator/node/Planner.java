@@ -12,13 +12,13 @@ import java.util.List;
 import java.util.Optional;
 import java.util.function.UnaryOperator;
 
-/** What administrators want the replicas and their parameters to be next. NOT thread-safe. */
+/** Builds the reconfiguration plans that administrators submit. Not thread-safe. */
 final class Planner {
     private static final int FIRST_PORT = 7_000;
 
     private final World world;
 
-    /** Replicas that have come so far: the next one has the next number. */
+    /** The number of new replicas that have joined, which determines the next replica ID. */
     private int joined;
 
     Planner(World world) {
@@ -46,7 +46,7 @@ final class Planner {
                 .orElse(world.options().parameters());
     }
 
-    /** The replica that comes in the place of another next. */
+    /** Returns the ID of the next replacement replica. */
     int newcomer() {
         return world.options().replicas() + joined;
     }
@@ -56,9 +56,9 @@ final class Planner {
     }
 
     /**
-     * The plan that makes the replicas what they are to be; empty: they are.
+     * Returns the plan that applies a change, or empty if the change is already in effect.
      *
-     * @param next the key that the replica is to get, where it gets another one
+     * @param next the replica's new key, if the change is a key rotation
      */
     Optional<Plan> wanted(
             NodeFault.Kind kind,
@@ -88,7 +88,7 @@ final class Planner {
         return Optional.of(plan(replica, replicas, parameters, now));
     }
 
-    /** The plan that leaves all as it is: nobody new is awaited any more. */
+    /** Returns a plan that keeps the current configuration, which cancels the wait for any learner. */
     Plan nobodyNew(AdminResult.Standing now) {
         return plan(0, members(now), parameters(now), now);
     }

@@ -12,11 +12,13 @@ import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
 
-/** What a client would show others as proof must convince one who has only the configuration. */
+/** Checks that a client's receipt can be verified by a third party that has only the cluster configuration. */
 final class ReceiptCheck {
     private ReceiptCheck() {}
 
-    /** Why {@code answer} is no proof of what came of {@code call}; nothing when it is one. */
+    /**
+     * Returns the reasons why {@code answer} does not prove the result of {@code call}, or an empty list if it does.
+     */
     static List<String> faults(Call call, AgreedReply answer, Verifier verifier, Quorum quorum) {
         List<String> faults = new ArrayList<>();
         Digest operation = Digest.of(call.encode());

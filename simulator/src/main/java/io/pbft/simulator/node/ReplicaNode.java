@@ -34,14 +34,16 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One replica of the world: the real driver around the real core, on a virtual disk and the virtual network. It can crash, start
- * again from its disk, lose the disk, and be paused. NOT thread-safe.
+ * A simulated replica, which runs the real driver and core on a virtual disk and network. It can crash, restart from
+ * its disk, lose its disk and be paused. Not thread-safe.
  */
 public final class ReplicaNode implements SimNetwork.Endpoint {
-    /** What a paused node keeps: what more arrives is lost, as it is when the buffers of a connection are full. */
+    /**
+     * The number of messages that a paused node buffers. Further messages are lost, as with full connection buffers.
+     */
     private static final int QUEUE_WHILE_PAUSED_MAX = 4_096;
 
-    /** Ticks between two looks at the report of a correct replica. */
+    /** The number of ticks between checks of a correct replica's status report. */
     private static final int REPORT_TICKS = 32;
 
     private final World world;
@@ -66,7 +68,7 @@ public final class ReplicaNode implements SimNetwork.Endpoint {
     private boolean lies;
     private boolean paused;
 
-    /** It was told to stop, and is a primary that has the next one begin first. */
+    /** Whether the replica is a stopping primary that is waiting for its successor to take over. */
     private boolean handingOver;
 
     private boolean tickWhilePaused;
@@ -75,28 +77,30 @@ public final class ReplicaNode implements SimNetwork.Endpoint {
     private Runnable onStoppedByDisk = () -> {};
     private Runnable onEraEnded = () -> {};
 
-    /** Whether it is about to go on in the next era, and whether it was still without its promises then. */
+    /** Whether the replica is about to start in the next era, and whether it will still be rejoining then. */
     private boolean crosses;
 
     private boolean rejoins;
     private long starts;
     private long ticks;
 
-    /** Decides what a Byzantine replica wants to hear. */
+    /** Filters the incoming messages of a Byzantine replica. */
     @FunctionalInterface
     public interface Hearing {
         boolean hears(NodeId from, Message message);
     }
 
-    /** Decides which half of a pair of twins an endpoint's messages get to. */
+    /** Decides whether an endpoint's messages reach this twin. */
     @FunctionalInterface
     public interface Side {
         boolean hears(int fromEndpoint, long nowMicros);
     }
 
     /**
+     * Creates a replica that is initially down.
+     *
      * @param second whether this is the second of a pair of twins
-     * @param sealer its own: the halves of a pair share it
+     * @param sealer the replica's sealer, which twins share
      */
     public ReplicaNode(World world, int index, boolean second, Sealer sealer, boolean correct, Watch watch) {
         this.world = world;
@@ -129,7 +133,7 @@ public final class ReplicaNode implements SimNetwork.Endpoint {
         return index;
     }
 
-    /** How often its process was started. */
+    /** Returns the number of times that the process was started. */
     public long starts() {
         return starts;
     }
@@ -138,17 +142,17 @@ public final class ReplicaNode implements SimNetwork.Endpoint {
         return endpoint;
     }
 
-    /** Signs as the replica, in the era that it is in. */
+    /** Returns the replica's sealer for its current era. */
     public Sealer sealer() {
         return files.sealer();
     }
 
-    /** Administrators are about to give it this key. */
+    /** Installs the key that administrators are about to assign to this replica. */
     public void nextKey(NodeKey key) {
         files.nextKey(key);
     }
 
-    /** Whether it does what the protocol says; its disk may fail all the same. */
+    /** Returns whether the replica follows the protocol. Its disk may still report errors. */
     public boolean correct() {
         return correct;
     }
@@ -163,24 +167,27 @@ public final class ReplicaNode implements SimNetwork.Endpoint {
         return side.hears(from, now);
     }
 
-    /** A faulty one talks to anybody. */
+    /** A faulty replica accepts any connection. */
     @Override
     public boolean takes(NodeId client, PublicKey key) {
         SimProcess p = process;
         return !correct || (p != null && p.serves(client, key));
     }
 
-    /** Views that its processes entered without having said anything in them: see {@link io.pbft.simulator.model.Tap}. */
+    /** Returns the views that its processes entered without sending a vote. See {@link io.pbft.simulator.model.Tap}. */
     SortedMap<Long, NewView> entered() {
         return entered;
     }
 
-    /** Whether it was made to say what its core does not. */
+    /** Returns whether Byzantine behaviours alter the core's messages. */
     boolean lies() {
         return lies;
     }
 
-    /** A Byzantine replica: what it sends goes through {@code mouth}, what it hears is up to {@code hearing}. */
+    /**
+     * Makes the replica Byzantine. Outgoing messages pass through {@code mouth}, and {@code ears} filters incoming
+     * messages.
+     */
     public void corrupt(Outbox mouth, Hearing ears, Runnable everyTick) {
         lies = true;
         outbox = mouth;
@@ -208,22 +215,22 @@ public final class ReplicaNode implements SimNetwork.Endpoint {
         return health;
     }
 
-    /** Whether it is down because its disk reported an error, as a server that halts for that and ends. */
+    /** Returns whether the replica is down because it halted on a disk error, as a real server does. */
     public boolean wasStoppedByDisk() {
         return wasStoppedByDisk;
     }
 
-    /** Tells {@code observer} each time that an error of the disk has stopped it. */
+    /** Calls {@code observer} whenever a disk error stops the replica. */
     public void onStoppedByDisk(Runnable observer) {
         onStoppedByDisk = observer;
     }
 
-    /** Tells {@code observer} each time that it has ended to go on in the next era. */
+    /** Calls {@code observer} whenever the process ends in order to continue in the next era. */
     public void onEraEnded(Runnable observer) {
         onEraEnded = observer;
     }
 
-    /** The link is on the disk: whatever happens to the process, the next one belongs to the next era. */
+    /** Persists the era transition proof. The next process belongs to the next era however this process ends. */
     void crosses(Link link) {
         long start = starts;
         world.trace()
@@ -235,7 +242,7 @@ public final class ReplicaNode implements SimNetwork.Endpoint {
                         || report.status() == ReplicaReport.Status.JOINING)
                 .isPresent();
         files.cross(link);
-        // Not in the midst of what it does.
+        // // Defer the shutdown until the current step has finished.
         world.events().after(0, () -> {
             SimProcess p = process;
             if (p != null && start == starts) {
@@ -247,7 +254,7 @@ public final class ReplicaNode implements SimNetwork.Endpoint {
         });
     }
 
-    /** Goes on in the next era, unless it was stopped meanwhile, and returns whether it does. */
+    /** Starts the process for the next era unless the replica was stopped meanwhile. Returns whether it started. */
     public boolean goOn() {
         boolean goesOn = crosses;
         if (goesOn) {
@@ -256,27 +263,27 @@ public final class ReplicaNode implements SimNetwork.Endpoint {
         return goesOn;
     }
 
-    /** A new replica is told which era is in force: it begins there. */
+    /** Configures a new replica to start in the current era. */
     public void joins(AdminResult.Standing now) {
         files.join(now);
     }
 
-    /** Whether another replica is a member of the era that this one is in. */
+    /** Returns whether {@code replica} is a member of this replica's current era. */
     public boolean knows(int replica) {
         return files.config().era().members().has(replica);
     }
 
-    /** Whether other eras came before the one that this one is in. */
+    /** Returns whether this replica is in an era after the first. */
     public boolean isLate() {
         return files.config().era().number() > 0;
     }
 
-    /** Where it stands; empty while it is down. */
+    /** Returns the replica's status, or empty if it is down. */
     public Optional<ReplicaReport> report() {
         return Optional.ofNullable(process).map(SimProcess::report);
     }
 
-    /** Starts the process from what is on its disk. */
+    /** Starts the process from the data on its disk. */
     public void start(boolean rejoin) {
         if (process != null) {
             return;
@@ -319,17 +326,17 @@ public final class ReplicaNode implements SimNetwork.Endpoint {
         scheduleTick(starts, world.keyed().between(Fault.LATENCY, endpoint, -starts, 0, period));
     }
 
-    /** What its next start reads. */
+    /** Returns the configuration for the next start. */
     public Config config() {
         return files.config();
     }
 
-    /** Changes what its next start reads. */
+    /** Sets the configuration for the next start. */
     public void configure(Config next) {
         files.configure(next);
     }
 
-    /** The end of its window: nobody who counted on its vote has executed more. */
+    /** Returns the end of the log window. No replica that relied on this replica's vote has executed beyond it. */
     public long reached() {
         long highest = 0;
         for (JournalEntry entry : disk.entries()) {
@@ -343,7 +350,7 @@ public final class ReplicaNode implements SimNetwork.Endpoint {
         return highest + files.config().parameters().window();
     }
 
-    /** The process ends at once. What was not durable is gone. */
+    /** Kills the process. Data that is not durable is lost. */
     public void crash() {
         crosses = false;
         SimProcess p = process;
@@ -354,7 +361,7 @@ public final class ReplicaNode implements SimNetwork.Endpoint {
         }
     }
 
-    /** The process is told to stop. Returns whether it stays a while, since it is a primary that hands over. */
+    /** Begins a graceful shutdown. Returns whether the process keeps running for now to hand over as primary. */
     public boolean handsOver() {
         handingOver = process != null && !paused && process.report().primary();
         if (handingOver) {
@@ -364,12 +371,12 @@ public final class ReplicaNode implements SimNetwork.Endpoint {
         return isHandingOver();
     }
 
-    /** Whether it was told to stop, and still runs. */
+    /** Returns whether the process is still running after the start of a handover. */
     public boolean isHandingOver() {
         return handingOver && process != null;
     }
 
-    /** The process ends in order, as a server that was told to stop. */
+    /** Shuts the process down gracefully. */
     public void stop() {
         crosses = false;
         SimProcess p = process;
@@ -398,7 +405,7 @@ public final class ReplicaNode implements SimNetwork.Endpoint {
         watch.losesDisk(index);
         disk.lose();
         stores.lose();
-        // Whoever sets it up again may have its cluster.json of any time, as long as its key is that of the replica.
+        // // The operator may restore any earlier cluster.json that still lists the replica's current key.
         if (files.hasOlder() && world.keyed().bits(Fault.KEY, ~endpoint, starts) < 0) {
             files.goBack();
         }
@@ -412,7 +419,7 @@ public final class ReplicaNode implements SimNetwork.Endpoint {
         }
     }
 
-    /** Wakes up: what arrived meanwhile is handled, and however long it slept, one tick passed. */
+    /** Resumes the process and handles the queued messages. It sees at most one tick, however long the pause was. */
     public void resume() {
         if (!paused) {
             return;
@@ -428,14 +435,14 @@ public final class ReplicaNode implements SimNetwork.Endpoint {
         }
     }
 
-    /** The connection to another replica came up or went down. */
+    /** Reports that the connection to a peer was established or lost. */
     public void connection(int replica, boolean up) {
         if (process != null && !paused) {
             handle(new Input.Connection(replica, up));
         }
     }
 
-    /** Another replica was not there when this one started. */
+    /** Reports that a peer was not running when this replica started. */
     public void absent(int replica) {
         if (process != null && !paused) {
             handle(new Input.Absent(replica));
@@ -461,14 +468,14 @@ public final class ReplicaNode implements SimNetwork.Endpoint {
             return;
         }
         SimProcess p = process;
-        // Every other replica is one whose verifiers are ahead of its core.
+        // // Replicas with even IDs model a server whose verifiers run ahead of its core, and so verify obsolete votes.
         if (p == null || (index % 2 == 1 && p.isSpent(parcel.message()))) {
             return;
         }
         judged(parcel.from(), parcel.message(), verdict(parcel));
     }
 
-    /** As in a server it waits for the verifier, and other messages may overtake it. */
+    /** Verifies a reassembled proposal after a delay, so that other messages can overtake it as in a real server. */
     void completes(NodeId from, Proposal proposal) {
         long start = starts;
         world.events().after(world.keyed().between(Fault.LATENCY, endpoint, MessageKey.of(proposal), 0, 2_000), () -> {
@@ -542,11 +549,11 @@ public final class ReplicaNode implements SimNetwork.Endpoint {
         }
     }
 
-    /** What a server does when its disk reports an error: it halts, whatever it was about to do. */
+    /** Halts the process immediately after a disk error, as a real server does. */
     private void diskFailed(Throwable cause) {
         SimProcess p = process;
         if (p != null) {
-            // Anything else that a store has to say is a mistake of the product, and a finding.
+            // // Any other exception from a store is a bug and is reported as a violation.
             wasStoppedByDisk = cause instanceof StorageFailure;
             p.halt(cause);
             stores.crash();
@@ -567,7 +574,7 @@ public final class ReplicaNode implements SimNetwork.Endpoint {
         }
     }
 
-    /** To everybody else, as it is. */
+    /** Sends messages to their recipients unchanged. */
     private final class HonestOutbox implements Outbox {
         @Override
         public void send(NodeId to, Message message) {

@@ -33,11 +33,11 @@ import java.util.Map;
 import java.util.function.Consumer;
 
 /**
- * One process of a replica, from its start to its end: the real driver around the real core, and what a server has around these.
- * After its end it says nothing. NOT thread-safe.
+ * One process of a replica, from start to exit. It hosts the real driver and core in place of a server, and sends
+ * nothing after it has ended. Not thread-safe.
  */
 final class SimProcess {
-    /** What outlives the process, and what it sends through. */
+    /** The process's access to its disk and the network. */
     record Machine(SimJournal journal, StateStore store, Outbox outbox, Consumer<Throwable> halted) {}
 
     private final World world;
@@ -47,14 +47,18 @@ final class SimProcess {
     private final long era;
     private Verifier verifier;
 
-    /** Whom the replicated state says to serve, where it does. */
+    /** The client keys that the replicated state authorizes, if the cluster has a registry. */
     private Map<Integer, PublicKey> served = Map.of();
 
     private final OwnVotes ownVotes;
     private final ReplicaDriver driver;
     private boolean over;
 
-    /** @throws RuntimeException where a server would not start, such as {@link StorageFailure} */
+    /**
+     * Recovers from the disk and starts the process.
+     *
+     * @throws RuntimeException if a real server would fail to start, for example with a {@link StorageFailure}
+     */
     SimProcess(World world, ReplicaNode node, Watch watch, Config config, Machine machine, boolean rejoin) {
         this.world = world;
         this.node = node;
@@ -62,7 +66,7 @@ final class SimProcess {
         this.machine = machine;
         this.verifier = world.verifier(config);
         this.era = config.era().number();
-        // Those who signed what lies in the journal need not be served now.
+        // // The journal may contain requests from clients that are no longer authorized.
         Verifier own = world.hasFounders() ? verifier.ofOwnJournal() : verifier;
         Recovered recovered = Recovery.recover(config, machine.journal(), machine.store(), own, node.name(), rejoin);
         this.ownVotes = new OwnVotes(node.index(), recovered);
@@ -95,7 +99,7 @@ final class SimProcess {
         return verifier;
     }
 
-    /** Whether it keeps a connection with this client, or administrator, that shows this key. */
+    /** Returns whether the process accepts a connection from a client or administrator that presents this key. */
     boolean serves(NodeId client, PublicKey key) {
         return key.equals(served.get(client.index()));
     }
@@ -108,12 +112,15 @@ final class SimProcess {
         driver.handle(input);
     }
 
-    /** A server does not look at votes that it has no more use for, unless its verifiers are ahead of its core. */
+    /** Returns whether a vote is obsolete. A server skips such votes unless its verifiers run ahead of its core. */
     boolean isSpent(Message message) {
         return driver.spentVotes().has(message);
     }
 
-    /** A verified message, past the server's watch over its own votes. One that is made to lie knows not all that it says. */
+    /**
+     * Delivers a verified message after checking it against this replica's own votes. Byzantine replicas skip the
+     * check, because their core is unaware of the votes that the behaviours sent.
+     */
     void receive(Input.Received received) {
         if (!node.lies()) {
             try {
@@ -130,25 +137,25 @@ final class SimProcess {
         driver.halt(cause);
     }
 
-    /** It ends at once: of what was not durable, chance decides how much is there. */
+    /** Kills the process. A random part of the write in progress survives. */
     void kill() {
         over = true;
         machine.journal().crash();
     }
 
-    /** It ends in order: what was promised is on the disk. */
+    /** Shuts down gracefully and flushes the journal. */
     void stop() {
         over = true;
         driver.rest();
         machine.journal().finish();
     }
 
-    /** It goes on in the next era: what was promised is on the disk. */
+    /** Flushes the journal before the replica continues in the next era. */
     void leave() {
         machine.journal().finish();
     }
 
-    /** What it says while it runs; the checkers hear what a correct one says. */
+    /** Forwards outgoing messages while the process runs, and reports them to the checkers. */
     private final class Gate implements Outbox {
         @Override
         public void send(NodeId to, Message message) {

@@ -6,8 +6,8 @@ import io.pbft.simulator.world.Trace;
 import java.util.Optional;
 
 /**
- * Writes into the trace what a picture of the run draws below its arrows: when the stable checkpoint, and with it the window of
- * sequence numbers, moved, and when a timer was started, started anew or stopped. NOT thread-safe.
+ * Adds the data that the HTML report draws behind its arrows to the trace: moves of the stable checkpoint and log
+ * window, and timer starts, restarts and stops. Not thread-safe.
  */
 final class Standing {
     private final Trace trace;
@@ -21,7 +21,7 @@ final class Standing {
         this.name = name;
     }
 
-    /** What a replica says of itself at {@code tick}, its number of ticks since this start. */
+    /** Records changes in a replica's status. {@code tick} counts the ticks since the process started. */
     void look(ReplicaReport report, long tick) {
         if (report.stableCheckpoint() != stable || report.lastExecuted() != executed) {
             stable = report.stableCheckpoint();
@@ -30,7 +30,7 @@ final class Standing {
         }
         if (!report.timer().equals(timer)) {
             timer = report.timer();
-            // A timer that is started anew with every batch has run for no time at all.
+            // // A timer that restarts with every batch has an elapsed time of zero.
             long ran = timer.map(t -> tick - t.sinceTick()).orElse(0L);
             long lasts = timer.map(Timer::ticks).orElse(0L);
             trace.remark(

@@ -11,20 +11,20 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * What the next start of a replica reads: its configuration and its key, as {@code cluster.json} and {@code key.pem} have them in
- * a replica's folder. Both change where an era ends. NOT thread-safe.
+ * The configuration and key that a replica reads at startup, corresponding to {@code cluster.json} and {@code key.pem}
+ * in its directory. Both can change at an era boundary. Not thread-safe.
  */
 final class StartFiles {
     private final World world;
     private final int index;
 
-    /** What it began with. */
+    /** The initial configuration. */
     private Config begun;
 
     private Config config;
     private Sealer sealer;
 
-    /** With which it goes on in the next era, where administrators give it another key. */
+    /** The key for the next era, if administrators are rotating it. */
     private Optional<NodeKey> nextKey = Optional.empty();
 
     StartFiles(World world, int index, Sealer sealer) {
@@ -55,17 +55,17 @@ final class StartFiles {
         config = next;
     }
 
-    /** Signs as the replica, in the era that it is in. */
+    /** Returns the replica's sealer for its current era. */
     Sealer sealer() {
         return sealer.in(config.era());
     }
 
-    /** Administrators are about to give it this key. */
+    /** Installs the key that administrators are about to assign to this replica. */
     void nextKey(NodeKey key) {
         nextKey = Optional.of(key);
     }
 
-    /** It goes on in the era that the link leads to. */
+    /** Switches to the era that the link leads to. */
     void cross(Link link) {
         config = world.eras().next(config, link);
         PublicKey key = link.plan().plan().replicas().stream()
@@ -76,7 +76,7 @@ final class StartFiles {
         nextKey.filter(next -> next.publicKey().equals(key)).ifPresent(next -> sealer = next.sealer());
     }
 
-    /** A new replica is told which era is in force: it begins there, as a member or to become one. */
+    /** Configures a new replica to start in the current era, as a member or a learner. */
     void join(AdminResult.Standing now) {
         if (now.number() > 0) {
             config = world.eras().joins(index, config, now);
@@ -84,12 +84,12 @@ final class StartFiles {
         begun = config;
     }
 
-    /** Whether there is an older configuration that still has its key. */
+    /** Returns whether an older configuration exists that still lists the replica's key. */
     boolean hasOlder() {
         return config.era().number() > begun.era().number() && nextKey.isEmpty();
     }
 
-    /** It is set up again with the configuration that it began with. */
+    /** Restores the initial configuration. */
     void goBack() {
         config = begun;
     }

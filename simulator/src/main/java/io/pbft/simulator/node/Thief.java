@@ -11,13 +11,13 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Whoever has a key that a client had before, and asks in its name until the last fault is over. A replica that has not heard of
- * the new key yet listens; nothing of what it asks for may ever be executed. NOT thread-safe.
+ * An attacker that sends requests with a client's leaked former key until the last fault ends. A replica that has not
+ * yet applied the key rotation accepts the connection, but none of the requests may ever execute. Not thread-safe.
  */
 public final class Thief implements SimNetwork.Endpoint {
     private static final long PAUSE_MICROS = 40_000;
 
-    /** Of its operations, which nobody else has. */
+    /** The offset that makes its operation numbers unique. */
     private static final long NUMBERS = 3_000_000_000L;
 
     private final World world;
@@ -33,7 +33,7 @@ public final class Thief implements SimNetwork.Endpoint {
         this.endpoint = world.network().add(this);
     }
 
-    /** The newest of those that got out. */
+    /** Returns the most recently leaked key. */
     private Optional<NodeKey> stolen() {
         List<NodeKey> leaked = world.leaked(victim.node());
         return leaked.isEmpty() ? Optional.empty() : Optional.of(leaked.get(leaked.size() - 1));

@@ -20,50 +20,52 @@ import io.pbft.simulator.workload.Call;
 import io.pbft.simulator.workload.KeyModel;
 import java.util.Map;
 
-/** What nodes tell the checkers. Replicas and clients that are faulty on purpose are not heard here, but for operations and
- * accusations. */
+/**
+ * The observations that nodes report to the checkers. Deliberately faulty nodes report only client operations,
+ * accusations and the events that concern lost disks.
+ */
 public interface Watch {
-    /** What operations emit, and what followers are told of it. */
+    /** Returns the checker for emitted events and their delivery to subscribers. */
     FollowedEvents followed();
 
-    /** A process of the replica begins. */
+    /** A process of the replica started. */
     void started(int replica);
 
-    /** The replica's process ends in order. */
+    /** The replica began a graceful shutdown. */
     void stops(int replica);
 
-    /** The replica, in the era of {@code config}, goes on in the next one by this link. */
+    /** The replica moves from the era of {@code config} to the next era, with {@code link} as proof. */
     void crosses(int replica, Config config, Link link);
 
     void executed(int replica, Effect.Execute batch);
 
-    /** The replica's core wants this done; each effect, in order. */
+    /** The replica's core emitted an effect. Effects are reported in order. */
     void wanted(int replica, Effect effect);
 
-    /** The replica serves these clients and administrators from now on, having executed up to {@code seq}. */
+    /** The replica accepts these client and administrator keys after executing {@code seq}. */
     void serves(int replica, long seq, Map<Integer, PublicKey> keys);
 
-    /** The replica's verifier refuses what another node says. */
+    /** The replica's verifier rejected a message. */
     void refused(int replica, NodeId from, Message message, Verdict.Rejected why);
 
     /** A client's read reached the replica's core. */
     void asked(int replica, int client, ReadRequest request);
 
-    /** The replica's core asks others for batches; {@code stable} is its stable checkpoint. */
+    /** The replica's core requests batches from its peers. {@code stable} is its stable checkpoint. */
     void fetches(int replica, BatchFetch fetch, long stable);
 
     void sent(int replica, Message message);
 
-    /** The replica's disk is lost, with all that it had promised. */
+    /** The replica lost its disk, including its journal. */
     void losesDisk(int replica);
 
-    /** A replica that does not lie says this, though it counts as faulty; {@code stable} is its stable checkpoint. */
+    /** A replica that counts as faulty but is not Byzantine sent a message. {@code stable} is its stable checkpoint. */
     void sentByUnreliable(int replica, long stable, Message message);
 
     /** An entry became durable in a replica's journal. */
     void durable(int replica, JournalEntry entry);
 
-    /** A replica did what the model of the protocol has as one action. */
+    /** A replica took a step of the protocol model. */
     void did(Step step);
 
     void checkpoint(int replica, long seq, Digest state);
@@ -72,19 +74,19 @@ public interface Watch {
 
     void noted(int replica, Effect.Note note);
 
-    /** A replica, correct or not, keeps these two statements as evidence against their signer. */
+    /** A correct or faulty replica stored two statements as evidence against their signer. */
     void accused(int replica, Signed<?> first, Signed<?> second);
 
-    /** A node threw, or stopped for good. */
+    /** A node threw an exception or halted. */
     void failed(String node, Throwable cause);
 
-    /** A client signs and sends an operation; {@code correct} says whether the client is. */
+    /** A client signed and sent an operation. {@code correct} is false for a Byzantine client. */
     void invoked(int client, boolean correct, Call call, Bytes operation, boolean fast);
 
     void withdrawn(int client, Call call);
 
     void returned(int client, Call call, KeyModel.Answer answer, long seq);
 
-    /** A client takes something for proof that proves nothing. */
+    /** A client accepted an invalid receipt. */
     void badReceipt(int client, String why);
 }

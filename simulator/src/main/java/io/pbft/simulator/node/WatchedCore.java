@@ -9,7 +9,9 @@ import io.pbft.replica.core.Input;
 import io.pbft.replica.core.Promise;
 import io.pbft.replica.core.WrappedCore;
 
-/** Shows the checkers what a correct core wants done, and the trace what any core does. NOT thread-safe. */
+/**
+ * Reports the effects of a correct core to the checkers, and the activity of any core to the trace. Not thread-safe.
+ */
 final class WatchedCore implements WrappedCore {
     private final Core core;
     private final World world;

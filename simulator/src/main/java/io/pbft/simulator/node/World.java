@@ -37,16 +37,16 @@ import java.util.TreeMap;
 import java.util.function.Function;
 
 /**
- * What all nodes of a run share: time, chance, the network, the trace, the keys. Nobody gets another's signer from it:
- * sealers are handed out once, to the node whose they are. NOT thread-safe.
+ * The state that all nodes of a run share: time, randomness, the network, the trace and the keys. Each signer is handed
+ * out only once, to its owner, so a node cannot obtain another node's current key. Not thread-safe.
  */
 public final class World {
     private static final long CROWDED_READ_BYTES = 1 << 10;
 
-    /** Signatures that each verifier remembers. */
+    /** The size of each verifier's signature cache. */
     private static final int CACHE_ENTRIES = 4_096;
 
-    /** The wall clock's reading when a run begins, in milliseconds since 1970: a fixed day, 2025-01-01. */
+    /** The wall-clock time at the start of every run (2025-01-01), in milliseconds since the epoch. */
     public static final long WALL_MILLIS = 1_735_689_600_000L;
 
     private final SimOptions options;
@@ -59,22 +59,22 @@ public final class World {
     private final VerifierContext context;
     private final Verifier verifier;
 
-    /** Of all clients that any replica's configuration ever names. */
+    /** The keys of all clients in any configuration of the run. */
     private final List<PublicKey> clientKeys;
 
-    /** Looked up, never iterated over. */
+    /** Used only for lookups, so the iteration order cannot affect a run. */
     private final Map<VerifierContext, Verifier> verifiers = new HashMap<>();
 
     private final Eras eras;
 
-    /** Of the replicas that may come later. */
+    /** The keys of the replicas that may join later. */
     private final List<PublicKey> spareKeys;
 
     private final GenesisRegistry founders;
     private final Application application;
     private final Map<NodeId, Signer> signers = new TreeMap<>();
 
-    /** Keys that nodes had and do not have now: everybody may know them. */
+    /** The former keys of each node, which attackers may use. */
     private final Map<NodeId, List<NodeKey>> leaked = new TreeMap<>();
 
     private final Map<NodeId, Long> keysMade = new TreeMap<>();
@@ -97,7 +97,7 @@ public final class World {
                                 .orElse(0)));
     }
 
-    /** @param applications makes what is replicated from the chance of the run */
+    /** @param applications creates the replicated application from the run's source of randomness */
     public World(SimOptions options, boolean keepTrace, Function<Keyed, Application> applications) {
         this.options = options;
         this.plan = new FaultPlan(options.removed(), options.only());
@@ -128,7 +128,7 @@ public final class World {
         this.spareKeys = keys(NodeId.Kind.REPLICA, options.replicas(), options.spares());
     }
 
-    /** What clients may read between two ticks: so little in some worlds that most reads wait for their turn. */
+    /** Returns the read budget per tick. Some seeds make it so small that most reads have to queue. */
     long readBytes() {
         return Math.floorMod(options.seed(), 4) == 3 ? CROWDED_READ_BYTES : ReplicaDriver.READ_BYTES_MAX;
     }
@@ -156,12 +156,12 @@ public final class World {
         return scheme.signer(Bytes.wrap(secret));
     }
 
-    /** The power to sign for {@code node}: to be asked for once, by the node itself. */
+    /** Hands out the sealer of {@code node}. Only that node may call this, and only once. */
     public Sealer takeSealer(NodeId node) {
         return takeKey(node).sealer();
     }
 
-    /** The key that {@code node} begins with: likewise. */
+    /** Hands out the initial key of {@code node}. Only that node may call this, and only once. */
     NodeKey takeKey(NodeId node) {
         Signer signer = signers.remove(node);
         if (signer == null) {
@@ -174,7 +174,7 @@ public final class World {
         return new NodeKey(signer, new Sealer(context.clusterId(), node, signer));
     }
 
-    /** A key for {@code node} that nobody has had before. */
+    /** Generates a new key for {@code node}. */
     public NodeKey newKey(NodeId node) {
         long made = keysMade.merge(node, 1L, Long::sum);
         return key(node, signer(Mix.mix(node.isReplica() ? 6 : 3, node.index(), made)));
@@ -188,7 +188,7 @@ public final class World {
         return context.clusterId();
     }
 
-    /** Whether who the clients are is a part of the replicated state. */
+    /** Returns whether the client registry is part of the replicated state. */
     public boolean hasFounders() {
         return founders.needed() > 0;
     }
@@ -197,33 +197,35 @@ public final class World {
         return founders;
     }
 
-    /** See {@link SimNetwork.Endpoint#connectsWith}: of a client or an administrator with this key. */
+    /** Implements {@link SimNetwork.Endpoint#connectsWith} for a client or administrator with this key. */
     Optional<PublicKey> connectsWith(NodeKey key) {
         return hasFounders() ? Optional.of(key.publicKey()) : Optional.empty();
     }
 
-    /** {@code key} was replaced, and gets out. */
+    /** Makes a replaced key available to attackers. */
     void leak(NodeId node, NodeKey key) {
         trace.event("leak", "world", node.index(), 0, "");
         leaked.computeIfAbsent(node, none -> new ArrayList<>()).add(key);
     }
 
-    /** The keys that {@code node} had once and that got out, the oldest first. */
+    /** Returns the leaked former keys of {@code node}, oldest first. */
     public List<NodeKey> leaked(NodeId node) {
         return List.copyOf(leaked.getOrDefault(node, List.of()));
     }
 
-    /** A verifier of one's own: for clients, who take only what is meant for them, and for who checks receipts. */
+    /**
+     * Returns a separate verifier for a client, which accepts only messages addressed to it, or for checking receipts.
+     */
     public Verifier verifierOf(NodeId node) {
         return new Verifier(eras.told().withSelf(node), scheme, CACHE_ENTRIES);
     }
 
-    /** A verifier that remembers nothing, for checkers: what it says was computed and not looked up. */
+    /** Returns a verifier without a cache, so that checkers always verify signatures themselves. */
     public Verifier verifierWithoutMemory() {
         return new Verifier(context, scheme, 0);
     }
 
-    /** Whether {@code key} has signed it, whoever that is. */
+    /** Returns whether the statement is signed with {@code key}, regardless of the key's owner. */
     public boolean isSignedBy(PublicKey key, Signed<?> statement) {
         return verifierWithoutMemory()
                 .withClientsInState(client -> List.of(key))
@@ -231,8 +233,8 @@ public final class World {
     }
 
     /**
-     * Whether a statement has its signer's signature. Administrators' requests stand in batches that name no keys only until they
-     * have begun.
+     * Verifies a statement's signature. Administrators' requests are verified with their initial keys, because they
+     * appear in batches without keys only before administrators are activated.
      */
     public boolean isSigned(Signed<?> statement) {
         if (statement.statement() instanceof Request request && request.client() >= Administrators.FIRST_ID) {
@@ -246,19 +248,19 @@ public final class World {
         return eras;
     }
 
-    /** The key that a replica begins with, whether it is there from the beginning on or comes later. */
+    /** Returns the initial key of an original or replacement replica. */
     PublicKey replicaKey(int replica) {
         return replica < options.replicas()
                 ? context.replicas().get(replica)
                 : spareKeys.get(replica - options.replicas());
     }
 
-    /** The verifier of all replicas that have the configuration of the beginning. */
+    /** Returns the shared verifier for replicas with the initial configuration. */
     public Verifier verifier() {
         return verifier;
     }
 
-    /** The verifier of all replicas with this configuration. */
+    /** Returns the shared verifier for replicas with this configuration. */
     Verifier verifier(Config config) {
         if (hasFounders()) {
             return eras.verifierServing(config.era().number(), Map.of());
@@ -307,23 +309,23 @@ public final class World {
         return network;
     }
 
-    /** A client got an answer this long after it asked. */
+    /** Records the latency and sequence number of a reply. */
     void answered(long micros, long seq) {
         latenciesMicros.add(micros);
         highestAnswered = Math.max(highestAnswered, seq);
     }
 
-    /** The highest sequence number that any client had an answer from. */
+    /** Returns the highest sequence number in any reply that a client has received. */
     long highestAnswered() {
         return highestAnswered;
     }
 
-    /** How long clients waited for each answer, in virtual microseconds, in the order of the answers. */
+    /** Returns the client latencies in virtual microseconds, in order of completion. */
     public List<Long> latenciesMicros() {
         return List.copyOf(latenciesMicros);
     }
 
-    /** Counts something rare that a campaign should have seen. */
+    /** Counts a rare event that a campaign is expected to cover. */
     public void probe(String name) {
         probes.merge(name, 1L, Long::sum);
     }

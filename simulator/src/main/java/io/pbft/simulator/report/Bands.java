@@ -9,8 +9,8 @@ import java.util.Comparator;
 import java.util.List;
 
 /**
- * What each replica was doing and in which view, event by event: NORMAL, VIEW_CHANGE and REJOINING as it said itself;
- * DOWN and PAUSED as was done to it. NOT thread-safe.
+ * Derives each replica's status and view over time. NORMAL, VIEW_CHANGE and REJOINING come from the replica's own
+ * reports, and DOWN and PAUSED from injected faults. Not thread-safe.
  */
 final class Bands {
     private final List<Band> all = new ArrayList<>();
@@ -54,7 +54,9 @@ final class Bands {
         }
     }
 
-    /** A correct replica's own STATUS says in which view it is, also after a restart, when it notes nothing. */
+    /**
+     * Reads a correct replica's view from its STATUS messages, because it emits no note about the view after a restart.
+     */
     void message(String kind, int from, JsonNode line, List<Lane> lanes, int index) {
         if (kind.equals("send")
                 && line.path("m").asText().equals("STATUS")

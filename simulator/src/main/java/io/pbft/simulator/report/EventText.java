@@ -8,7 +8,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 
-/** An event as a line of text: time in milliseconds, what happened, where, and the fields by name. */
+/** Formats an event as a line of text with the time in milliseconds, the kind, the node and the named fields. */
 final class EventText {
     private static final int DIGEST_SHOWN = 8;
     private static final Set<String> ELSEWHERE = Set.of("t", "e", "from", "to", "m", "key", "id");

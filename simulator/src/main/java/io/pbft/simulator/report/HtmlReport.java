@@ -16,17 +16,18 @@ import java.util.List;
 import java.util.SortedMap;
 
 /**
- * Writes a run as one self-contained HTML page: style, program and data are inside, nothing is fetched. The diagram is
- * drawn on a canvas, and only what is in sight, so that ten thousand messages stay fluid. The events stand in the page as
- * text, one a line, for {@code grep} and for readers without JavaScript. The same run gives the same page. Thread-safe: no state.
+ * Renders a run as a self-contained HTML page that embeds its styles, script and data. The diagram is drawn on a
+ * canvas, and only the visible part is drawn, so that it stays responsive with ten thousand messages. The page also
+ * lists the events as text, one per line, for {@code grep} and for readers without JavaScript. The same run always
+ * produces the same page. Stateless and thread-safe.
  */
 public final class HtmlReport {
-    /** Lines of the event list in one block, so that a browser need not lay out a single text of megabytes. */
+    /** The number of event lines per block. Blocks spare the browser from laying out megabytes of text together. */
     static final int LINES_PER_BLOCK = 250;
 
     private HtmlReport() {}
 
-    /** A run in the page: its name there, and what it is to the reader. */
+    /** A run on the page, with its anchor name and an introduction for the reader. */
     private record Part(String name, String what, SimResult result, ReportModel model) {
         Part(String name, String what, SimResult result) {
             this(name, what, result, ReportModel.of(result));
@@ -34,33 +35,31 @@ public final class HtmlReport {
     }
 
     /**
-     * The page for {@code result}.
+     * Renders the page for {@code result}.
      *
-     * @throws IllegalArgumentException when the result comes without its trace: run it with a report or a trace among
-     *     the options
+     * @throws IllegalArgumentException if the result has no trace; request a report or a trace in the run's options
      */
     public static String render(SimResult result) {
         return page(List.of(new Part("whole", "", result)));
     }
 
     /**
-     * The page for a run that failed: it opens with the smallest run that fails in the same way, and a link leads to the whole
-     * one.
+     * Renders the page for a failed run. It opens on the minimized run and links to the original run.
      *
-     * @param smallest likewise with its trace
-     * @throws IllegalArgumentException when one of them comes without its trace
+     * @param smallest the minimized run, including its trace
+     * @throws IllegalArgumentException if either result has no trace
      */
     public static String render(SimResult result, SimResult smallest) {
         return page(List.of(
                 new Part(
                         "smallest",
                         "This is the smallest run found that fails in the same way. "
-                                + "<a href=\"#whole\">Show the run that it was made from</a> ("
+                                + "<a href=\"#whole\">Show the original run</a> ("
                                 + result.messages() + " messages).",
                         smallest),
                 new Part(
                         "whole",
-                        "This is the run as it was asked for. "
+                        "This is the original run. "
                                 + "<a href=\"#smallest\">Show the smallest run found that fails in the same way</a> ("
                                 + smallest.messages() + " messages).",
                         result)));
@@ -100,7 +99,7 @@ public final class HtmlReport {
             page.append("<p class=\"note\">").append(part.what).append("</p>\n");
         }
         verdict(part.model, part.result, page);
-        page.append("<details><summary>How to see this run again, and what it was made of</summary>\n");
+        page.append("<details><summary>Run options and how to reproduce it</summary>\n");
         options(part.result, page);
         page.append("</details>\n</section>\n");
     }
@@ -136,9 +135,9 @@ public final class HtmlReport {
         page.append("<p class=\"verdict ").append(result.verdict().label()).append("\"><strong>");
         page.append(
                 switch (result.verdict()) {
-                    case OK -> "Everything that was checked held.";
+                    case OK -> "All checks passed.";
                     case SAFETY -> "Safety is violated.";
-                    case LIVENESS -> "Not everything was done in time.";
+                    case LIVENESS -> "Liveness is violated.";
                 });
         page.append("</strong> ")
                 .append(result.answered())
@@ -154,17 +153,17 @@ public final class HtmlReport {
         if (result.tooManyFaulty()) {
             page.append("<p class=\"note\">More than f = ")
                     .append(result.options().quorum().faulty())
-                    .append(" replicas are faulty in this run: the protocol promises nothing then.</p>\n");
+                    .append(" replicas are faulty in this run, so PBFT gives no guarantees.</p>\n");
         }
         violations(result, page);
-        model.firstWrong().ifPresent(event -> place("First wrong message", event, model, page));
-        model.anchor().ifPresent(event -> place("It broke here", event, model, page));
+        model.firstWrong().ifPresent(event -> place("First Byzantine message", event, model, page));
+        model.anchor().ifPresent(event -> place("Violation detected at", event, model, page));
         if (model.firstWrong().isEmpty() && result.verdict() != SimResult.Verdict.OK) {
             page.append("<p class=\"note\">").append(blame(result.options())).append("</p>\n");
         }
     }
 
-    /** Each check that failed, with what it means, and below it what was found. */
+    /** Lists each failed check with an explanation and its violations. */
     private static void violations(SimResult result, StringBuilder page) {
         List<Check> checks = result.violations().stream()
                 .map(Findings.Violation::check)
@@ -203,16 +202,16 @@ public final class HtmlReport {
                 .flatMap(List::stream)
                 .anyMatch(spec -> spec.name().equals("twin"));
         if (twins) {
-            return "No single message is wrong: each half of a pair of twins (r0 and r0') keeps to the protocol, and"
-                    + " wrong is that both sign with one key.";
+            return "No single message is invalid. Each twin (such as r0 and r0') follows the protocol, but both sign"
+                    + " with the same key.";
         }
         return options.faulty().isEmpty() && options.byzantineClients().isEmpty()
-                ? "Nobody was told to lie in this run: what went wrong, a correct node did."
-                : "No message was tampered with in this run; what faulty nodes held back is among the events.";
+                ? "This run has no Byzantine nodes, so a correct node caused the violation."
+                : "No message was tampered with in this run. The event list shows any withheld messages.";
     }
 
     private static void options(SimResult result, StringBuilder page) {
-        page.append("<p>Again with: <code class=\"command\">")
+        page.append("<p>Reproduce: <code class=\"command\">")
                 .append(text(result.command()))
                 .append("</code> <button class=\"copy\">copy</button></p>\n<table>\n");
         row("seed", Long.toString(result.options().seed()), page);
@@ -224,7 +223,7 @@ public final class HtmlReport {
                 page);
         behaviours("replica", result.options().byzantine(), page);
         behaviours("client", result.options().byzantineClients(), page);
-        row("faults of chance", Integer.toString(result.plan().size()), page);
+        row("random faults", Integer.toString(result.plan().size()), page);
         row("trace", Long.toHexString(result.traceHash()), page);
         page.append("</table>\n");
     }
@@ -243,7 +242,7 @@ public final class HtmlReport {
 
     private static void events(List<String> lines, StringBuilder page) {
         for (int i = 0; i < lines.size(); i += LINES_PER_BLOCK) {
-            // A browser takes away the first line break of a <pre>.
+            // // Browsers drop the first line break in a <pre>.
             page.append("<pre>\n");
             for (int k = i; k < Math.min(lines.size(), i + LINES_PER_BLOCK); k++) {
                 page.append(text(lines.get(k))).append('\n');
@@ -252,48 +251,49 @@ public final class HtmlReport {
         }
     }
 
-    /** What each check means, for one who reads it for the first time. */
+    /** Explains a violation of {@code check} to a first-time reader. */
     static String meaning(Check check) {
         return switch (check) {
             case AGREEMENT -> "Two correct replicas executed different batches at the same sequence number.";
             case VALIDITY ->
-                "A correct replica executed what no client signed, or at a time that no correct clock showed.";
+                "A correct replica executed an operation that no client signed, or used an invalid timestamp.";
             case ACCESS ->
-                "A correct replica served somebody whom the agreed order does not allow it, or by another key or with"
-                        + " other rights.";
+                "A correct replica served a client that the log does not authorize, or used the wrong key or"
+                        + " permissions.";
             case BORDERS ->
-                "A correct replica went from one era to the next without proof, or voted where it must not.";
-            case EXACTLY_ONCE -> "An operation has two places in the order.";
+                "A correct replica changed eras without a valid proof, or voted outside its era.";
+            case EXACTLY_ONCE -> "An operation was executed twice.";
             case PROMISES ->
                 "A correct replica signed two votes that contradict each other,"
                         + " or voted in a view that it had left.";
             case CERTIFICATES ->
-                "A correct replica wrote down or sent a certificate that is not whole,"
-                        + " or began a view with what does not follow from its VIEW-CHANGEs.";
-            case MODEL -> "A correct replica did what the model of the protocol does not allow.";
+                "A correct replica journaled or sent an invalid certificate,"
+                        + " or started a view whose proposals do not follow from its VIEW-CHANGEs.";
+            case MODEL -> "A correct replica took a step that the protocol model does not allow.";
             case PERSISTENCE ->
-                "A vote left a replica before it was on its disk:" + " a crash would make the replica forget it.";
+                "A replica sent a vote that was neither durable nor reserved, so it could contradict the vote"
+                        + " after a crash.";
             case DURABILITY ->
-                "What a client was told does not stand in the agreed order" + " where the client was told it does.";
-            case LINEARIZABILITY -> "No order of the operations explains the answers that the clients got.";
-            case REPLAY -> "The agreed order, run again, gives other answers than the clients got.";
+                "An operation is not in the log at the sequence number that its reply reported.";
+            case LINEARIZABILITY -> "No order of the operations explains the results that clients received.";
+            case REPLAY -> "Replaying the log produces different results than clients received.";
             case CHECKPOINTS ->
-                "Correct replicas have different states at a checkpoint, or another one than the log gives.";
-            case RECEIPTS -> "What a client took for a proof does not convince anybody else.";
-            case EVIDENCE -> "What a replica kept as evidence convicts nobody, or names a replica that is correct.";
-            case FOLLOWERS -> "A client that follows events was told others than the agreed order has.";
+                "Correct replicas have different states at a checkpoint, or a state that does not match the log.";
+            case RECEIPTS -> "A client accepted a receipt that a third party cannot verify.";
+            case EVIDENCE -> "A replica stored evidence that is invalid or accuses a correct node.";
+            case FOLLOWERS -> "A subscriber received events that do not match the log.";
             case MEMORY -> "A window, queue or journal grew beyond its limit.";
             case ROBUSTNESS ->
-                "A correct node threw an exception, which no message and no disk may make it do,"
-                        + " or a correct replica refused what another one said.";
+                "A correct node threw an exception, which no message or disk fault may cause,"
+                        + " or a correct replica rejected a correct peer's message.";
             case LIVENESS ->
-                "With the network stable and at most f replicas faulty," + " something was not done within the bound.";
+                "With the network stable and at most f replicas faulty," + " some work did not complete within the time limit.";
             case CALM -> "Replicas changed the view although nothing was wrong.";
-            case SUCCESS -> "Every operation of the state machine failed: such a run shows nothing.";
+            case SUCCESS -> "Every operation of the state machine failed, so the run tests nothing.";
         };
     }
 
-    /** JSON that cannot end the script element it stands in, whatever the data say. */
+    /** Serializes JSON so that no data can close the enclosing script element. */
     static String script(ObjectNode json) {
         try {
             return new ObjectMapper()
@@ -302,7 +302,7 @@ public final class HtmlReport {
                     .replace(">", "\\u003e")
                     .replace("&", "\\u0026");
         } catch (JsonProcessingException e) {
-            throw new IllegalStateException("a report that does not become JSON", e);
+            throw new IllegalStateException("cannot serialize the report as JSON", e);
         }
     }
 

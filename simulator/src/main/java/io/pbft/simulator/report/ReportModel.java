@@ -19,25 +19,25 @@ import java.util.OptionalInt;
 import java.util.Set;
 
 /**
- * What a picture of a run is made of, read from its trace: lanes, events (one for each line of the trace, in its order),
- * messages with their ends, the views that each replica was in, and when it was away. NOT thread-safe.
+ * The data behind the diagram of a run, parsed from its trace: lanes, one event per trace line, messages with their
+ * endpoints, and each replica's views and downtime. Not thread-safe.
  */
 final class ReportModel {
     private static final int NONE = -1;
 
-    /** Lines that say where a replica stands: nothing happens in them. */
+    /** The kinds of trace line that describe a replica's state rather than an action. */
     private static final Set<String> REMARKS = Set.of("marks", "timer");
 
     /** A client or a replica. */
     record Lane(String name, boolean replica, boolean faulty, String why) {}
 
-    /** A line of the trace. {@code message} is the index of what it is about, {@code lane} that of the node; -1 for none. */
+    /** A trace line. {@code message} and {@code lane} are the indexes of its message and node, or -1 for none. */
     record Event(long atMicros, String kind, int lane, int message, long first, long second, String detail) {}
 
-    /** Another arrival of a message that was duplicated. */
+    /** An additional delivery of a duplicated message. */
     record Again(int message, int event) {}
 
-    /** What a replica was doing between two events. */
+    /** A replica's status between two events. */
     record Band(int lane, int from, int to, long view, String status) {}
 
     /** One message to one receiver. */
@@ -61,7 +61,7 @@ final class ReportModel {
         }
     }
 
-    /** A lie that was announced and whose message has not yet been sent. */
+    /** A Byzantine message that appears in the trace but has not been sent yet. */
     private record Announced(String key, String to, String behaviour, Optional<JsonNode> instead) {}
 
     private final List<Lane> lanes = new ArrayList<>();
@@ -71,7 +71,7 @@ final class ReportModel {
     private final List<JsonNode> contents = new ArrayList<>();
     private final List<Again> again = new ArrayList<>();
 
-    /** These are looked up, never iterated over. */
+    /** These maps are used only for lookups, so their iteration order cannot affect the report. */
     private final Map<String, Integer> laneOf = new HashMap<>();
 
     private final Map<String, Integer> contentOf = new HashMap<>();
@@ -158,12 +158,12 @@ final class ReportModel {
         return List.copyOf(lines);
     }
 
-    /** The event of the first lie: of the first that led to the violation, if one did. */
+    /** Returns the event of the first Byzantine message, preferring messages that led to the violation. */
     OptionalInt firstWrong() {
         return firstWrong;
     }
 
-    /** The event that broke a property of safety. */
+    /** Returns the event that caused the first violation. */
     OptionalInt anchor() {
         return anchor;
     }
@@ -208,7 +208,7 @@ final class ReportModel {
             }
         }
         Sent sent = messages.get(message);
-        // What befalls a message on its way is an event of the sender's end; what arrives is one of the receiver's.
+        // // Sends and drops belong to the sender's lane, and all other message events to the receiver's.
         int lane = kind.equals("send") || kind.equals("drop") ? from : to;
         events.add(new Event(line.path("t").asLong(), kind, lane, message, 0, 0, sent.behaviour));
         bands.message(kind, from, line, lanes, index);
@@ -265,8 +265,8 @@ final class ReportModel {
     }
 
     /**
-     * The causal past of the violation, of what matters to it: messages about the violated sequence number, the requests
-     * in it, and those that change views. Backwards along each lane, and from a message's arrival to its sending.
+     * Marks the relevant causal past of the violation, which consists of messages about the affected sequence number,
+     * its requests, and view changes. The search goes backward along each lane and from each delivery to its send.
      */
     private void cone() {
         if (anchor.isEmpty()) {
@@ -285,7 +285,7 @@ final class ReportModel {
         for (int i = last; i >= 0; i--) {
             Event event = events.get(i);
             if (event.kind.equals("execute") && event.first == slot && !lanes.get(event.lane).faulty) {
-                // The other side of a disagreement belongs to it.
+                // // Include the other side of a disagreement.
                 known[event.lane] = Math.max(known[event.lane], i);
             }
             if (event.kind.equals("deliver") && i <= known[event.lane]) {
@@ -311,7 +311,7 @@ final class ReportModel {
                 : contents.get(messages.get(event.message).content).path("seq").asLong(NONE);
     }
 
-    /** Whether {@code content} says the same as the reply after which the client took what it was told for settled. */
+    /** Returns whether {@code content} matches the reply that made the client accept its result. */
     private boolean isReplyBehind(int answer, JsonNode content) {
         if (!events.get(answer).kind.equals("answer")
                 || !content.path("m").asText().equals("REPLY")) {

@@ -4,27 +4,27 @@ import io.pbft.simulator.report.ReportModel.Event;
 import java.util.ArrayList;
 import java.util.List;
 
-/** From when to when each replica's timer ran, and how that ended. NOT thread-safe. */
+/** Derives the periods during which each replica's timer ran, and how each period ended. Not thread-safe. */
 final class TimerBars {
-    /** How a timer's run ended. */
+    /** The reason why a timer period ended. */
     enum End {
-        /** What it waited for came, and nothing else is waited for. */
+        /** The awaited event occurred and nothing else is pending. */
         STOPPED,
-        /** What it waited for came, and the next wait began. */
+        /** The awaited event occurred and the timer restarted for the next event. */
         RESTARTED,
-        /** Time was up: the view is left. */
+        /** The timer expired, so the replica leaves the view. */
         EXPIRED,
-        /** The replica crashed, or the run was over. */
+        /** The replica crashed or the run ended. */
         CUT_OFF
     }
 
     /**
-     * One run of a timer.
+     * One timer period.
      *
      * @param awaited REQUEST or NEW_VIEW
      * @param from the event that started it
      * @param to the event that ended it
-     * @param ticks how long it was to run
+     * @param ticks the timeout
      */
     record Bar(int lane, int from, int to, String awaited, long ticks, End end) {}
 
@@ -34,7 +34,7 @@ final class TimerBars {
     private final List<Event> events;
     private final Running[] running;
 
-    /** @param events those of the run so far; the reader adds to them */
+    /** @param events the events of the run so far, to which the caller keeps appending */
     TimerBars(int lanes, List<Event> events) {
         this.running = new Running[lanes];
         this.events = events;
@@ -44,7 +44,7 @@ final class TimerBars {
         return List.copyOf(all);
     }
 
-    /** Takes in the event at {@code index}. */
+    /** Processes the event at {@code index}. */
     void event(Event event, int index) {
         if (event.lane() < 0) {
             return;
@@ -68,7 +68,7 @@ final class TimerBars {
         }
     }
 
-    /** A core says that time was up in the step that ended the timer, just after. */
+    /** Marks the last period as expired. A core reports a timeout in the same step, just after the timer has ended. */
     private void expired(Event note, String awaited) {
         for (int i = all.size() - 1; i >= 0; i--) {
             Bar bar = all.get(i);

@@ -1,2 +1,2 @@
-/** A run as one HTML page: a space-time diagram, the verdict in words, and a line of text for each event. */
+/** Renders a run as one HTML page with a space-time diagram, the verdict and a line of text for each event. */
 package io.pbft.simulator.report;

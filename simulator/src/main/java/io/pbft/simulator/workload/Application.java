@@ -3,20 +3,20 @@ package io.pbft.simulator.workload;
 import io.pbft.replica.StateMachine;
 import java.util.Optional;
 
-/** What a simulated cluster replicates, what is asked of it, and what its answers are held against. */
+/** The replicated application of a run: its state machine, its operations and the specification of its results. */
 public interface Application {
     /**
-     * The state machine of one start of a replica.
+     * Creates the state machine for one process of a replica.
      *
      * @param node the replica's name in traces
-     * @param correct whether its state must be that of the others
+     * @param correct whether its state must match that of its peers
      */
     StateMachine machine(String node, boolean correct);
 
-    /** The operation {@code number} of the run: the same whatever happened to the others. */
+    /** Returns operation {@code number} of the run, which does not depend on the outcome of any other operation. */
     Call call(long number);
 
-    /** Whether a read is asked for outside of the order. */
+    /** Returns whether a read bypasses ordering. */
     boolean fast(long number);
 
     /** The name of the service whose versions administrators activate. */
@@ -24,6 +24,6 @@ public interface Application {
         return Versions.SERVICE;
     }
 
-    /** Empty where answers are held against {@link KeyModel}. */
+    /** Returns a custom specification, or empty if results are checked against {@link KeyModel}. */
     Optional<Specification> specification();
 }

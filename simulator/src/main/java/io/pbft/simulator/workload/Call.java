@@ -5,10 +5,10 @@ import java.util.Optional;
 import java.util.regex.Pattern;
 
 /**
- * An operation of the simulated application: one key, one verb, what the verb needs, and a number that no other
- * operation of the run has. Written as text, {@code NUMBER VERB KEY ARGUMENTS}, so that traces can be read.
+ * An operation of the simulated application. It is encoded as the text {@code NUMBER VERB KEY ARGUMENTS} to keep traces
+ * readable.
  *
- * @param number names the operation; negative for one that a Byzantine client made up
+ * @param number a unique ID within the run; negative for an operation that an attacker invented
  */
 public record Call(long number, String verb, String key, String first, String second) {
     private static final Pattern NUMBER = Pattern.compile("-?[0-9]{1,18}");
@@ -18,7 +18,7 @@ public record Call(long number, String verb, String key, String first, String se
         return Bytes.utf8(second.isEmpty() ? text : text + " " + second);
     }
 
-    /** Reads what {@link #encode} wrote; empty for anything else. */
+    /** Parses the output of {@link #encode}, or returns empty for any other input. */
     public static Optional<Call> decode(Bytes payload) {
         String[] words = payload.toUtf8().split(" ", -1);
         if (words.length < 3 || words.length > 5 || !NUMBER.matcher(words[0]).matches() || words[2].isEmpty()) {
@@ -29,7 +29,7 @@ public record Call(long number, String verb, String key, String first, String se
         return Optional.of(new Call(Long.parseLong(words[0]), words[1], words[2], first, second));
     }
 
-    /** Whether it changes nothing. */
+    /** Returns whether the operation is read-only. */
     public boolean isRead() {
         return verb.equals("get");
     }

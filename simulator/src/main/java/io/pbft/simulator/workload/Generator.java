@@ -7,11 +7,11 @@ import io.pbft.simulator.world.Keyed;
 import io.pbft.simulator.world.Mix;
 import java.util.Optional;
 
-/** The application of the simulator's own: {@link Machine}, and the operations of a {@link Workload}. */
+/** The simulator's built-in application, which runs the operations of a {@link Workload} on a {@link Machine}. */
 public final class Generator implements Application {
     private static final int KEYS = 5;
 
-    /** Of one operation of {@link Workload#BULK}. */
+    /** The maximum number of entries that one {@link Workload#BULK} operation writes. */
     private static final int ENTRIES_MAX = 400;
 
     private final Workload workload;

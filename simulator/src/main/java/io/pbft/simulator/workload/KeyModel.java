@@ -3,12 +3,12 @@ package io.pbft.simulator.workload;
 import io.pbft.simulator.linear.Model;
 import java.util.Optional;
 
-/** One key of the application as a sequential specification. Its state is the key's value. */
+/** The sequential specification of one key. Its state is the key's value. */
 public final class KeyModel implements Model<Optional<String>, Call, KeyModel.Answer> {
-    /** What a client was told: the text, and whether the operation was refused. */
+    /** The result that a client receives, and whether the operation failed. */
     public record Answer(boolean failed, String text) {}
 
-    /** The value afterwards, and the answer. */
+    /** The new value and the result. */
     public record Outcome(Optional<String> value, Answer answer) {}
 
     /** Runs {@code call} on a key that has {@code value}. */

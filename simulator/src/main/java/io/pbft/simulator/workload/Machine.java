@@ -7,7 +7,7 @@ import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
 import java.util.Optional;
 
-/** The application that simulated clusters replicate: see {@link Semantics}. Stateless. */
+/** The state machine that simulated clusters replicate. See {@link Semantics}. Stateless. */
 public final class Machine implements StateMachine {
     @Override
     public Bytes apply(Operation operation, State state) {
@@ -15,7 +15,7 @@ public final class Machine implements StateMachine {
         Bytes key = Bytes.utf8(call.key());
         Optional<String> before = state.get(key).map(Bytes::toUtf8);
         if (call.verb().equals("add")) {
-            // Written before it may be refused: an operation that fails must leave nothing of it.
+            // // Write before the operation can fail, to test that a failed operation is rolled back.
             Bytes spoilt = Bytes.utf8("spoilt by " + call.number());
             state.put(key, spoilt);
             state.emit(key, spoilt);

@@ -7,14 +7,14 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * What a {@link Call} does to the value of its key. The replicated state machine and the sequential model that its
- * histories are held against both use this: what is tested is the replication, not the arithmetic.
+ * Defines the effect of a {@link Call} on the value of its key. The state machine and the sequential model share this
+ * code, because the simulator tests replication and not application logic.
  */
 public final class Semantics {
-    /** The value afterwards, empty when there is none, and the answer. */
+    /** The new value, or empty if there is none, and the result. */
     public record Effect(Optional<String> value, String answer) {}
 
-    /** The answer where there is no value. */
+    /** The result for a missing value. */
     public static final String NOTHING = "-";
 
     private static final Pattern NUMBER = Pattern.compile("-?[0-9]{1,15}");
@@ -23,7 +23,12 @@ public final class Semantics {
 
     private Semantics() {}
 
-    /** @throws IllegalArgumentException when the call is refused: then nothing changes, and its message is the answer */
+    /**
+     * Applies a call to a value.
+     *
+     * @throws IllegalArgumentException if the call is invalid; the value is then unchanged and the message is the
+     *     result
+     */
     public static Effect apply(Call call, Optional<String> value) {
         return switch (call.verb()) {
             case "get" -> new Effect(value, value.orElse(NOTHING));
@@ -47,8 +52,8 @@ public final class Semantics {
     }
 
     /**
-     * Replaces what a key stands for in the state. A value such as {@code 300*v17} stands for as many entries more, all of them
-     * {@code v17}: they come and go with it.
+     * Updates a key in the state. A value such as {@code 300*v17} also owns 300 additional entries with the value
+     * {@code v17}, which are created and deleted together with it.
      */
     public static void write(State state, Bytes key, Optional<String> before, Optional<String> after) {
         int old = entries(before);

@@ -5,21 +5,23 @@ import io.pbft.replica.core.ResultBudget;
 import java.util.List;
 import java.util.Optional;
 
-/** An application without replicas: runs the agreed order once more, alone. NOT thread-safe. */
+/** An unreplicated copy of an application, used to replay the agreed log. Not thread-safe. */
 public interface Specification {
     /**
-     * Runs the next operation of the order; empty: its result found no {@code room}, so it was undone, and its client told so.
+     * Executes the next operation. Returns empty if it was rolled back because its result did not fit in {@code room}.
      */
     Optional<KeyModel.Answer> apply(Effect.Execute batch, Effect.Call call, ResultBudget.Meter room);
 
-    /** What a read gives in the state that has been reached. */
+    /** Executes a read on the current state. */
     KeyModel.Answer query(int client, Call call);
 
-    /** Why the run shows nothing: all operations of correct clients failed. Empty where one succeeded, or there was none. */
+    /**
+     * Returns a description if all operations of correct clients failed, or empty if any succeeded or there were none.
+     */
     default Optional<String> allFailed() {
         return Optional.empty();
     }
 
-    /** What else the application found out about itself, while it ran and now. */
+    /** Returns the other defects that the application detected during the run and the replay. */
     List<String> findings();
 }

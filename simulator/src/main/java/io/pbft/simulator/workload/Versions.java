@@ -10,8 +10,9 @@ import io.pbft.replica.StateMachine;
 import java.nio.ByteBuffer;
 
 /**
- * The simulated application in several versions. They do the same, each on a state that was migrated to it alone: so a replica
- * that changes over somewhere else than the others, or leaves out a migration, has another state and refuses operations.
+ * Several versions of the simulated application. They behave identically, but each accepts only a state that was
+ * migrated to that version. A replica that switches at a different sequence number than its peers, or skips a
+ * migration, therefore diverges and rejects operations.
  */
 public final class Versions {
     /** The highest version that random runs activate. */
@@ -53,7 +54,7 @@ public final class Versions {
         return Bytes.wrap(ByteBuffer.allocate(Integer.BYTES).putInt(version).array());
     }
 
-    /** What an activation that was ordered makes of a state: told again, without the product's rules. */
+    /** Applies an ordered activation to a state, independently of the production code. */
     public static void activate(ServiceChange change, State state) {
         int now = state.get(IN_FORCE)
                 .map(value -> value.asReadOnlyBuffer().getInt())

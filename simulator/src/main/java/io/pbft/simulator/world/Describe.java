@@ -30,7 +30,7 @@ import io.pbft.protocol.message.client.Reply;
 import io.pbft.protocol.message.client.Request;
 import io.pbft.protocol.message.client.Spread;
 
-/** Messages as the fields of a trace line: what a reader looks for, with names that are the same in every type. */
+/** Formats messages as the fields of a trace line, with consistent field names across message types. */
 final class Describe {
     private Describe() {}
 

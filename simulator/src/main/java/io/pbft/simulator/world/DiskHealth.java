@@ -1,8 +1,8 @@
 package io.pbft.simulator.world;
 
 /**
- * How a replica's disk fares; its journal and its state lie on the same one. A disk that fails reports an error for every write
- * and every synchronization that ends while it does; one that is slow takes ten to a hundred times as long. NOT thread-safe.
+ * The condition of a replica's disk, which stores both its journal and its state. A failing disk reports an error for
+ * every write or fsync that completes during the failure. A slow disk takes 10 to 100 times as long. Not thread-safe.
  */
 public final class DiskHealth {
     private static final long SLOW_FACTOR_MIN = 10;
@@ -23,7 +23,7 @@ public final class DiskHealth {
         slow = value;
     }
 
-    /** How long the write {@code number} takes, in virtual microseconds, on the disk that is {@code key} to chance. */
+    /** Returns the latency of write {@code number} on the disk identified by {@code key}, in virtual microseconds. */
     public long writeMicros(Keyed keyed, long key, long number, long minMicros, long maxMicros) {
         long micros = keyed.between(Fault.DISK_LATENCY, key, number, minMicros, maxMicros);
         return slow ? micros * keyed.between(Fault.SLOW_DISK, key, number, SLOW_FACTOR_MIN, SLOW_FACTOR_MAX) : micros;

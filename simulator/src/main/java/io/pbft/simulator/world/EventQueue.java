@@ -5,8 +5,8 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The world's clock and agenda: a binary heap of what happens when. The order is total, by time and then by the order in which
- * events were put in, so that one seed has one history. Times are virtual microseconds. NOT thread-safe.
+ * The virtual clock and a binary heap of scheduled events. Events are totally ordered by time and then by insertion, so
+ * a seed has exactly one history. Times are virtual microseconds. Not thread-safe.
  */
 public final class EventQueue {
     private long[] times = new long[1_024];
@@ -17,22 +17,22 @@ public final class EventQueue {
     private long now;
     private long executed;
 
-    /** Virtual microseconds since the world began. */
+    /** Returns the virtual microseconds since the start of the run. */
     public long now() {
         return now;
     }
 
-    /** Events run so far. */
+    /** Returns the number of events executed so far. */
     public long executed() {
         return executed;
     }
 
-    /** When the next event is due; {@link Long#MAX_VALUE} when there is none. */
+    /** Returns the time of the next event, or {@link Long#MAX_VALUE} if there is none. */
     public long nextTime() {
         return size == 0 ? Long.MAX_VALUE : times[0];
     }
 
-    /** Runs {@code event} at {@code time}, or now where that has passed. */
+    /** Schedules {@code event} at {@code time}, or at the current time if that is later. */
     public void at(long time, Runnable event) {
         if (size == times.length) {
             times = Arrays.copyOf(times, size * 2);
@@ -46,7 +46,7 @@ public final class EventQueue {
         at(now + delay, event);
     }
 
-    /** Moves the clock to the next event and runs it; false when there is none. */
+    /** Advances the clock to the next event and runs it. Returns false if there is none. */
     public boolean step() {
         if (size == 0) {
             return false;

@@ -12,17 +12,18 @@ import java.util.HashMap;
 import java.util.Map;
 
 /**
- * Signatures that cost a hundredth of a microsecond a word instead of fifty microseconds. A signature is a keyed 128-bit hash of
- * the payload; the scheme itself keeps the keys and checks. That is no cryptography. Within the simulation it cannot be forged
- * all the same, because signing needs a {@link Signer}, nodes get no signer but their own, and whoever guesses 128 bits has
- * won more than a run.
+ * A fake signature scheme that costs about 10 nanoseconds per word of payload instead of 50 microseconds per signature.
+ * A signature is a keyed 128-bit hash of the payload, and the scheme stores the secret keys in order to verify it.
  *
- * <p>One scheme belongs to one world. NOT thread-safe.
+ * <p>This is not cryptographically secure. It cannot be forged within the simulation, because signing requires a {@link
+ * Signer}, each node has only its own, and guessing 128 bits is infeasible.
+ *
+ * <p>Each run has its own instance. Not thread-safe.
  */
 public final class FastScheme implements SignatureScheme {
     private static final VarHandle WORD = MethodHandles.byteArrayViewVarHandle(long[].class, ByteOrder.LITTLE_ENDIAN);
 
-    /** Looked up, never iterated over: its order does not matter. */
+    /** Used only for lookups, so the iteration order cannot affect a run. */
     private final Map<PublicKey, Secret> secrets = new HashMap<>();
 
     private record Secret(long first, long second) {}

@@ -1,6 +1,6 @@
 package io.pbft.simulator.world;
 
-/** What chance decides in the world, with the number that tells the kinds apart: it is part of every seed's meaning. */
+/** The kinds of random decision. Each has a fixed code, and changing a code changes the meaning of every seed. */
 public enum Fault {
     LATENCY(1, false),
     TAIL(2, true),
@@ -32,7 +32,7 @@ public enum Fault {
         return code;
     }
 
-    /** Whether a fired decision of this kind is a fault that can be taken out of a run, and so stands in its plan. */
+    /** Returns whether decisions of this kind are recorded in the {@link FaultPlan} as removable faults. */
     public boolean planned() {
         return planned;
     }

@@ -7,11 +7,11 @@ import java.util.SortedSet;
 import java.util.TreeSet;
 
 /**
- * The faults that chance brought about in a run, each under the number that its decision has in every run of the same seed. A
- * run with some of them taken out decides everything else as before. NOT thread-safe.
+ * The random faults that occurred in a run. Each has an ID that is the same in every run of the seed, and suppressing
+ * some faults leaves all other decisions unchanged. Not thread-safe.
  */
 public final class FaultPlan {
-    /** A fault that happened: {@code id} names the decision, {@code atMicros} says when. */
+    /** A fault that occurred, with the ID of its random decision and its time. */
     public record Decision(Fault kind, long id, long atMicros) {}
 
     private final SortedSet<Long> removed;
@@ -22,12 +22,12 @@ public final class FaultPlan {
         this(new TreeSet<>());
     }
 
-    /** A plan from which the decisions {@code removed} are taken out. */
+    /** Creates a plan that suppresses the decisions in {@code removed}. */
     public FaultPlan(SortedSet<Long> removed) {
         this(removed, Optional.empty());
     }
 
-    /** Likewise; where {@code only} is present, every fault that it does not name is taken out as well. */
+    /** Creates a plan that suppresses {@code removed} and, if {@code only} is present, every fault that it omits. */
     public FaultPlan(SortedSet<Long> removed, Optional<SortedSet<Long>> only) {
         this.removed = new TreeSet<>(removed);
         this.only = only.map(TreeSet::new);
@@ -42,7 +42,7 @@ public final class FaultPlan {
         fired.add(new Decision(kind, id, atMicros));
     }
 
-    /** What happened so far, in the order in which it did. */
+    /** Returns the faults that have occurred, in order. */
     public List<Decision> fired() {
         return List.copyOf(fired);
     }

@@ -36,8 +36,8 @@ import io.pbft.protocol.message.client.Request;
 import io.pbft.protocol.message.client.Spread;
 
 /**
- * Names a message by what it says: 64 bits, equal for equal content, on every machine (record hash codes are not, since those of
- * enums are addresses). Chance decides about a message by this key; a trace's hash is made of these.
+ * Computes a 64-bit hash of a message's content that is the same on every machine. Record hash codes are unsuitable,
+ * because enum hash codes vary between JVMs. Random decisions about a message and the trace hash use this key.
  */
 public final class MessageKey {
     private MessageKey() {}
@@ -196,7 +196,7 @@ public final class MessageKey {
         return key;
     }
 
-    /** A well-spread number for a string of bytes. */
+    /** Returns a well-distributed hash of a byte string. */
     public static long of(Bytes bytes) {
         long key = bytes.size();
         long word = 0;

@@ -1,6 +1,6 @@
 package io.pbft.simulator.world;
 
-/** 64-bit mixing (the finalizer of SplitMix64, Steele, Lea and Flood, OOPSLA'14): cheap, well spread, equal everywhere. */
+/** A fast, portable 64-bit mixing function, the SplitMix64 finalizer (Steele, Lea and Flood, OOPSLA'14). */
 public final class Mix {
     private Mix() {}
 

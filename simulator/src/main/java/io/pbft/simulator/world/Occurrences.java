@@ -2,13 +2,13 @@ package io.pbft.simulator.world;
 
 import java.util.Arrays;
 
-/** Counts how often each 64-bit key was seen: an open-addressing table of primitives. NOT thread-safe. */
+/** Counts the occurrences of 64-bit keys in an open-addressing table of primitives. Not thread-safe. */
 final class Occurrences {
     private long[] keys = new long[1_024];
     private int[] counts = new int[1_024];
     private int used;
 
-    /** How often {@code key} was seen before; counts this time. */
+    /** Increments the count of {@code key} and returns the previous count. */
     int next(long key) {
         long k = key == 0 ? 1 : key;
         int mask = keys.length - 1;

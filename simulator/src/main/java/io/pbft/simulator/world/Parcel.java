@@ -7,8 +7,8 @@ import io.pbft.protocol.message.Message;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A message on its way. Those who get the same one share the parcel, and with it what the verifier said: all replicas
- * use the same rules and keys, so that one opinion is everybody's. NOT thread-safe.
+ * A message in transit. All receivers of a message share the parcel and its cached verdict, because replicas with the
+ * same verifier always reach the same verdict. Not thread-safe.
  */
 public final class Parcel {
     private final NodeId from;
@@ -36,7 +36,7 @@ public final class Parcel {
         return key;
     }
 
-    /** What {@code verifier} says of it. All receivers that have the same one share the work. */
+    /** Verifies the message, reusing the last verdict if it came from the same verifier. */
     public Verdict verdict(Verifier verifier) {
         Verdict known = verdict;
         if (known == null || judge != verifier) {

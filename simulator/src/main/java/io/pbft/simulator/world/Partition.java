@@ -7,8 +7,8 @@ import java.util.SortedSet;
 import java.util.TreeSet;
 
 /**
- * From {@code fromMicros} to {@code toMicros} replicas of different groups do not reach each other. A replica in no group, and
- * every client, reaches all.
+ * A network partition. During the interval, replicas in different groups cannot communicate. Clients, and replicas that
+ * are in no group, are unaffected.
  */
 public record Partition(long fromMicros, long toMicros, List<SortedSet<Integer>> groups) {
     public Partition {

@@ -12,13 +12,12 @@ import java.util.function.Consumer;
 import java.util.function.Supplier;
 
 /**
- * A journal on a virtual disk. What waits goes into one synchronous write; entries are made when that write begins and are
- * durable when it ends. A crash in between leaves none, some, or all of the write behind, in the order of the appends: chance
- * decides; an error of the disk leaves as much, and is the end of the journal. The disk outlives the journal that is opened on
- * it. NOT thread-safe.
+ * A journal on a virtual disk, which outlives the journal. Pending appends are grouped into one write with fsync. Their
+ * entries are built when the write starts and are durable when it ends. A crash during the write preserves a random
+ * prefix of the appends. A disk error has the same effect and also closes the journal. Not thread-safe.
  */
 public final class SimJournal implements Journal {
-    /** What is durable, and the disk's condition. Survives crashes. */
+    /** The durable entries and the disk's faults. It survives crashes. */
     public static final class Disk {
         private final TreeMap<Place, JournalEntry> durable = new TreeMap<>();
         private long writes;
@@ -28,10 +27,10 @@ public final class SimJournal implements Journal {
         private boolean misdirects;
         private Consumer<JournalEntry> witness = entry -> {};
 
-        /** What the last entry reserves that was written, wherever it landed. */
+        /** The last reservation written, even if the write was misdirected. */
         private Reservation reserved = Reservation.NONE;
 
-        /** Tells {@code observer} of each entry in the order in which they become durable. */
+        /** Passes each entry to {@code observer} as it becomes durable. */
         public void watch(Consumer<JournalEntry> observer) {
             witness = observer;
         }
@@ -41,7 +40,7 @@ public final class SimJournal implements Journal {
             return List.copyOf(durable.values());
         }
 
-        /** Whether there is an entry in this place, or there was one that a stable checkpoint made superfluous. */
+        /** Returns whether the entry exists, or was made obsolete by a stable checkpoint. */
         public boolean holds(JournalEntry.Kind kind, long seq, long view) {
             Place place = new Place(kind, seq, view);
             return durable.containsKey(place) || isBehind(place, forgottenTo);
@@ -51,7 +50,7 @@ public final class SimJournal implements Journal {
             return durable.size();
         }
 
-        /** The disk is gone, and an empty one stands in its place. */
+        /** Replaces the disk with an empty disk. */
         public void lose() {
             durable.clear();
             forgottenTo = 0;
@@ -60,17 +59,17 @@ public final class SimJournal implements Journal {
             misdirects = false;
         }
 
-        /** From now on the disk cannot be trusted: a bit of each entry that is written is flipped. */
+        /** Flips a bit in every entry written from now on. */
         public void corruptNext() {
             corrupt = true;
         }
 
-        /** From now on the disk cannot be trusted: now and then an entry lands in the place of another. */
+        /** Makes some entries overwrite a different entry from now on. */
         public void misdirect() {
             misdirects = true;
         }
 
-        /** As {@link #holds}, or it is a PRE-PREPARE or PREPARE in the range that is reserved for those that may be lost. */
+        /** Like {@link #holds}, but also true for a PRE-PREPARE or PREPARE that the reservation covers. */
         public boolean bounds(JournalEntry.Kind kind, long seq, long view) {
             boolean mayBeLost = kind == JournalEntry.Kind.PROPOSAL || kind == JournalEntry.Kind.PREPARE;
             return holds(kind, seq, view) || (mayBeLost && reserved.covers(view, seq));
@@ -82,7 +81,7 @@ public final class SimJournal implements Journal {
             durable.put(new Place(entry.kind(), entry.seq(), entry.view()), entry);
         }
 
-        /** Writes {@code entry} over the {@code which}-th of the others. */
+        /** Writes {@code entry} over a different entry, selected by {@code which}. */
         private void putElsewhere(JournalEntry entry, long which) {
             List<Place> places = new ArrayList<>(durable.keySet());
             places.remove(new Place(entry.kind(), entry.seq(), entry.view()));
@@ -128,13 +127,13 @@ public final class SimJournal implements Journal {
         }
     }
 
-    /** @param mayBeLost it begins no write */
+    /** @param mayBeLost whether the append only joins the next write instead of triggering one */
     private record Append(Supplier<List<JournalEntry>> entries, Runnable onDurable, boolean mayBeLost) {}
 
-    /** Made, on its way to the disk. */
+    /** An append whose entries are being written. */
     private record InFlight(List<JournalEntry> entries, Runnable onDurable) {}
 
-    /** How many of the entries that a disk misdirects, on average. */
+    /** The fraction of entries that a faulty disk misdirects. */
     private static final double MISDIRECTED_SHARE = 0.2;
 
     private final Disk disk;
@@ -148,15 +147,20 @@ public final class SimJournal implements Journal {
     private List<Append> waiting = new ArrayList<>();
     private List<InFlight> inFlight = List.of();
 
-    /** What may go once what waits now is durable, and once what is on its way is: the order of the calls is kept. */
+    /**
+     * The truncation points to apply after the pending appends and after the write in progress, respectively. This
+     * preserves the order of appends and truncations.
+     */
     private long truncateNext;
 
     private long truncateInFlight;
     private boolean crashed;
 
     /**
-     * @param failed told when a write failed
-     * @param key names the disk to chance
+     * Opens a journal on {@code disk}.
+     *
+     * @param failed notified if a write fails
+     * @param key identifies the disk in keyed random decisions
      */
     public SimJournal(
             Disk disk,
@@ -193,7 +197,7 @@ public final class SimJournal implements Journal {
         }
     }
 
-    /** It waits for a write that begins for another reason, and is lost in a crash before that. */
+    /** The entries join the next write that a different append triggers, and are lost if the process crashes first. */
     @Override
     public void appendReserved(List<JournalEntry> entries) {
         if (!crashed) {
@@ -240,7 +244,7 @@ public final class SimJournal implements Journal {
         }
     }
 
-    /** The process ends in order: all that was appended is written, and nobody is told. */
+    /** Writes all appended entries for a graceful shutdown, without running their callbacks. */
     public void finish() {
         if (crashed) {
             return;
@@ -256,7 +260,7 @@ public final class SimJournal implements Journal {
         }
     }
 
-    /** The process is gone: what was not durable is lost, and of a write that was under way any first part may be there. */
+    /** Simulates a crash. Pending appends are lost, and any prefix of the write in progress may survive. */
     public void crash() {
         crashed = true;
         if (!inFlight.isEmpty()) {

@@ -18,43 +18,47 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The network between endpoints. An endpoint is a place that messages can be sent to: a replica, a client, or the second half of
- * a pair of twins, which has the same {@link NodeId} as the first.
+ * The simulated network. An endpoint is a replica, a client, or the second of a pair of twins, which has the same
+ * {@link NodeId} as the first.
  *
- * <p>Links keep their order, as connections do, but for what the option {@code reorder} takes out of it. Before the global
- * stabilization time (Dwork, Lynch and Stockmeyer, JACM 1988) messages may be lost, delayed and cut off as the options say; from
- * then on every message arrives within the latency. NOT thread-safe.
+ * <p>Links deliver in order, like TCP connections, unless the {@code reorder} option applies. Before the global
+ * stabilization time (Dwork, Lynch and Stockmeyer, JACM 1988), messages may be lost, delayed or blocked as the options
+ * specify. Afterwards every message arrives within the configured latency. Not thread-safe.
  */
 public final class SimNetwork {
-    /** How much longer than its latency a message of the heavy tail takes, at most. */
+    /** The maximum factor by which a tail-latency message is slowed down. */
     private static final int TAIL_FACTOR_MAX = 40;
 
-    /** A reordered message is late by up to so many latencies. */
+    /** The maximum extra delay of a reordered message, in multiples of its latency. */
     private static final int REORDER_FACTOR_MAX = 8;
 
-    /** Where messages arrive. */
+    /** A receiver of messages. */
     public interface Endpoint {
         NodeId node();
 
-        /** For traces: r0, c1, r0' for the second half of twins. */
+        /** Returns the name used in traces, such as r0, c1, or r0' for a second twin. */
         String name();
 
-        /** Chooses among endpoints that share a {@link NodeId}: whether {@code from}'s messages come here now. */
+        /**
+         * Returns whether messages from {@code from} currently reach this endpoint, which may share its {@link NodeId}.
+         */
         boolean reachableFrom(int from, long now);
 
         void deliver(Parcel parcel);
 
-        /** A message that was changed on the way: to be looked at and thrown away. */
+        /** Verifies and then discards a message that was corrupted in transit. */
         void deliverSpoilt(Parcel parcel);
 
         boolean faulty();
 
-        /** The key that it shows to whom it connects; empty: nobody asks, since everybody has the same key for ever. */
+        /**
+         * Returns the key that the endpoint presents when connecting, or empty if keys never change and need no check.
+         */
         default Optional<PublicKey> connectsWith() {
             return Optional.empty();
         }
 
-        /** Whether it keeps a connection with {@code node} that shows this key. */
+        /** Returns whether the endpoint accepts a connection from {@code node} with this key. */
         default boolean takes(NodeId node, PublicKey key) {
             return true;
         }
@@ -68,10 +72,10 @@ public final class SimNetwork {
     private final double flip;
     private final List<Endpoint> endpoints = new ArrayList<>();
 
-    /** Where each node is to be found: one endpoint, or two for twins, in the order in which they were added. */
+    /** The endpoints of each node, in the order in which they were added. Twins have two. */
     private final Map<NodeId, List<Integer>> places = new HashMap<>();
 
-    /** Messages and bytes of each type. */
+    /** The message and byte counts by type. */
     private final Map<MessageType, long[]> counts = new EnumMap<>(MessageType.class);
 
     private final Occurrences occurrences = new Occurrences();
@@ -88,7 +92,7 @@ public final class SimNetwork {
         this.flip = options.flip();
     }
 
-    /** Puts an endpoint on the network; its number is what it sends under. */
+    /** Adds an endpoint and returns the number that identifies it as a sender. */
     public int add(Endpoint endpoint) {
         endpoints.add(endpoint);
         places.computeIfAbsent(endpoint.node(), node -> new ArrayList<>()).add(endpoints.size() - 1);
@@ -96,12 +100,12 @@ public final class SimNetwork {
         return endpoints.size() - 1;
     }
 
-    /** Messages sent so far, one for each receiver. */
+    /** Returns the number of messages sent, counted once per receiver. */
     public long sent() {
         return sent;
     }
 
-    /** What was sent, by type: messages, one for each receiver, and with the option {@code codec} their bytes. */
+    /** Returns the traffic by message type. Bytes are counted only with the {@code codec} option. */
     public SortedMap<MessageType, Traffic> traffic() {
         SortedMap<MessageType, Traffic> traffic = new TreeMap<>();
         counts.forEach((type, count) -> traffic.put(type, new Traffic(count[0], count[1])));
@@ -112,7 +116,7 @@ public final class SimNetwork {
         return counts.computeIfAbsent(type, first -> new long[2]);
     }
 
-    /** Sends to every endpoint that is {@code to}, {@code extraMicros} later than now. */
+    /** Sends a message to every endpoint of {@code to}, with an additional delay of {@code extraMicros}. */
     public void send(int from, NodeId to, Message message, long extraMicros) {
         Parcel parcel = parcel(from, message);
         for (int place : places.getOrDefault(to, List.of())) {
@@ -122,7 +126,7 @@ public final class SimNetwork {
         }
     }
 
-    /** One parcel for all receivers of a broadcast: it is keyed once, and verified once. */
+    /** Reuses one parcel for all receivers of a broadcast, so that the message is hashed and verified only once. */
     private Parcel parcel(int from, Message message) {
         NodeId sender = endpoints.get(from).node();
         Parcel last = lastParcel;
@@ -225,9 +229,9 @@ public final class SimNetwork {
     }
 
     /**
-     * A spoilt frame: it must not harm the decoder or the verifier, whoever sent it. What still decodes is believed only when it
-     * comes from a faulty node; a connection that authenticates its bytes (TLS) ends instead of handing over what was changed
-     * on the way.
+     * Handles a corrupted frame, which must not break the decoder or the verifier. If it still decodes, it is delivered
+     * only if the sender is faulty, because TLS closes the connection instead of delivering bytes that changed in
+     * transit.
      */
     private void arriveSpoilt(int from, int to, long id, byte[] frame, Parcel original) {
         Endpoint sender = endpoints.get(from);
@@ -247,7 +251,7 @@ public final class SimNetwork {
         }
     }
 
-    /** Whether each takes the other by the key that it has now. */
+    /** Returns whether both endpoints accept each other's current key. */
     private static boolean areConnected(Endpoint one, Endpoint other) {
         return one.connectsWith().map(key -> other.takes(one.node(), key)).orElse(true)
                 && other.connectsWith().map(key -> one.takes(other.node(), key)).orElse(true);

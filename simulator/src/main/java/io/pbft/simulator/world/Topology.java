@@ -1,12 +1,13 @@
 package io.pbft.simulator.world;
 
 /**
- * Where the nodes stand. In {@link #LAN} every link has the latency that the options give. In {@link #WAN5} replica i and
- * client i stand in region i mod 5, and a link takes half the round-trip time between its regions.
+ * The placement of nodes. In {@link #LAN}, every link has the latency from the options. In {@link #WAN5}, replica i and
+ * client i are in region i mod 5, and a link adds half the round-trip time between its regions.
  *
- * <p>Measured round-trip times in milliseconds, rounded, between regions of a large cloud: us-east-1 (Virginia), us-west-2
- * (Oregon), eu-west-1 (Ireland), ap-northeast-1 (Tokyo), ap-southeast-2 (Sydney). Source: the table "Latency Between AWS
- * Global Regions" at acomputerscientistlearnsaws.blogspot.com/2017/04/aws-regions.html; within a region 1 ms is assumed.
+ * <p>The round-trip times are rounded measurements in milliseconds between the AWS regions us-east-1 (Virginia),
+ * us-west-2 (Oregon), eu-west-1 (Ireland), ap-northeast-1 (Tokyo) and ap-southeast-2 (Sydney). They come from the table
+ * "Latency Between AWS Global Regions" at acomputerscientistlearnsaws.blogspot.com/2017/04/aws-regions.html. Within a
+ * region, 1 ms is assumed.
  */
 public enum Topology {
     LAN,
@@ -22,12 +23,12 @@ public enum Topology {
         {230, 162, 310, 104, 1},
     };
 
-    /** The latency of one way, in microseconds, before jitter. */
+    /** Returns the one-way latency in microseconds, excluding jitter. */
     public static long oneWayMicros(int fromRegion, int toRegion) {
         return ROUND_TRIP_MILLIS[fromRegion][toRegion] * 500L;
     }
 
-    /** The longest way between two regions, in microseconds. */
+    /** Returns the largest one-way latency between two regions, in microseconds. */
     public static long oneWayMicrosMax() {
         long max = 0;
         for (int[] row : ROUND_TRIP_MILLIS) {

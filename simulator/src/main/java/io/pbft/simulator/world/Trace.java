@@ -5,9 +5,9 @@ import io.pbft.protocol.message.Message;
 import java.util.Optional;
 
 /**
- * What happened, in order. Its hash is always kept, so that two runs can be compared; its text, a JSON object a line, only when
- * somebody wants to read it. Nothing of the machine gets into either: no address, no wall clock, no order of a hash table.
- * NOT thread-safe.
+ * The ordered record of a run. Its hash is always computed so that runs can be compared. Its text, one JSON object per
+ * line, is retained only on request. Neither depends on the machine, for example on addresses, the wall clock or hash
+ * table order. Not thread-safe.
  */
 public final class Trace {
     private final EventQueue time;
@@ -19,12 +19,12 @@ public final class Trace {
         this.text = keepText ? Optional.of(new StringBuilder(1 << 16)) : Optional.empty();
     }
 
-    /** Equal for equal histories; different, but for bad luck of one in 2^64, for different ones. */
+    /** Returns a hash of the history. Different histories collide with a probability of about one in 2^64. */
     public long hash() {
         return hash;
     }
 
-    /** The lines so far; empty when none were kept. */
+    /** Returns the lines so far, or an empty string if the text is not retained. */
     public String text() {
         return text.map(StringBuilder::toString).orElse("");
     }
@@ -33,9 +33,7 @@ public final class Trace {
         return text.isPresent();
     }
 
-    /**
-     * A message: {@code what} is send, deliver, drop and the like. The line says under {@code id} which sending it belongs to.
-     */
+    /** Records a message event such as send, deliver or drop. {@code id} links the event to its send. */
     public void message(String what, String from, String to, long key, long id, Message message) {
         count(what, key, Mix.mix(fold(from), fold(to)));
         if (text.isPresent()) {
@@ -54,7 +52,7 @@ public final class Trace {
         }
     }
 
-    /** A message that a Byzantine node is about to send to {@code to}, and what it would have sent had it been honest. */
+    /** Records a message that a Byzantine node is about to send, and the correct message that it replaces. */
     public void lie(String node, NodeId to, long key, String behaviour, Optional<Message> instead) {
         count("lie", Mix.mix(key, to.index(), fold(behaviour)), fold(node));
         if (text.isPresent()) {
@@ -72,7 +70,7 @@ public final class Trace {
         }
     }
 
-    /** Something that happened to, or at, a node. */
+    /** Records an event at a node. */
     public void event(String what, String node, long first, long second, String detail) {
         count(what, Mix.mix(first, second, fold(detail)), fold(node));
         if (text.isPresent()) {
@@ -81,8 +79,8 @@ public final class Trace {
     }
 
     /**
-     * Something that readers want to see and that follows from the rest: where a node stands. Kept with the text alone, so that
-     * it costs a campaign nothing; the hash knows nothing of it.
+     * Records derived information about a node's state for readers. Remarks appear only in the text, so they cost
+     * campaigns nothing and do not affect the hash.
      */
     public void remark(String what, String node, long first, long second, String detail) {
         if (text.isPresent()) {
@@ -117,7 +115,7 @@ public final class Trace {
     }
 
     private static long fold(String string) {
-        // The specification of String fixes this hash, so it is the same everywhere.
+        // // The specification of String defines this hash, so it is the same on every JVM.
         return string.hashCode();
     }
 

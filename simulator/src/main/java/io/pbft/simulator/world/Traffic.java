@@ -1,9 +1,9 @@
 package io.pbft.simulator.world;
 
 /**
- * How much was sent of a type of message.
+ * The traffic of one message type.
  *
- * @param messages one for each receiver
- * @param bytes of their encoding, without what the transport adds; 0 where nothing was encoded
+ * @param messages the number of messages, counted once per receiver
+ * @param bytes their encoded size without transport overhead, or 0 if messages were not encoded
  */
 public record Traffic(long messages, long bytes) {}

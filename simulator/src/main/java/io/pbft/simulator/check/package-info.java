@@ -1,0 +1,2 @@
+/** Checkers that observe a run and report violations of safety and liveness properties. */
+package io.pbft.simulator.check;

@@ -1,0 +1,2 @@
+/** Simulated replicas, clients and administrators, which host the real protocol cores. */
+package io.pbft.simulator.node;
