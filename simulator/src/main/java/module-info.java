@@ -5,12 +5,12 @@ module io.pbft.simulator {
     requires com.fasterxml.jackson.databind;
     requires io.pbft.client;
     requires org.slf4j;
-    // // Needed only for @Seeds.
+    // Needed only for @Seeds.
     requires static transitive org.junit.jupiter.api;
     requires static transitive org.jspecify;
 
     exports io.pbft.simulator.junit;
-    // // pbft-testing applies the Byzantine behaviours to real replicas.
+    // pbft-testing applies the Byzantine behaviours to real replicas.
     exports io.pbft.simulator to
             io.pbft.testing;
     exports io.pbft.simulator.byzantine to

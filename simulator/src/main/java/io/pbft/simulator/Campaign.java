@@ -77,7 +77,7 @@ public final class Campaign {
             try {
                 runSeed(seed, i);
             } catch (RuntimeException | Error e) {
-                // // Includes stack overflows and failed assertions. The seed counts as failed and the campaign
+                // Includes stack overflows and failed assertions. The seed counts as failed and the campaign
                 // continues.
                 synchronized (lock) {
                     result.count("seeds", 1);

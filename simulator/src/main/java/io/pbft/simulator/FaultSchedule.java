@@ -108,12 +108,12 @@ final class FaultSchedule {
             case CORRUPT_DISK -> () -> replica(fault).disk().corruptNext();
             case MISDIRECT_DISK -> () -> replica(fault).disk().misdirect();
             case CONFIGURE -> () -> configure(fault);
-            // // Clocks read their steps directly from the options, so a step only needs to be traced here.
+            // Clocks read their steps directly from the options, so a step only needs to be traced here.
             case STEP_CLOCK -> () -> tell(fault, replica(fault).name());
             case STEP_CLIENT_CLOCK ->
                 () -> tell(fault, clients.get(fault.replica()).name());
             case RESTART_CLIENT -> clients.get(fault.replica())::restart;
-            // // Handled in begin(), which notifies the administrators when each added client joins.
+            // Handled in begin(), which notifies the administrators when each added client joins.
             case ADD_CLIENT -> () -> {};
             case REVOKE_CLIENT,
                     ROTATE_CLIENT,
@@ -177,7 +177,7 @@ final class FaultSchedule {
         for (ReplicaNode replica : replicas) {
             List<ExecutionParameters> terms = replica.config().terms();
             after = Math.max(after, terms.get(terms.size() - 1).after() + 1);
-            // // A corrupt disk cannot be read, and its replica does not restart.
+            // A corrupt disk cannot be read, and its replica does not restart.
             after = Math.max(after, replica.correct() ? replica.reached() : 0);
         }
         for (ReplicaNode replica : replicas) {

@@ -103,7 +103,7 @@ final class Operators {
                             (int) chance.between(0, options.administrators - 1L),
                             at);
                 case 3 -> {
-                    // // Client 0 is never revoked, so at least one client is served until the end.
+                    // Client 0 is never revoked, so at least one client is served until the end.
                     if (client > 0 && client < founders) {
                         options.fault(NodeFault.Kind.REVOKE_CLIENT, client, at);
                     }

@@ -98,7 +98,7 @@ public final class ScaleModel {
         SortedMap<MessageType, Traffic> traffic = result.traffic();
         int n = result.options().replicas();
         double operations = result.committed();
-        // // The primary sends each batch once to each backup.
+        // The primary sends each batch once to each backup.
         double batches = (double) messages(traffic, MessageType.PROPOSAL) / (n - 1);
         long agreement = messages(traffic, MessageType.PROPOSAL)
                 + messages(traffic, MessageType.PREPARE)

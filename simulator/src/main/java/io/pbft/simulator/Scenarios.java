@@ -94,7 +94,7 @@ final class Scenarios {
         switch ((int) chance.between(0, 4)) {
             case 0, 1 -> lie(replica(), 0, "conflicting-view-change");
             case 2 -> lie(replica(), 0, "sequence-jump");
-            // // Leaves exactly a quorum.
+            // Leaves exactly a quorum.
             case 3 -> lie(replica(), now, "mute");
             default -> {}
         }
@@ -165,7 +165,7 @@ final class Scenarios {
         if (chance(30)) {
             options.drop = chance.between(50, 90) / 100.0;
         } else {
-            // // Every view change reaches a quorum, but no view ever starts.
+            // Every view change reaches a quorum, but no view ever starts.
             options.dropTypes.put(MessageType.PROPOSAL, 1.0);
             options.dropTypes.put(MessageType.NEW_VIEW, 1.0);
         }
@@ -211,7 +211,7 @@ final class Scenarios {
                     options.clients - 1, List.of(new BehaviourSpec("replay", "", 0, Long.MAX_VALUE)));
         }
         if (chance(50)) {
-            // // Clients then retransmit executed requests after the replicas have restarted.
+            // Clients then retransmit executed requests after the replicas have restarted.
             lose(MessageType.REPLY, 30, 95);
         }
         options.duplicate = chance.between(0, 30) / 100.0;
@@ -238,12 +238,12 @@ final class Scenarios {
         for (int first = 0; first < rounds; first++) {
             long left = at + requestMicros;
             isolate(first, at, left + chance.between(0, requestMicros));
-            // // VIEW-CHANGE, NEW-VIEW and the resulting votes need three writes and two messages.
+            // VIEW-CHANGE, NEW-VIEW and the resulting votes need three writes and two messages.
             long change = 3 * diskMicros + 2 * options.latencyMaxMicros + requestMicros / 8;
             boolean all = chance(30);
             for (int replica = 0; replica < replicas; replica++) {
                 long died = left + chance.between(0, change);
-                // // Some replicas crash repeatedly, each time slightly later in the view change.
+                // Some replicas crash repeatedly, each time slightly later in the view change.
                 for (long times = all || chance(40) ? chance.between(1, 4) : 0; times > 0; times--) {
                     long back = died + chance.between(1_000, 50_000);
                     options.fault(NodeFault.Kind.CRASH, replica, died);
@@ -260,7 +260,7 @@ final class Scenarios {
         }
         options.thinkMicros = Math.max(1_000, end * options.clients / 48);
         if (chance(50)) {
-            // // Leaves batches prepared but undecided, so the next view has to carry them over.
+            // Leaves batches prepared but undecided, so the next view has to carry them over.
             lose(MessageType.COMMIT, 30, 90);
             lose(MessageType.DECISION, 30, 90);
         }
@@ -305,7 +305,7 @@ final class Scenarios {
         isolate(late, chance.between(0, back / 4), back);
         lose(MessageType.STATE_NODES, 50, 95);
         if (chance(50)) {
-            // // Leaves batches prepared but undecided, so the next view has to carry them over.
+            // Leaves batches prepared but undecided, so the next view has to carry them over.
             lose(MessageType.COMMIT, 30, 80);
             lose(MessageType.DECISION, 30, 80);
         }
@@ -384,7 +384,7 @@ final class Scenarios {
      * Byzantine primary, cannot end until the returning replica completes a slow state transfer.
      */
     long missTheBorder(long horizonMicros) {
-        // // With a pipeline depth of one, reaching the boundary takes long enough for a crash to occur.
+        // With a pipeline depth of one, reaching the boundary takes long enough for a crash to occur.
         agreeOn(3, (int) chance.between(8, 12), 1, options.parameters.batchOperationsMax());
         options.parameters = ParameterFields.with(options.parameters, Map.of("statusIntervalMillis", 50));
         int late = (int) chance.between(1, replicas - 1L);

@@ -79,7 +79,7 @@ final class SimOptionsParser {
 
     SimOptions parse(List<String> arguments) {
         List<Map.Entry<String, String>> pairs = pairs(arguments);
-        // // Parse the sizes first, because replica and client IDs in other options are validated against them.
+        // Parse the sizes first, because replica and client IDs in other options are validated against them.
         for (Map.Entry<String, String> pair : pairs) {
             switch (pair.getKey()) {
                 case "--replicas" ->

@@ -283,7 +283,7 @@ public final class Simulation {
         long operations = (options.ops() + options.clients() - 1L) / options.clients() + 1;
         long clientBackOff = 8_000L * p.requestTimeoutMillis();
         long catchUp = 20L * (1_000L * p.statusIntervalMillis() + 4 * latency);
-        // // An idle cluster reaches each era boundary with null requests, and the new era then starts like a new
+        // An idle cluster reaches each era boundary with null requests, and the new era then starts like a new
         // cluster.
         long perBorder = 2L * options.greatestLimits().window() * 10 * latency
                 + catchUp
@@ -307,7 +307,7 @@ public final class Simulation {
                 .filter(fault -> fault.kind().isAdministered())
                 .count();
         long operationMicros = 1_000L * options.parameters().requestTimeoutMillis() + 20 * options.latencyMaxMicros();
-        // // An idle version 1 cluster uses null requests to reach the sequence number that activates administrators.
+        // An idle version 1 cluster uses null requests to reach the sequence number that activates administrators.
         long begins = options.administratorsAfter() == 0
                 ? 0
                 : 20

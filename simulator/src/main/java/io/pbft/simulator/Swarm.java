@@ -176,7 +176,7 @@ public final class Swarm {
             byzantineClient();
         }
         encoding();
-        // // Add new random choices at the end, so that existing seeds keep their earlier choices.
+        // Add new random choices at the end, so that existing seeds keep their earlier choices.
         if (maybe(20)) {
             disks();
         }
@@ -208,7 +208,7 @@ public final class Swarm {
             return;
         }
         if (chance(30)) {
-            // // Makes even small requests count as large, so that proposals reference them by digest.
+            // Makes even small requests count as large, so that proposals reference them by digest.
             options.parameters =
                     ParameterFields.with(options.parameters, Map.of("batchBytesMax", (int) between(64, 1_000)));
         }
@@ -354,7 +354,7 @@ public final class Swarm {
         int interval = (int) between(3, 16);
         int window = (int) between(2L * interval, 4L * interval);
         int request = (int) between(15, 40) * 10;
-        // // Java evaluates arguments from left to right, so reordering these entries changes what each seed generates.
+        // Java evaluates arguments from left to right, so reordering these entries changes what each seed generates.
         options.parameters = ParameterFields.with(
                 base.parameters(),
                 Map.ofEntries(
@@ -381,7 +381,7 @@ public final class Swarm {
         } else if (chance(30)) {
             options.topology = Topology.WAN5;
         } else {
-            // // Exceeds the initial timeouts, so the cluster can make progress only through backoff.
+            // Exceeds the initial timeouts, so the cluster can make progress only through backoff.
             options.latencyMinMicros = 50_000;
             options.latencyMaxMicros = between(150_000, 400_000);
         }
@@ -394,7 +394,7 @@ public final class Swarm {
             options.drop = between(1, 20) / 100.0;
         }
         if (maybe(40)) {
-            // // View changes are most likely to fail if only some replicas have prepared or committed a batch.
+            // View changes are most likely to fail if only some replicas have prepared or committed a batch.
             for (long i = between(1, 2); i > 0; i--) {
                 MessageType type = LOSSY_TYPES.get((int) upTo(LOSSY_TYPES.size() - 1L));
                 options.dropTypes.put(type, between(30, 90) / 100.0);

@@ -43,7 +43,7 @@ class DiskFaultsTest {
         assertThat(lines(result, "\"e\":\"send\"", "\"from\":\"r" + replica + "\""))
                 .noneMatch(line -> time(line) > halted && time(line) < 400_000);
         assertThat(lines(result, "\"e\":\"start\"", at)).hasSize(2);
-        // // A failing disk keeps its durable data, so the replica does not count as faulty.
+        // A failing disk keeps its durable data, so the replica does not count as faulty.
         assertThat(result.options().faulty()).isEmpty();
     }
 
@@ -62,7 +62,7 @@ class DiskFaultsTest {
         assertThat(result.views()).isZero();
         long executed = time(
                 lines(result, "\"e\":\"execute\"", "\"at\":\"r1\"", "\"a\":5,").get(0));
-        // // Only the COMMIT waits for the disk, because an earlier reservation covers the PREPARE.
+        // Only the COMMIT waits for the disk, because an earlier reservation covers the PREPARE.
         String commit = "\"m\":\"COMMIT\",\"view\":0,\"seq\":5,";
         assertThat(time(lines(result, "\"e\":\"send\"", "\"from\":\"r2\"", commit)
                         .get(0)))
@@ -94,7 +94,7 @@ class DiskFaultsTest {
         SimResult result = run("--seed 28 --flip 0.05 --drop 0.01 --gst 500");
         ok(result);
         assertThat(lines(result, "\"e\":\"spoilt\"")).isNotEmpty();
-        // // No corrupted message is delivered, even if it still decodes.
+        // No corrupted message is delivered, even if it still decodes.
         List<String> ids = lines(result, "\"e\":\"spoilt\"").stream()
                 .map(line -> line.replaceAll(".*(\"id\":[0-9]+)}", "$1}"))
                 .toList();

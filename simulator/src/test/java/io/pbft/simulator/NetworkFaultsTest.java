@@ -50,7 +50,7 @@ class NetworkFaultsTest {
     void delaysVaryWithinTheLatencyRange() {
         Traced traced = run("--seed 41 --ops 24 --latency 2..7");
         assertThat(traced.lines()).isNotEmpty();
-        // // Links preserve order, so a message may wait behind a slower message.
+        // Links preserve order, so a message may wait behind a slower message.
         assertThat(delays(traced).values()).allMatch(delay -> delay >= 2_000 && delay <= 7_000);
         assertThat(delays(traced).values().stream().distinct()).hasSizeGreaterThan(200);
     }
@@ -117,7 +117,7 @@ class NetworkFaultsTest {
         assertThat(traced.events("cut", across.and(during))).isNotEmpty();
         assertThat(traced.events("cut", across.negate())).isEmpty();
         assertThat(traced.events("deliver", across.and(during.negate()))).isNotEmpty();
-        // // Partitions do not affect clients.
+        // Partitions do not affect clients.
         assertThat(traced.events(
                         "deliver", during.and(line -> text(line, "from").startsWith("c"))))
                 .isNotEmpty();
@@ -169,7 +169,7 @@ class NetworkFaultsTest {
     /** With up to 5% drift, the timestamps that a primary proposes deviate from the simulated time. */
     @Test
     void clockDriftSkewsProposalTimestamps() {
-        // // A core uses the time of its last tick.
+        // A core uses the time of its last tick.
         int tickMillis = SimOptions.PARAMETERS.tickMillis();
         long right = 0;
         long wrong = 0;

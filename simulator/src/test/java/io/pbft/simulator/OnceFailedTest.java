@@ -6,18 +6,18 @@ import java.util.List;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Runs that failed once, each with its cause. */
+/** Regression tests. Each command line once exposed a bug, which its comment describes. */
 class OnceFailedTest {
-    /** Round trips longer than the patience with a source: every answer was late, and thrown away. */
-    private static final String TRANSFER_FROM_AFAR = "--seed 5264 --clients 5 --think 282819us --read-share 0.34"
+    /** Round trips exceeded the state transfer timeout, so every response arrived late and was discarded. */
+    private static final String TRANSFER_WITH_HIGH_LATENCY = "--seed 5264 --clients 5 --think 282819us --read-share 0.34"
             + " --byzantine 3=lie-read --latency 50ms..399972us --drop-type commit=0.45 --drop-type decision=0.52"
             + " --gst 2817942us --parameters batchOperationsMax=10,checkpointInterval=4,fairnessTimeoutMillis=1320,"
             + "pipelineDepth=6,requestTimeoutMillis=330,statusIntervalMillis=60,viewChangeTimeoutMaxMillis=3000,"
             + "viewChangeTimeoutMillis=600,window=13";
 
     /**
-     * A replica prepared a batch beyond its old window while it fetched the state at the start of the new one, and
-     * died: it came back with the old window, without what it had promised beyond.
+     * A replica prepared a batch beyond its old window while fetching the state for the new window, and crashed. It
+     * restarted with the old window and lost its votes beyond it.
      */
     private static final String DIED_WHILE_FETCHING = "--seed 1348 --workload append --think 136049us --read-share 0"
             + " --byzantine 2=equivocate,bad-new-view --latency 200us..2705us"
@@ -31,8 +31,8 @@ class OnceFailedTest {
             + "statusIntervalMillis=170,viewChangeTimeoutMaxMillis=1700,viewChangeTimeoutMillis=160,window=6";
 
     /**
-     * A faulty primary proposed one batch at two numbers. A replica that had prepared it at one asked others for it
-     * when a view carried it over at the other.
+     * A faulty primary proposed one batch at two sequence numbers. A replica that had prepared it at one of them
+     * fetched it from its peers when a new view carried it over at the other.
      */
     private static final String ONE_BATCH_AT_TWO_NUMBERS =
             "--seed 3013 --clients 1 --workload counter --think 25182us --read-share 0 --byzantine"
@@ -42,7 +42,7 @@ class OnceFailedTest {
                     + " batchOperationsMax=9,checkpointInterval=3,pipelineDepth=6,"
                     + "statusIntervalMillis=110,viewChangeTimeoutMaxMillis=3900,viewChangeTimeoutMillis=480,window=9";
 
-    /** The simulated disk forgot what a checkpoint had passed before the proof of the checkpoint was on it. */
+    /** The simulated disk truncated the journal at a checkpoint before the checkpoint's proof was durable. */
     private static final String FORGOTTEN_TOO_EARLY =
             "--seed 4630 --clients 1 --workload counter --think 20269us --read-share 0.47 --latency"
                     + " 200us..7058us --reorder 0.04 --gst 487161us --crash 1@872484us --restart 1@1327904us --crash"
@@ -52,7 +52,10 @@ class OnceFailedTest {
                     + "pipelineDepth=2,requestTimeoutMillis=250,statusIntervalMillis=180,"
                     + "viewChangeTimeoutMaxMillis=1800,viewChangeTimeoutMillis=470,window=30";
 
-    /** All awaited the beginning of administrators, and so told no clock: one whose own was wrong had no vote. */
+    /**
+     * Replicas did not report their clocks while awaiting the activation of administrators, so a replica with an
+     * incorrect clock could not vote.
+     */
     private static final String CLOCKS_UNTOLD =
             "--seed 40397 --clients 4 --administrators 3 --administrators-after 16 --workload counter "
                     + "--think 26691us --read-share 0.22 --latency 1ms..43328us --partition "
@@ -67,7 +70,10 @@ class OnceFailedTest {
                     + "pipelineDepth=1,requestTimeoutMillis=180,statusIntervalMillis=80,"
                     + "viewChangeTimeoutMaxMillis=3300,viewChangeTimeoutMillis=340,window=36";
 
-    /** Only null requests led to where administrators begin, a faulty primary ordered none, and nobody minded. */
+    /**
+     * Only null requests could reach the activation of administrators. A faulty primary proposed none, and no replica
+     * suspected it.
+     */
     private static final String NOBODY_WAITED =
             "--seed 51150 --clients 4 --administrators 3 --administrators-after asked --workload counter "
                     + "--think 90315us --read-share 0.52 --byzantine "
@@ -88,7 +94,10 @@ class OnceFailedTest {
                     + "pipelineDepth=6,requestTimeoutMillis=250,statusIntervalMillis=160,"
                     + "viewChangeTimeoutMaxMillis=1600,viewChangeTimeoutMillis=270,window=53";
 
-    /** All waited for where administrators begin, and the null requests that lead there were no progress: views changed. */
+    /**
+     * The null requests that lead to the activation of administrators did not count as progress, which caused view
+     * changes.
+     */
     private static final String NO_PROGRESS_TO_THE_BEGINNING =
             "--seed 51446 --clients 2 --administrators 3 --administrators-after asked --workload counter "
                     + "--think 754624us --read-share 0.35 --latency 14ms..31111us --gst 0ms --rotate-administrator "
@@ -99,8 +108,8 @@ class OnceFailedTest {
                     + "viewChangeTimeoutMaxMillis=3600,viewChangeTimeoutMillis=410,window=29";
 
     /**
-     * A replica stopped before anybody had heard its votes of two views. What was on its disk was held against the model votes
-     * first, and not view by view.
+     * A replica stopped before it had sent its votes from two views. The model check replayed its journal by vote type
+     * instead of by view.
      */
     private static final String VOTES_OF_TWO_VIEWS_UNHEARD = "--seed 7100651 --clients 1 --ops 22 --byzantine 0=twin"
             + " --gst 0ms --slow-disk 3@592484us..593862us --stop 3@1048863us --restart 3@1079946us --stop 0@640273us"
@@ -108,8 +117,8 @@ class OnceFailedTest {
             + "statusIntervalMillis=170";
 
     @ParameterizedTest
-    @ValueSource(strings = {TRANSFER_FROM_AFAR, DIED_WHILE_FETCHING})
-    void doesNotFailAgain(String line) {
+    @ValueSource(strings = {TRANSFER_WITH_HIGH_LATENCY, DIED_WHILE_FETCHING})
+    void stateTransferRegressionsPass(String line) {
         SimResult result = Simulation.run(SimOptions.parse(List.of(line.split(" "))), true);
         assertThat(result.verdict()).as(result.violations().toString()).isEqualTo(SimResult.Verdict.OK);
         assertThat(result.trace()).contains("STATE_TRANSFER_STARTED", "STATE_TRANSFER_FINISHED");
@@ -125,14 +134,14 @@ class OnceFailedTest {
                 NO_PROGRESS_TO_THE_BEGINNING,
                 VOTES_OF_TWO_VIEWS_UNHEARD
             })
-    void breaksNoPromiseAgain(String line) {
+    void regressionsPassAllChecks(String line) {
         SimResult result = Simulation.run(SimOptions.parse(List.of(line.split(" "))), false);
         assertThat(result.verdict()).as(result.violations().toString()).isEqualTo(SimResult.Verdict.OK);
     }
 
     /**
-     * The stores forgot the last stable checkpoint in a crash: whoever was behind it asked for it in vain, and the rest
-     * was no quorum.
+     * The stores lost the last stable checkpoint in a crash. A lagging replica could not fetch it, and the remaining
+     * replicas were not a quorum.
      */
     private static final String CHECKPOINT_GONE =
             "--seed 1 --ops 600 --clients 4 --read-share 0 --crash 2@0 --restart 2@310"
@@ -140,26 +149,29 @@ class OnceFailedTest {
                     + " --crash 1@900"
                     + " --restart 1@950";
 
-    /** Two replicas lacked what a third one had executed, and so never suspected the primary, which waited for them. */
+    /**
+     * Two replicas lacked a batch that a third had executed, so they never suspected the primary, which was waiting for
+     * them.
+     */
     private static final String LATE_FOR_EVER = "--seed 15 --ops 60 --latency 300us..3ms --drop-type prepare=0.4"
             + " --drop-type commit=0.5 --gst 700ms --crash 3@650ms --crash 1@690ms --restart 1@750ms"
             + " --parameters checkpointInterval=1,window=8";
 
-    /** All clocks were half an hour ahead: once they were right, nobody agreed to the time that the primary proposed. */
+    /** All clocks were half an hour ahead. After they were corrected, no replica accepted the primary's timestamps. */
     private static final String CLOCKS_SET_RIGHT = "--seed 1 --step-clock 0@0=1800s --step-clock 1@0=1800s"
             + " --step-clock 2@0=1800s --step-clock 3@0=1800s --step-clock 0@300=-1800s --step-clock 1@300=-1800s"
             + " --step-clock 2@300=-1800s --step-clock 3@300=-1800s";
 
-    /** What operations came to depended on how many clients were registered when they were executed again. */
+    /** The results of replayed operations depended on the number of clients registered at the time of the replay. */
     private static final String ONE_CLIENT_MORE = "--seed 1 --crash 0@200 --crash 1@200 --crash 2@200 --crash 3@200"
             + " --configure 250=clients=5 --restart 0@300 --restart 1@300 --restart 2@300 --restart 3@300";
 
-    /** A client whose clock was ahead began every session in the future, and was refused each time. */
+    /** A client whose clock was ahead started every session in the future and was always rejected. */
     private static final String CLIENT_AHEAD = "--seed 1 --step-client-clock 1@0=10s";
 
     /**
-     * All clocks were behind, a client was told that its operation was not run, since its session lay in the future,
-     * and once the clocks were right a faulty primary had the same request executed.
+     * All replica clocks were behind, so a request was reported as not executed because its session was in the future.
+     * After the clocks were corrected, a faulty primary got the same request executed.
      */
     private static final String REFUSED_AND_RUN = "--seed 140 --clients 2 --workload append --think 30903us"
             + " --read-share 0.44 --byzantine 1=old-requests,mute,random@351ms..498ms --latency 1ms..58966us"
@@ -171,7 +183,10 @@ class OnceFailedTest {
             + "fairnessTimeoutMillis=1040,pipelineDepth=6,requestTimeoutMillis=260,statusIntervalMillis=180,"
             + "viewChangeTimeoutMaxMillis=3900,viewChangeTimeoutMillis=250,window=13";
 
-    /** Each replica's refusal of a session came from another time, and those that were lost were never added up. */
+    /**
+     * Each replica rejected a session at a different time, and with message loss the client never collected enough
+     * matching rejections.
+     */
     private static final String REFUSED_AT_THREE_TIMES = "--seed 61 --clients 1 --workload append --think 545831us"
             + " --read-share 0.46 --byzantine 1=bad-checkpoint --latency 1ms..55429us --drop 0.59 --gst 36871109us"
             + " --crash 0@180859us --restart 0@697616us --restart-client 0@21162us --step-client-clock 0@91892us=-316ms"
@@ -179,18 +194,24 @@ class OnceFailedTest {
             + "checkpointInterval=3,fairnessTimeoutMillis=840,pipelineDepth=7,requestTimeoutMillis=210,"
             + "statusIntervalMillis=200,viewChangeTimeoutMaxMillis=2600,viewChangeTimeoutMillis=200,window=8";
 
-    /** A primary gave up its view while its NEW-VIEW waited for a slow disk, and showed the checkpoint of before that view. */
+    /**
+     * A primary abandoned its view while its NEW-VIEW waited for a slow disk, and reported the checkpoint from before
+     * that view.
+     */
     private static final String LEFT_BEFORE_IT_BEGAN = "--seed 3283 --clients 1 --workload append --think 10218us"
             + " --read-share 0.05 --latency 200us..2786us --gst 0ms --fail-disk 0@282479us..439479us"
             + " --slow-disk 1@364502us..644502us --fail-disk 1@125356us..413356us --disk-latency 50us..20ms"
             + " --parameters batchOperationsMax=4,fairnessTimeoutMillis=1480,pipelineDepth=7,requestTimeoutMillis=370,"
             + "statusIntervalMillis=160,viewChangeTimeoutMaxMillis=1500,viewChangeTimeoutMillis=560,window=19";
 
-    /** A client that was to come later began when others were told of a new era, and once more when it came. */
+    /**
+     * A client that was to be added later started twice, once on the announcement of a new era and again when it was
+     * added.
+     */
     private static final String BEGAN_TWICE = "--seed 1 --administrators 2 --replace-replica 3@100 --add-client 2@900"
             + " --parameters eventBytesMax=65536,window=16,checkpointInterval=4";
 
-    /** The proof of a border reached a replica that had gone on meanwhile, and was taken for a lie. */
+    /** An era transition proof reached a replica that had already moved on, and was treated as misbehaviour. */
     private static final String PROOF_OF_A_BORDER_IS_LATE = "--seed 145 --clients 4 --administrators 2 --workload"
             + " counter --think 42313us --read-share 0.04 --byzantine 0=beyond-border --latency 1ms..55078us"
             + " --drop-type state_nodes=0.8 --partition 34088us..423139us:{3}|{0,1,2} --gst 706951us"
@@ -200,13 +221,16 @@ class OnceFailedTest {
 
     @ParameterizedTest
     @ValueSource(strings = {BEGAN_TWICE, PROOF_OF_A_BORDER_IS_LATE})
-    void staysWellAcrossABorder(String line) {
+    void eraTransitionRegressionsPass(String line) {
         SimResult result = Simulation.run(SimOptions.parse(List.of(line.split(" "))), true);
         assertThat(result.verdict()).as(result.violations().toString()).isEqualTo(SimResult.Verdict.OK);
         assertThat(result.trace()).contains("\"e\":\"cross\"");
     }
 
-    /** A replica died with a state that its core had passed over, since it wanted a later one: the model knew nothing of it. */
+    /**
+     * A replica crashed with a state on disk that its core had skipped in favor of a later state. The model had no
+     * record of it.
+     */
     private static final String PASSED_OVER_AND_FOUND = "--seed 900541 --clients 4 --think 39064us --read-share 0.44"
             + " --byzantine 1=lie-events,sequence-jump,equivocate --latency 1ms..47386us"
             + " --partition 162407us..746834us:{2}|{0,1,3} --partition 390647us..1141461us:{0}|{1,2,3}"
@@ -215,7 +239,7 @@ class OnceFailedTest {
             + "pipelineDepth=3,requestTimeoutMillis=200,statusIntervalMillis=150,viewChangeTimeoutMaxMillis=2600,"
             + "viewChangeTimeoutMillis=490,window=9";
 
-    /** A replica installed a state on its way to a window that had moved on: the model had no such step. */
+    /** A replica installed an intermediate state after its window had moved on. The model had no such step. */
     private static final String INSTALLED_ON_THE_WAY =
             "--seed 810 --clients 1 --workload bulk --think 25576us --read-share 0.32 --byzantine"
                     + " 1=flood-clients,twin --latency 50ms..332698us --drop 0.08 --reorder 0.07 --partition"
@@ -244,7 +268,7 @@ class OnceFailedTest {
                 REFUSED_AT_THREE_TIMES,
                 LEFT_BEFORE_IT_BEGAN
             })
-    void comesToAnEnd(String line) {
+    void regressionsCompleteAllOperations(String line) {
         SimResult result = Simulation.run(SimOptions.parse(List.of(line.split(" "))), false);
         assertThat(result.verdict()).as(result.violations().toString()).isEqualTo(SimResult.Verdict.OK);
         assertThat(result.answered()).isEqualTo(result.options().ops());

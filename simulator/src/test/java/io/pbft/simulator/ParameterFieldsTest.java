@@ -10,7 +10,7 @@ import org.junit.jupiter.api.Test;
 
 class ParameterFieldsTest {
     @Test
-    void everyParameterIsThereWithItsValue() throws ReflectiveOperationException {
+    void coversEveryProtocolParameter() throws ReflectiveOperationException {
         Map<String, Object> parameters = new TreeMap<>();
         for (RecordComponent parameter : ProtocolParameters.class.getRecordComponents()) {
             parameters.put(parameter.getName(), parameter.getAccessor().invoke(ProtocolParameters.DEFAULT));

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import org.junit.jupiter.api.Test;
 
-/** Processes that end and begin: in order or not, of replicas and of clients, and what they find then. */
+/** Tests crashes, graceful stops and restarts of replicas and clients. */
 class ProcessFaultsTest {
     private static Traced ok(String line) {
         Traced run = Traced.run(line);
@@ -15,9 +15,9 @@ class ProcessFaultsTest {
         return run;
     }
 
-    /** After a crash it may have forgotten votes, and gives none where that can be; after a stop it has them all. */
+    /** A crash may lose votes, so the replica abstains in its reserved range. A graceful stop loses none. */
     @Test
-    void aReplicaThatWasStoppedVotesAtOnceAndOneThatCrashedDoesNot() {
+    void replicaVotesImmediatelyAfterStopButNotAfterCrash() {
         String others = " --ops 96 --read-share 0";
         assertThat(preparesSoonAfterTheRestart(ok("--seed 31 --stop 2@200 --restart 2@210" + others)))
                 .isGreaterThan(3);
@@ -33,7 +33,7 @@ class ProcessFaultsTest {
     }
 
     @Test
-    void allReplicasMayBeStoppedAndStartedAgain() {
+    void clusterSurvivesFullRestart() {
         Traced run = ok("--seed 32 --stop 0@100 --stop 1@110 --stop 2@120 --stop 3@130"
                 + " --restart 0@300 --restart 1@310 --restart 2@320 --restart 3@330");
         assertThat(run.events("stop", line -> true)).hasSize(4);
@@ -42,7 +42,7 @@ class ProcessFaultsTest {
     }
 
     @Test
-    void aClientThatStartsAgainGoesOnInASessionOfItsOwn() {
+    void restartedClientContinuesInNewSession() {
         Traced run = ok("--seed 33 --restart-client 1@200");
         assertThat(run.events("restart", line -> text(line, "at").equals("c1"))).hasSize(1);
         assertThat(run.events(
@@ -54,7 +54,7 @@ class ProcessFaultsTest {
     }
 
     @Test
-    void theConfigurationChangesWhileAllReplicasAreStoppedAndNotBefore() {
+    void offlineConfigurationRequiresAllReplicasStopped() {
         String change = " --configure 250=sessionWindow=16,clients=9";
         Traced refused = ok("--seed 34" + change);
         assertThat(refused.events("configure", line -> text(line, "detail").startsWith("refused, a replica runs")))
@@ -70,11 +70,12 @@ class ProcessFaultsTest {
     }
 
     /**
-     * It stands still while the clocks are right again and behind it. What the primary proposed by the old time at that very
-     * moment the others refuse, which costs one view: in this run nothing is.
+     * After the clocks are set back, the agreed time stays constant until they catch up. Backups would reject a
+     * proposal made with the old time at the moment of the step, which costs one view change, but this run has no such
+     * proposal.
      */
     @Test
-    void theAgreedTimeFollowsClocksForwardAndNeverBack() {
+    void agreedTimeNeverGoesBackward() {
         StringBuilder line = new StringBuilder("--seed 36");
         for (int i = 0; i < 4; i++) {
             line.append(" --step-clock ")
@@ -89,11 +90,11 @@ class ProcessFaultsTest {
     }
 
     /**
-     * An operation of this workload writes or deletes hundreds of entries; a replica that was away for some of them fetches
-     * what is left.
+     * Each operation writes or deletes hundreds of entries. A replica that missed some of them fetches the resulting
+     * state.
      */
     @Test
-    void entriesThatComeAndGoInBulkAreTheSameEverywhere() {
+    void bulkWritesAndDeletesSurviveStateTransfer() {
         Traced run = ok("--seed 36 --workload bulk --ops 160 --read-share 0 --crash 3@150 --restart 3@900 --crash 1@950"
                 + " --restart 1@1000 --parameters checkpointInterval=3,window=6");
         assertThat(run.events("note", line -> text(line, "at").equals("r3")))

@@ -50,7 +50,7 @@ class SimOptionsTest {
     }
 
     @Test
-    void everyFaultOfANodeIsWrittenAsItIsRead() {
+    void nodeFaultOptionsRoundTrip() {
         for (NodeFault.Kind kind : NodeFault.Kind.values()) {
             String value = kind.form()
                     .replaceAll("REPLICA|CLIENT|ADMINISTRATOR|VERSION", "1")
@@ -69,13 +69,13 @@ class SimOptionsTest {
     }
 
     @Test
-    void everyOptionStandsInTheManual() throws IOException {
+    void everyOptionIsDocumented() throws IOException {
         String manual = Files.readString(Path.of("..", "docs", "how-to", "simulate.md"));
         assertThat(SimOptions.names()).allMatch(manual::contains);
     }
 
     @Test
-    void clocksShowWhatTheyWereSetToAndLimitsAreTheGreatestOfAllConfigurations() {
+    void computesClockOffsetsAndMaximumLimits() {
         SimOptions options = SimOptions.parse(List.of(("--clock-skew 1=50 --step-clock 1@100=2s --step-clock 1@300=-3s"
                         + " --step-client-clock 1@100=1s --configure 100=sessionWindow=99,clients=9"
                         + " --configure 200=window=64")
@@ -91,7 +91,7 @@ class SimOptionsTest {
     }
 
     @Test
-    void administratorsAreThereWhereAnybodyIsToChangeSomething() {
+    void administrativeChangesImplyAdministrators() {
         assertThat(SimOptions.defaults().administrators()).isZero();
         assertThat(SimOptions.parse(List.of("--administrators", "3")).administrators())
                 .isEqualTo(3);
@@ -131,14 +131,14 @@ class SimOptionsTest {
                 "seed; seed: is not an option; options begin with --",
                 "--parameters window=1; --parameters: window: expected a number from 16 to 1024, found 1",
             })
-    void saysWhatIsWrongWithAnOption(String line, String message) {
+    void reportsInvalidOptions(String line, String message) {
         assertThatThrownBy(() -> SimOptions.parse(List.of(line.split(" "))))
                 .isInstanceOf(OptionError.class)
                 .hasMessageStartingWith(message);
     }
 
     @Test
-    void afterThePartitionsTheNetworkIsStableUnlessToldOtherwise() {
+    void stabilizationTimeDefaultsToEndOfNetworkFaults() {
         assertThat(SimOptions.parse(List.of("--partition", "1..900:{0}|{1}"))
                         .net()
                         .gstMicros())

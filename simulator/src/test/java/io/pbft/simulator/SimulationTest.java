@@ -26,7 +26,7 @@ class SimulationTest {
 
     @ParameterizedTest
     @ValueSource(strings = {"kv", "append", "counter"})
-    void aRunWithoutFaultsAnswersEverythingInTheFirstView(String workload) {
+    void faultFreeRunCompletesInFirstView(String workload) {
         SimResult result = run("--seed 1 --workload " + workload);
         ok(result);
         assertThat(result.answered()).isEqualTo(48);
@@ -34,12 +34,12 @@ class SimulationTest {
     }
 
     @Test
-    void sevenReplicasToo() {
+    void faultFreeRunPassesWithSevenReplicas() {
         ok(run("--seed 2 --replicas 7"));
     }
 
     @Test
-    void theWideAreaTakesItsTime() {
+    void wanRunTakesLongerThanLanRun() {
         SimResult near = run("--seed 3 --ops 12");
         SimResult far = run("--seed 3 --ops 12 --replicas 5 --topology wan5 --parameters requestTimeoutMillis=1000,"
                 + "fairnessTimeoutMillis=4000,viewChangeTimeoutMillis=1500");
@@ -49,7 +49,7 @@ class SimulationTest {
     }
 
     @Test
-    void theSameSeedGivesTheSameTraceByteForByteAndAnotherSeedAnother() {
+    void seedDeterminesTheTrace() {
         String line = "--seed 7 --drop 0.1 --reorder 0.1 --duplicate 0.1 --gst 300 --byzantine 0=equivocate,random";
         SimResult first = run(line);
         SimResult second = run(line);
@@ -59,25 +59,25 @@ class SimulationTest {
     }
 
     @Test
-    void whatTheTraceSaysDoesNotDependOnWhetherItIsKept() {
+    void traceHashIsIndependentOfTextRetention() {
         SimOptions options = SimOptions.parse(List.of("--seed", "9", "--drop", "0.1"));
         assertThat(Simulation.run(options, false).traceHash())
                 .isEqualTo(Simulation.run(options, true).traceHash());
     }
 
     @Test
-    void aFaultTakenOutLeavesTheOthersInPlace() {
+    void removingAFaultPreservesEarlierFaults() {
         SimResult all = run("--seed 11 --drop 0.1 --gst 300 --ops 12");
         assertThat(all.plan()).isNotEmpty();
         String last = Long.toHexString(all.plan().get(all.plan().size() - 1).id());
         SimResult without = run("--seed 11 --drop 0.1 --gst 300 --ops 12 --without " + last);
-        // Up to the moment of that fault the two runs are one.
+        // The two runs are identical up to that fault.
         assertThat(without.plan()).containsAll(all.plan().subList(0, all.plan().size() - 1));
         assertThat(without.plan()).doesNotContain(all.plan().get(all.plan().size() - 1));
     }
 
     @Test
-    void theCodecChangesNothingButTheTimeItTakes() {
+    void codecDoesNotChangeTheTrace() {
         SimResult objects = run("--seed 12");
         SimResult bytes = run("--seed 12 --codec");
         ok(bytes);
@@ -85,21 +85,21 @@ class SimulationTest {
     }
 
     @Test
-    void realSignaturesDecideAsCheapOnesDo() {
+    void runCompletesWithRealSignatures() {
         SimResult result = run("--seed 13 --ops 6 --crypto real");
         ok(result);
         assertThat(result.answered()).isEqualTo(6);
     }
 
     @Test
-    void moreThanFMutedReplicasAreSaidAndNotBlamedOnTheProtocol() {
+    void moreThanFMuteReplicasAreNotALivenessViolation() {
         SimResult result = run("--seed 14 --ops 6 --byzantine 1=mute --byzantine 2=mute");
         assertThat(result.tooManyFaulty()).isTrue();
         assertThat(result.verdict()).isEqualTo(SimResult.Verdict.OK);
         assertThat(result.answered()).isZero();
     }
 
-    /** What README.md shows: more than f replicas with a second half each, and what clients were told does not stand. */
+    /** Runs the README example in which more than f replicas have twins, which violates safety. */
     @Test
     void moreThanFTwinsBreakSafetyAsTheReadmeSays() throws IOException {
         Matcher example = Pattern.compile("(?m)^    ./pbft sim (--seed \\d+ --byzantine 0=twin --byzantine 1=twin) ")
@@ -111,7 +111,7 @@ class SimulationTest {
     }
 
     @Test
-    void theJsonHasWhatOthersReadFromIt() {
+    void jsonContainsTheExpectedFields() {
         JsonNode json = run("--seed 15 --ops 6").toJson();
         assertThat(json.path("seed").asLong()).isEqualTo(15);
         assertThat(json.path("replicas").asInt()).isEqualTo(4);
@@ -126,7 +126,7 @@ class SimulationTest {
     }
 
     @Test
-    void aCommandLineMeansTheRunItCameFrom() {
+    void generatedOptionsRoundTrip() {
         for (long seed = 0; seed < 300; seed++) {
             SimOptions drawn = Swarm.draw(seed, SimOptions.defaults());
             assertThat(SimOptions.parse(drawn.toArguments())).isEqualTo(drawn);

@@ -9,7 +9,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** A primary that is slow to all by less than the request timeout. */
+/** Tests a primary that delays all proposals by less than the request timeout. */
 class SlowPrimaryTest {
     /** The timeouts of a cluster with default parameters. */
     private static final String DEFAULTS = " --parameters requestTimeoutMillis=1000,disconnectedTimeoutMillis=150,"
@@ -26,8 +26,8 @@ class SlowPrimaryTest {
 
     @ParameterizedTest
     @ValueSource(ints = {1, 4, 16})
-    @DisplayName("A delay of 900 ms costs the primary its office, whether one client asks or many do")
-    void itIsReplaced(int clients) {
+    @DisplayName("A primary that adds 900 ms is replaced, with one client or many")
+    void slowPrimaryIsReplaced(int clients) {
         int operations = clients == 1 ? 60 : 40 * clients;
         SimResult slow = run("--seed 1 --clients " + clients + " --ops " + operations + " --byzantine 0=delay=900");
         assertThat(slow.views()).isEqualTo(1);
@@ -35,16 +35,16 @@ class SlowPrimaryTest {
     }
 
     @Test
-    @DisplayName("Every message takes long in the wide area, and every primary is slow: none is replaced for it")
-    void whereTheNetworkIsSlowNobodyIsAccused() {
+    @DisplayName("High WAN latency does not get the primary replaced")
+    void slowNetworkCausesNoViewChange() {
         SimResult far = run("--seed 3 --clients 8 --ops 200 --replicas 5 --topology wan5");
         assertThat(far.views()).isZero();
     }
 
     @ParameterizedTest
     @CsvSource({"400, 1, 150", "400, 4, 400", "100, 4, 1200"})
-    @DisplayName("So does a delay below half of the request timeout, where agreement is much quicker")
-    void aPatientOneIsReplaced(int millis, int clients, int operations) {
+    @DisplayName("A delay below half the request timeout gets the primary replaced if agreement is much faster")
+    void moderatelySlowPrimaryIsReplaced(int millis, int clients, int operations) {
         SimResult slow =
                 run("--seed 1 --clients " + clients + " --ops " + operations + " --byzantine 0=delay=" + millis);
 
@@ -53,8 +53,8 @@ class SlowPrimaryTest {
     }
 
     @Test
-    @DisplayName("The gaps between the batches that a request queues behind do not add up to a slow primary")
-    void aQueueIsNoDelay() {
+    @DisplayName("Queueing behind earlier batches does not count as primary delay")
+    void queueingCausesNoViewChange() {
         String line = "--seed 53 --ops 250 --workload append --think 18685us --read-share 0.18"
                 + " --latency 12500us..27777us --gst 0ms --parameters batchOperationsMax=1,checkpointInterval=13,"
                 + "fairnessTimeoutMillis=1000,pipelineDepth=1,requestTimeoutMillis=250,statusIntervalMillis=120,"
@@ -66,8 +66,8 @@ class SlowPrimaryTest {
     }
 
     @Test
-    @DisplayName("A delay of 10 ms is within what is forgiven")
-    void aSmallerDelayIsForgiven() {
+    @DisplayName("A delay of 10 ms is tolerated")
+    void smallDelayIsTolerated() {
         SimResult slow = run("--seed 1 --ops 2000 --byzantine 0=delay=10");
         assertThat(slow.views()).isZero();
     }

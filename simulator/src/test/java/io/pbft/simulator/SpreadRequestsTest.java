@@ -23,14 +23,14 @@ class SpreadRequestsTest {
                 "--replicas 7",
                 "--replicas 5 --topology wan5 --parameters requestTimeoutMillis=1000,fairnessTimeoutMillis=4000"
             })
-    void aClientThatSpreadsToSomeOnlyEndsNoView(String world) {
+    void partialBroadcastCausesNoViewChange(String world) {
         SimResult result = run("--seed 1 --clients 2 --ops 60 --byzantine-client 1=partial-spread " + world);
         assertThat(result.trace()).contains("partial-spread", "\"m\":\"OUTLINE\"");
         assertThat(result.views()).isZero();
     }
 
     @Test
-    void clientsThatSendLargeRequestsToOneBackupEndNoView() {
+    void largeRequestsSentToOneBackupCauseNoViewChange() {
         String line = "--seed 1 --clients 4 --ops 80 --administrators 1 --parameters batchBytesMax=64 --codec"
                 + " --byzantine-client 1=partial-send --byzantine-client 2=partial-send --latency 10ms..20ms";
         SimResult result = Simulation.run(SimOptions.parse(List.of(line.split(" "))), true);
@@ -41,7 +41,7 @@ class SpreadRequestsTest {
 
     @ParameterizedTest
     @ValueSource(ints = {0, 2})
-    void liesAboutWhatIsHeldLoseNoOperation(int liar) {
+    void falseOutlinesLoseNoOperation(int liar) {
         SimResult result = run("--seed 1 --ops 60 --byzantine " + liar + "=false-outlines");
         assertThat(result.trace()).contains("\"detail\":\"false-outlines\"");
         assertThat(result.answered()).isEqualTo(60);

@@ -7,7 +7,7 @@ import java.util.List;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 
-/** A thousand sessions at once, with room for fifty operations at a time. */
+/** Tests a thousand concurrent sessions with capacity for fifty operations at a time. */
 class ThousandClientsTest {
     private static final int CLIENTS = 1_000;
     private static final int EACH = 3;
@@ -24,22 +24,22 @@ class ThousandClientsTest {
     }
 
     @Test
-    @DisplayName("All are served, in one view, beside one that repeats itself without end and makes requests up")
-    void aThousandClientsAreServedBesideOneThatFloods() {
+    @DisplayName("All correct clients are served without a view change while one client floods the cluster")
+    void floodingClientDoesNotStarveOtherClients() {
         assertThat(run(" --byzantine-client 0=flood").answered())
-                .as("by the others")
+                .as("replies to correct clients")
                 .isGreaterThanOrEqualTo(EACH * (CLIENTS - 1));
     }
 
     @Test
-    @DisplayName("One that asks for as much as all the others together delays them by its turns alone")
-    void aGreedyClientWaitsForItsTurn() {
+    @DisplayName("A client that sends as much as all other clients combined delays them only by its fair share")
+    void greedyClientGetsOnlyItsFairShare() {
         SimResult among = run("");
         SimResult beside = run(" --byzantine-client 0=greedy");
 
         assertThat(beside.committed()).as("its operations are executed, too").isGreaterThan(among.committed());
         assertThat(Collections.max(beside.latenciesMicros()))
-                .as("the longest wait of all, in virtual time")
+                .as("maximum latency in virtual time")
                 .isLessThan(Collections.max(among.latenciesMicros()) * 5 / 4);
     }
 }

@@ -10,14 +10,14 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 
 /**
- * The same seeds and options have the same history on every machine and JDK: these histories' hashes are written down. A
- * change of the protocol or of the world changes them, and is then written down anew with {@code -Dhashes.rewrite=true}; a
- * change that is to alter nothing must leave them alone.
+ * Compares trace hashes with recorded values, because a seed and its options must produce the same history on every
+ * machine and JDK. After an intended change to the protocol or the simulator, update the hashes with {@code
+ * -Dhashes.rewrite=true}. A pure refactoring must not change them.
  */
 class TraceHashTest {
     private static final Path FILE = Path.of("src", "test", "resources", "trace-hashes.txt");
 
-    /** {@code swarm SEED [--replicas N]} stands for what the seed draws. */
+    /** {@code swarm SEED [--replicas N]} selects the options that the seed generates. */
     private static SimOptions options(String line) {
         List<String> words = new ArrayList<>(List.of(line.split(" ")));
         if (words.remove("swarm")) {
@@ -32,7 +32,7 @@ class TraceHashTest {
     }
 
     @Test
-    void everyHistoryIsTheOneThatIsWrittenDown() throws IOException {
+    void traceHashesMatchRecordedValues() throws IOException {
         List<String> expected = Files.readAllLines(FILE);
         List<String> found = new ArrayList<>();
         for (String line : expected) {
@@ -43,7 +43,7 @@ class TraceHashTest {
             Files.writeString(FILE, String.join("\n", found) + "\n");
         } else {
             assertThat(found)
-                    .as("where this change is to alter histories: -Dtest=TraceHashTest -Dhashes.rewrite=true")
+                    .as("if the change is intended, run with -Dtest=TraceHashTest -Dhashes.rewrite=true")
                     .isEqualTo(expected);
         }
         assertThat(expected).hasSizeGreaterThanOrEqualTo(20);

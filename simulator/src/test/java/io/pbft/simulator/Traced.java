@@ -7,11 +7,11 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Predicate;
 
-/** A run and its trace, line by line. */
+/** A run and its parsed trace lines. */
 public record Traced(SimResult result, List<JsonNode> lines) {
     private static final ObjectMapper JSON = new ObjectMapper();
 
-    /** Something that was said: when, and the line of its sending. */
+    /** A Byzantine message, as the correct message that it replaced and the trace line of its send. */
     public record Said(JsonNode honest, JsonNode sent) {}
 
     public static Traced run(String line) {
@@ -35,14 +35,14 @@ public record Traced(SimResult result, List<JsonNode> lines) {
                 .toList();
     }
 
-    /** What {@code node} sent, of one type of message. */
+    /** Returns the messages of one type that {@code node} sent. */
     public List<JsonNode> sent(String node, String type) {
         return events(
                 "send",
                 line -> text(line, "from").equals(node) && text(line, "m").equals(type));
     }
 
-    /** The lies of {@code node} by one behaviour: what it was to say, if anything, and what it said instead. */
+    /** Returns the messages that one behaviour of {@code node} altered or invented. */
     public List<Said> lies(String node, String behaviour) {
         List<Said> lies = new ArrayList<>();
         for (int i = 0; i < lines.size(); i++) {
@@ -51,7 +51,7 @@ public record Traced(SimResult result, List<JsonNode> lines) {
                     && text(lie, "at").equals(node)
                     && text(lie, "detail").equals(behaviour)) {
                 JsonNode sent = lines.get(i + 1);
-                // What is lost at once is said as well.
+                // A message that is dropped immediately still has a send line.
                 if (text(sent, "from").equals(node) && text(sent, "key").equals(text(lie, "key"))) {
                     lies.add(new Said(lie.path("instead"), sent));
                 }

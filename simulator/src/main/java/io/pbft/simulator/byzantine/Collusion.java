@@ -142,7 +142,7 @@ final class Collusion extends Behaviour {
             List<PreparedCertificate> known = shared.certificates(seq, honest.view());
             long chance = shared.chance(Mix.mix(honest.view(), seq, ~way.self()));
             if (!known.isEmpty() && (chance & 3) != 0) {
-                // // The list is sorted by view, and a correct replica would send the last certificate.
+                // The list is sorted by view, and a correct replica would send the last certificate.
                 shown.add(known.get((chance & 3) == 1 ? 0 : known.size() - 1));
             }
         }

@@ -43,7 +43,7 @@ final class EventLies extends Behaviour {
             case 3 -> with(honest, Standing.KEPT, upTo, honest.marks(), Optional.empty());
             case 4 -> with(honest, Standing.KEPT, withinTheFirst(honest), List.of(), Optional.of(Bytes.EMPTY));
             case 5 -> {
-                // // Claims that no events occurred or, if there are no marks, that nothing has been executed.
+                // Claims that no events occurred or, if there are no marks, that nothing has been executed.
                 Place told = honest.marks().isEmpty() ? Place.START : upTo;
                 yield with(honest, Standing.KEPT, told, List.of(), Optional.of(Bytes.EMPTY));
             }

@@ -110,7 +110,7 @@ public final class LiveLiar implements Corruption {
             this.sealer = sealer;
             this.honest = honest;
             this.death = death;
-            // // Faults are not recorded, because the list would grow without bound in a long-running process.
+            // Faults are not recorded, because the list would grow without bound in a long-running process.
             this.keyed = new Keyed(seed, new FaultPlan());
             Quorum quorum = config.quorum();
             this.conspiracy = new Conspiracy(quorum, about -> keyed.bits(Fault.TRUST, about, 0));
@@ -173,7 +173,7 @@ public final class LiveLiar implements Corruption {
 
         @Override
         public void lied(NodeId to, Message message, String behaviour, Optional<Message> honestly) {
-            // // A real process has no trace. Its peers record evidence of the misbehaviour.
+            // A real process has no trace. Its peers record evidence of the misbehaviour.
         }
 
         @Override

@@ -112,7 +112,7 @@ public final class LyingClient {
         keep(message);
         long about = Mix.mix(request.first(), to);
         if (isOn("partial-spread") && request.operationBytes() > 0 && dares(0.8, Mix.mix(request.first(), ticks))) {
-            // // Suppress the timely retransmission as well.
+            // Suppress the timely retransmission as well.
             world.trace().event("withhold", node.name(), MessageKey.of(message), to, "partial-spread");
         } else if (isOn("partial-send")
                 && to != request.first() % world.options().replicas()

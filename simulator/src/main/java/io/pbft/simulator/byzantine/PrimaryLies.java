@@ -326,7 +326,7 @@ final class PrimaryLies {
                 seq = header.seq();
                 committed = true;
             }
-            // // The first batch must be executed once before it can be replayed.
+            // The first batch must be executed once before it can be replayed.
             if (first) {
                 seq = Math.max(seq, header.seq() + 1);
                 way.pass(to, message);

@@ -136,7 +136,7 @@ final class ViewChangeLies {
             if ((chance & 0x70) == 0) {
                 return alone(honest, (chance & 0x80) == 0, way);
             } else if ((chance & 0x70) == 0x10 && !proposals.isEmpty()) {
-                // // Use a proposal from a later view in which this replica is also primary.
+                // Use a proposal from a later view in which this replica is also primary.
                 PrePrepare first = proposals.get(0).statement();
                 proposals.set(
                         0,

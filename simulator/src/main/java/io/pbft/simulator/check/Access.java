@@ -155,7 +155,7 @@ public final class Access {
 
     private boolean asked(long seq, Batch batch, Effect.Call call, PublicKey key) {
         if (seq <= begins || batch.keys().isEmpty()) {
-            // // Batches from version 1 carry no keys. Their requests are verified with the initial keys elsewhere.
+            // Batches from version 1 carry no keys. Their requests are verified with the initial keys elsewhere.
             return seq <= begins && batch.keys().isEmpty();
         }
         for (int i = 0; i < batch.requests().size(); i++) {

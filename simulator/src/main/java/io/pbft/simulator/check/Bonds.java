@@ -93,7 +93,7 @@ public final class Bonds {
     public void started(int replica, long era) {
         Bound bound = of(replica);
         if (Era.of(bound.reserved.view()) < era) {
-            // // Votes from an earlier era are no longer valid.
+            // Votes from an earlier era are no longer valid.
             bound.reserved = Reservation.NONE;
         }
         bound.found = bound.reserved;

@@ -168,7 +168,7 @@ public final class History {
             }
             explain(specification, batch.seq(), reads);
         }
-        // // Report the causes before the symptoms that clients saw.
+        // Report the causes before the symptoms that clients saw.
         specification.findings().forEach(finding -> findings.report(Check.REPLAY, finding));
         compareOrdered(places, answers);
         for (Asked read : reads) {
@@ -238,7 +238,7 @@ public final class History {
             long from = i < 0 ? 0 : versions.get(i).seq;
             long to = i + 1 < versions.size() ? versions.get(i + 1).seq - 1 : Long.MAX_VALUE;
             Optional<String> value = i < 0 ? Optional.empty() : versions.get(i).value;
-            // // A value that was overwritten in the same batch was never visible, and has from > to.
+            // A value that was overwritten in the same batch was never visible, and has from > to.
             possible |= Math.max(from, record.after) <= Math.min(to, record.lastExecuted) && matches(value, told);
         }
         if (!possible) {

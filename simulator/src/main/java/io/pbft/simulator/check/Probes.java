@@ -85,7 +85,7 @@ public final class Probes {
     public static SortedSet<String> all() {
         SortedSet<String> all = new TreeSet<>(PATHS);
         for (CoreEvent event : CoreEvent.values()) {
-            // // Divergence is a violation, not a rare path. The other excluded events require administrators.
+            // Divergence is a violation, not a rare path. The other excluded events require administrators.
             if (event != CoreEvent.CHECKPOINT_DIVERGED
                     && event != CoreEvent.ERA_ENDED
                     && event != CoreEvent.ADMINISTRATORS_BEGAN
@@ -94,7 +94,7 @@ public final class Probes {
             }
         }
         for (NodeFault.Kind fault : NodeFault.Kind.values()) {
-            // // Administrative changes occur only in campaigns that enable administrators.
+            // Administrative changes occur only in campaigns that enable administrators.
             if (!fault.isAdministered()) {
                 all.add(fault(fault));
             }

@@ -33,7 +33,7 @@ final class Overlay implements State {
 
     @Override
     public List<Entry> scan(Bytes prefix, Bytes from, int limit) {
-        // // Each change can hide at most one entry of the base state.
+        // Each change can hide at most one entry of the base state.
         int enough = (int) Math.min(Integer.MAX_VALUE, (long) limit + (limit == 0 ? 0 : changes.size()));
         TreeMap<Bytes, Bytes> found = new TreeMap<>();
         for (Entry entry : base.scan(prefix, from, enough)) {

@@ -26,7 +26,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 @Retention(RetentionPolicy.RUNTIME)
 @TestTemplate
 @ExtendWith(SeedsExtension.class)
-@SuppressWarnings("exports") // // The extension is internal.
+@SuppressWarnings("exports") // The extension is internal.
 public @interface Seeds {
     /** The first seed, which must not be negative. */
     long first() default 1;

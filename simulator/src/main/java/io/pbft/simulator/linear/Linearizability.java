@@ -85,7 +85,7 @@ public final class Linearizability {
                 points.add(new Point(entry.returnedAt(), true, i));
                 answersLeft += entry.returnedAt() == Entry.NEVER ? 0 : 1;
             }
-            // // At equal times, sort calls first. The operations then count as concurrent, which avoids false alarms.
+            // At equal times, sort calls first. The operations then count as concurrent, which avoids false alarms.
             points.sort(Comparator.comparingLong(Point::time)
                     .thenComparing(Point::isReturn)
                     .thenComparingInt(Point::operation));

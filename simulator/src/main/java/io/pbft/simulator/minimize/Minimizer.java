@@ -71,7 +71,7 @@ public final class Minimizer {
         this.runsMax = runsMax;
         this.check = kind(failing)
                 .orElseThrow(() -> new IllegalArgumentException(
-                        "only a run that fails can be made smaller; everything held in this one: "
+                        "cannot minimize a run that passed all checks: "
                                 + failing.command()));
         this.tooManyFaulty = failing.tooManyFaulty();
         this.best = Scenario.of(failing.options());

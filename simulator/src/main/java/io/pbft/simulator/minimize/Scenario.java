@@ -41,7 +41,7 @@ final class Scenario {
     private static void addParts(String option, String value, List<Part> parts) {
         if (option.startsWith("--byzantine")) {
             int equals = value.indexOf('=');
-            // // A comma before a letter starts a behaviour, whereas a comma before a digit continues a replica list.
+            // A comma before a letter starts a behaviour, whereas a comma before a digit continues a replica list.
             for (String behaviour : value.substring(equals + 1).split(",(?=[a-z])", -1)) {
                 parts.add(new Part(option, value.substring(0, equals + 1) + behaviour));
             }

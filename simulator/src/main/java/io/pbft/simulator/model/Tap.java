@@ -111,7 +111,7 @@ public final class Tap {
             @Override
             public void step(Input input, Effects out) {
                 core.step(input, effects);
-                // // The core may skip this state in favor of a later one, but it is still on disk after a crash.
+                // The core may skip this state in favor of a later one, but it is still on disk after a crash.
                 if (input instanceof Input.StateInstalled installed
                         && core.report().lastExecuted() <= installed.seq()) {
                     steps.accept(new Step.Install(self, installed.seq()));
@@ -186,7 +186,7 @@ public final class Tap {
         } else if (statement instanceof Checkpoint s) {
             once(new Step.Vouch(self, s.seq()));
         } else if (statement instanceof ViewChange s) {
-            // // Record any pending entry into an earlier view before the step that leaves it.
+            // Record any pending entry into an earlier view before the step that leaves it.
             vote(s.view() - 1, new Step.LeaveView(change(s)));
         } else if (statement instanceof NewView s) {
             once(new Step.LeadView(self, s.view(), changes(s), plan(s)));

@@ -79,7 +79,7 @@ public final class TraceFile implements Consumer<Step>, AutoCloseable {
         try {
             out.write((JSON.writeValueAsString(line) + "\n").getBytes(StandardCharsets.UTF_8));
         } catch (IOException e) {
-            // // Tracing is only a diagnostic aid, so a failure must not stop the replica.
+            // Tracing is only a diagnostic aid, so a failure must not stop the replica.
             broken = true;
             LOG.warn("the trace {} ends here, and is of no use to check: {}", file, e.toString());
         }

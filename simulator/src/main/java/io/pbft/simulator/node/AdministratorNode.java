@@ -182,7 +182,7 @@ public final class AdministratorNode implements SimNetwork.Endpoint {
             boolean waitsForEra =
                     asks && !tasks.isEmpty() && tasks.element().kind().endsEra();
             if (waitsForEra && world.now() - askedMicros >= patienceMicros(world.options())) {
-                // // The read may be waiting to be ordered while the members wait for this node to start the new
+                // The read may be waiting to be ordered while the members wait for this node to start the new
                 // replica.
                 process.restart(process.key());
                 asks = false;
@@ -286,14 +286,14 @@ public final class AdministratorNode implements SimNetwork.Endpoint {
                 copies = true;
                 machines.start(planner.newcomer(), now);
             } else if ((world.keyed().bits(Fault.KEY, Mix.mix(8, task.node()), ticket) & 7) == 0) {
-                // // Occasionally cancel the pending plan. A later poll submits it again.
+                // Occasionally cancel the pending plan. A later poll submits it again.
                 List<Signer> signers = signers(world.founders().needed(), task.node());
                 ask(new AdminOperation.Await(planner.nobodyNew(now).approveWaiting(world.clusterId(), signers)));
             }
         } else {
             looksAgainMicros = world.now() + PAUSE_MICROS;
             List<Signer> signers = signers(world.founders().needed(), task.node());
-            // // Usually let the new replica copy the state as a learner first, but sometimes skip that step.
+            // Usually let the new replica copy the state as a learner first, but sometimes skip that step.
             boolean waits = task.kind() == NodeFault.Kind.REPLACE_REPLICA
                     && (copies || (world.keyed().bits(Fault.KEY, Mix.mix(7, task.node()), finished) & 3) != 0);
             ask(
@@ -353,7 +353,7 @@ public final class AdministratorNode implements SimNetwork.Endpoint {
                 versionInForce(Math.toIntExact(made.number()));
             }
         } else {
-            // // The first reply is the reply to the Begin operation.
+            // The first reply is the reply to the Begin operation.
             begun = true;
         }
     }

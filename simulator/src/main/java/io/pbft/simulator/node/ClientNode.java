@@ -203,7 +203,7 @@ public final class ClientNode implements SimNetwork.Endpoint {
     private void askLater() {
         long think = world.options().thinkMicros();
         long pause = world.keyed().between(Fault.WORKLOAD, next, 5, think / 4, think * 7 / 4);
-        // // Delay the last operation until all faults have ended, so that its reply proves liveness.
+        // Delay the last operation until all faults have ended, so that its reply proves liveness.
         long from = isLast() ? Math.max(world.now(), quietMicros) : world.now();
         world.events().at(from + Math.max(pause, hasAskedAll() ? 1_000 : 0), this::ask);
     }
@@ -332,7 +332,7 @@ public final class ClientNode implements SimNetwork.Endpoint {
         if (correct) {
             answer.ifPresent(a -> watch.returned(index, call, a, seq));
         }
-        // // Like a real user, a rejected client submits further operations until one succeeds.
+        // Like a real user, a rejected client submits further operations until one succeeds.
         boolean refused = hasAskedAll() && waiting.isEmpty() && !wasServedInTheEnd();
         if (blocked || refused) {
             blocked = false;

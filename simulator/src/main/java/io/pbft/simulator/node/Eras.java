@@ -112,7 +112,7 @@ public final class Eras {
                 PublicKey key = judges.served().get(client);
                 return key == null ? List.of() : List.of(key);
             };
-            // // Batches from before the activation of administrators carry no keys.
+            // Batches from before the activation of administrators carry no keys.
             return era > 0 || founders.after() == 0
                     ? verifier(era).withClientsInState(now)
                     : verifier(era).withClientsInState(now, founders.keys());

@@ -31,7 +31,7 @@ final class EventReader {
     EventReader(World world, int client, FollowedEvents checks, Consumer<Input> core) {
         this.world = world;
         this.client = client;
-        // // Some clients subscribe to all events, and the rest to a single key.
+        // Some clients subscribe to all events, and the rest to a single key.
         this.prefix = client % 2 == 0 ? Bytes.EMPTY : Bytes.utf8("k" + client % 3);
         this.checks = checks;
         this.core = core;

@@ -242,7 +242,7 @@ public final class ReplicaNode implements SimNetwork.Endpoint {
                         || report.status() == ReplicaReport.Status.JOINING)
                 .isPresent();
         files.cross(link);
-        // // Defer the shutdown until the current step has finished.
+        // Defer the shutdown until the current step has finished.
         world.events().after(0, () -> {
             SimProcess p = process;
             if (p != null && start == starts) {
@@ -405,7 +405,7 @@ public final class ReplicaNode implements SimNetwork.Endpoint {
         watch.losesDisk(index);
         disk.lose();
         stores.lose();
-        // // The operator may restore any earlier cluster.json that still lists the replica's current key.
+        // The operator may restore any earlier cluster.json that still lists the replica's current key.
         if (files.hasOlder() && world.keyed().bits(Fault.KEY, ~endpoint, starts) < 0) {
             files.goBack();
         }
@@ -468,7 +468,7 @@ public final class ReplicaNode implements SimNetwork.Endpoint {
             return;
         }
         SimProcess p = process;
-        // // Replicas with even IDs model a server whose verifiers run ahead of its core, and so verify obsolete votes.
+        // Replicas with even IDs model a server whose verifiers run ahead of its core, and so verify obsolete votes.
         if (p == null || (index % 2 == 1 && p.isSpent(parcel.message()))) {
             return;
         }
@@ -553,7 +553,7 @@ public final class ReplicaNode implements SimNetwork.Endpoint {
     private void diskFailed(Throwable cause) {
         SimProcess p = process;
         if (p != null) {
-            // // Any other exception from a store is a bug and is reported as a violation.
+            // Any other exception from a store is a bug and is reported as a violation.
             wasStoppedByDisk = cause instanceof StorageFailure;
             p.halt(cause);
             stores.crash();

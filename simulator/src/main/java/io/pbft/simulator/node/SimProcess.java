@@ -66,7 +66,7 @@ final class SimProcess {
         this.machine = machine;
         this.verifier = world.verifier(config);
         this.era = config.era().number();
-        // // The journal may contain requests from clients that are no longer authorized.
+        // The journal may contain requests from clients that are no longer authorized.
         Verifier own = world.hasFounders() ? verifier.ofOwnJournal() : verifier;
         Recovered recovered = Recovery.recover(config, machine.journal(), machine.store(), own, node.name(), rejoin);
         this.ownVotes = new OwnVotes(node.index(), recovered);

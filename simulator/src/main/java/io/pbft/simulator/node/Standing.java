@@ -30,7 +30,7 @@ final class Standing {
         }
         if (!report.timer().equals(timer)) {
             timer = report.timer();
-            // // A timer that restarts with every batch has an elapsed time of zero.
+            // A timer that restarts with every batch has an elapsed time of zero.
             long ran = timer.map(t -> tick - t.sinceTick()).orElse(0L);
             long lasts = timer.map(Timer::ticks).orElse(0L);
             trace.remark(

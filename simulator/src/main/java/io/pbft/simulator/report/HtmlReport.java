@@ -242,7 +242,7 @@ public final class HtmlReport {
 
     private static void events(List<String> lines, StringBuilder page) {
         for (int i = 0; i < lines.size(); i += LINES_PER_BLOCK) {
-            // // Browsers drop the first line break in a <pre>.
+            // Browsers drop the first line break in a <pre>.
             page.append("<pre>\n");
             for (int k = i; k < Math.min(lines.size(), i + LINES_PER_BLOCK); k++) {
                 page.append(text(lines.get(k))).append('\n');

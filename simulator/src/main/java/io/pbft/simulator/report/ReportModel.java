@@ -208,7 +208,7 @@ final class ReportModel {
             }
         }
         Sent sent = messages.get(message);
-        // // Sends and drops belong to the sender's lane, and all other message events to the receiver's.
+        // Sends and drops belong to the sender's lane, and all other message events to the receiver's.
         int lane = kind.equals("send") || kind.equals("drop") ? from : to;
         events.add(new Event(line.path("t").asLong(), kind, lane, message, 0, 0, sent.behaviour));
         bands.message(kind, from, line, lanes, index);
@@ -285,7 +285,7 @@ final class ReportModel {
         for (int i = last; i >= 0; i--) {
             Event event = events.get(i);
             if (event.kind.equals("execute") && event.first == slot && !lanes.get(event.lane).faulty) {
-                // // Include the other side of a disagreement.
+                // Include the other side of a disagreement.
                 known[event.lane] = Math.max(known[event.lane], i);
             }
             if (event.kind.equals("deliver") && i <= known[event.lane]) {

@@ -15,7 +15,7 @@ public final class Machine implements StateMachine {
         Bytes key = Bytes.utf8(call.key());
         Optional<String> before = state.get(key).map(Bytes::toUtf8);
         if (call.verb().equals("add")) {
-            // // Write before the operation can fail, to test that a failed operation is rolled back.
+            // Write before the operation can fail, to test that a failed operation is rolled back.
             Bytes spoilt = Bytes.utf8("spoilt by " + call.number());
             state.put(key, spoilt);
             state.emit(key, spoilt);

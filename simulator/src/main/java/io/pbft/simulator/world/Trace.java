@@ -115,7 +115,7 @@ public final class Trace {
     }
 
     private static long fold(String string) {
-        // // The specification of String defines this hash, so it is the same on every JVM.
+        // The specification of String defines this hash, so it is the same on every JVM.
         return string.hashCode();
     }
 

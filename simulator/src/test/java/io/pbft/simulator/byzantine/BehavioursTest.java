@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** Each behaviour does what its name says: the message that a correct replica would not have sent is in the trace. */
+/** Verifies that each Byzantine behaviour appears in the trace and that the cluster remains safe. */
 class BehavioursTest {
     private static SimResult run(String line) {
         return Simulation.run(SimOptions.parse(List.of(line.split(" "))), true);
@@ -34,7 +34,7 @@ class BehavioursTest {
     }
 
     @Test
-    void everyNameHasItsBehaviour() {
+    void everyBehaviourNameIsImplemented() {
         Map<String, String> arguments = Map.of("delay", "=5", "censor", "=0", "selective", "=1");
         String all = BehaviourSpec.REPLICA.stream()
                 .filter(name -> !name.equals("twin"))
@@ -66,7 +66,7 @@ class BehavioursTest {
         "'selective=1,2', withhold",
         "random, lie",
     })
-    void theLieIsInTheTrace(String behaviour, String event) {
+    void misbehaviourAppearsInTheTrace(String behaviour, String event) {
         SimResult result = run("--seed 3 --ops 24 --byzantine 0=" + behaviour);
         String name = behaviour.split("=")[0];
         assertThat(count(result, "\"e\":\"" + event + "\"", "\"at\":\"r0\"", "\"detail\":\"" + name + "\""))
@@ -75,7 +75,7 @@ class BehavioursTest {
     }
 
     @Test
-    void aPrimaryThatActsInTheNamesOfClientsGetsNothingDone() {
+    void forgedClientRequestsHaveNoEffect() {
         for (int seed = 1; seed <= 8; seed++) {
             SimResult result = run("--seed " + seed + " --rotate-client 1@100 --byzantine 0=own-keys");
             assertThat(count(result, "\"e\":\"lie\"", "own-keys")).isPositive();
@@ -86,7 +86,7 @@ class BehavioursTest {
     }
 
     @Test
-    void nobodyVotesForWhatAPrimaryProposesBeyondTheEndOfAnEra() {
+    void proposalsBeyondTheEraBoundaryGetNoVotes() {
         SimResult result = run("--seed 3 --administrators 2 --byzantine 0=beyond-border"
                 + " --change-parameters 150=window=16 --parameters checkpointInterval=4,window=12,pipelineDepth=2");
         assertThat(count(result, "\"e\":\"lie\"", "beyond-border")).isPositive();
@@ -95,14 +95,14 @@ class BehavioursTest {
     }
 
     @Test
-    void aLiarTellsReadersOfAStateThatIsOver() {
+    void staleReadRepliesAreHarmless() {
         SimResult result = run("--seed 4 --read-share 0.6 --byzantine 2=lie-read");
         assertThat(count(result, "\"e\":\"lie\"", "lie-read")).isPositive();
         safe(result);
     }
 
     @Test
-    void anOldRequestIsOrderedAgainAndOneStandsTwiceInABatch() {
+    void replayedAndDuplicatedRequestsAreHarmless() {
         SimResult result = run("--seed 3 --ops 48 --clients 4 --byzantine 0=replay");
         assertThat(count(result, "\"e\":\"lie\"", "\"at\":\"r0\"", "PROPOSAL", "\"detail\":\"replay\""))
                 .isPositive();
@@ -112,7 +112,7 @@ class BehavioursTest {
     }
 
     @Test
-    void clientsAreAnsweredWithWhatTheyAndOthersWereToldBefore() {
+    void replayedRepliesAreHarmless() {
         SimResult result = run("--seed 3 --ops 48 --clients 4 --read-share 0.4 --byzantine 1=replay");
         List<String> again = result.trace()
                 .lines()
@@ -131,7 +131,7 @@ class BehavioursTest {
     }
 
     @Test
-    void whoFloodsSaysWhatNoFieldMayHold() {
+    void floodContainsInvalidFields() {
         SimResult result = run("--seed 3 --ops 24 --byzantine 0=flood");
         assertThat(result.probes()).containsKey("rejected BAD_FIELD");
         safe(result);
@@ -139,7 +139,7 @@ class BehavioursTest {
     }
 
     @Test
-    void aDecisionOfOneIsNoDecision() {
+    void forgedDecisionsAreHarmless() {
         SimResult result = run("--seed 3 --ops 24 --byzantine 2=forge-signature");
         assertThat(count(result, "\"e\":\"send\"", "\"from\":\"r2\"", "DECISION"))
                 .isPositive();
@@ -177,14 +177,14 @@ class BehavioursTest {
     }
 
     @Test
-    void aCrashedReplicaIsGoneFromItsTimeOn() {
+    void crashBehaviourStopsTheReplica() {
         SimResult result = run("--seed 6 --ops 12 --byzantine 3=crash@40..3600s");
         assertThat(count(result, "\"e\":\"crash\"", "\"at\":\"r3\"")).isEqualTo(1);
         assertThat(result.answered()).isEqualTo(12);
     }
 
     @Test
-    void liesAboutViewChangesAreToldWhenViewsChange() {
+    void viewChangeBehavioursActDuringViewChanges() {
         SimResult conflicting =
                 run("--seed 7 --ops 24 --byzantine 1=conflicting-view-change --crash 0@100 --restart 0@900");
         assertThat(count(conflicting, "\"e\":\"lie\"", "conflicting-view-change"))
@@ -196,7 +196,7 @@ class BehavioursTest {
     }
 
     @Test
-    void twinsAreTwoHalvesWithOneKey() {
+    void twinRunsASecondInstance() {
         SimResult result = run("--seed 8 --byzantine 0=twin");
         assertThat(count(result, "\"e\":\"start\"", "\"at\":\"r0'\"")).isEqualTo(1);
         assertThat(count(result, "\"e\":\"send\"", "\"from\":\"r0'\"")).isPositive();
@@ -204,7 +204,7 @@ class BehavioursTest {
     }
 
     @Test
-    void aBehaviourEndsWhenItsTimeIsOver() {
+    void behaviourEndsAfterItsInterval() {
         SimResult result = run("--seed 9 --byzantine 3=mute@0..100");
         long first = result.trace()
                 .lines()
@@ -225,7 +225,7 @@ class BehavioursTest {
         "hoard, lie",
         "flood, lie",
     })
-    void aByzantineClientDoesNoHarmToOthers(String behaviour, String event) {
+    void byzantineClientDoesNotHarmOtherClients(String behaviour, String event) {
         SimResult result = run("--seed 10 --clients 3 --ops 36 --byzantine-client 1=" + behaviour);
         assertThat(count(result, "\"e\":\"" + event + "\"", "\"at\":\"c1\"", "\"detail\":\"" + behaviour + "\""))
                 .isPositive();
@@ -233,7 +233,7 @@ class BehavioursTest {
         assertThat(result.violations()).isEmpty();
     }
 
-    /** From the trace: what a replica told each receiver in each slot of view 0, as {@code seq>receiver} to digest. */
+    /** Returns the digests that a replica sent in view 0, keyed by {@code seq>receiver}. */
     private static Map<String, String> told(SimResult result, String from, String type) {
         Map<String, String> told = new TreeMap<>();
         result.trace()
@@ -250,7 +250,7 @@ class BehavioursTest {
     }
 
     @Test
-    void colludersBackToEachReceiverWhatItWasToldByTheOther() {
+    void colludersVoteForTheBatchThatEachReceiverGot() {
         SimResult result = run("--seed 32 --replicas 7 --ops 60 --byzantine 0=collude --byzantine 1=collude");
         safe(result);
         Map<String, String> proposals = told(result, "r0", "PROPOSAL");
@@ -266,12 +266,12 @@ class BehavioursTest {
             }
         }
         assertThat(compared).isGreaterThan(10);
-        // A correct replica says the same to all.
+        // The correct replica also voted.
         assertThat(told(result, "r2", "PREPARE").keySet()).isNotEmpty();
     }
 
     @Test
-    void aColluderShowsCertificatesThatItDidNotHaveOrHidesThoseItHas() {
+    void colluderAltersCertificatesInViewChanges() {
         SimResult result = run("--seed 32 --replicas 7 --ops 36 --byzantine 1=collude --byzantine 0=collude"
                 + " --pause 2@50..600 --pause 3@120..700");
         safe(result);
@@ -283,7 +283,7 @@ class BehavioursTest {
     }
 
     @Test
-    void aColluderHoldsItsCommitBackUntilTheViewIsLeft() {
+    void colluderWithholdsCommits() {
         SimResult result = run("--seed 39 --replicas 7 --ops 48 --byzantine 0=collude --byzantine 1=collude"
                 + " --crash 6@200 --restart 6@900");
         safe(result);
@@ -292,7 +292,7 @@ class BehavioursTest {
     }
 
     @Test
-    void behavioursStandOneBehindTheOtherAndEachHasItsTime() {
+    void behavioursAreChainedAndApplyOnlyDuringTheirIntervals() {
         SimResult result =
                 run("--seed 34 --clients 2 --byzantine 0=wrong-digest@0..100,delay=20@50..400,mute@400..700");
         safe(result);
@@ -302,7 +302,7 @@ class BehavioursTest {
         assertThat(lies).isNotEmpty().allMatch(line -> time(line) < 100_000);
         assertThat(delays).isNotEmpty().allMatch(line -> time(line) >= 50_000 && time(line) < 400_000);
         assertThat(silences).isNotEmpty().allMatch(line -> time(line) >= 400_000 && time(line) < 700_000);
-        // Both at once: what the first made up, the second sends late.
+        // While both are active, the second behaviour delays the messages that the first altered.
         assertThat(delays.stream().map(line -> field(line, "a")))
                 .anyMatch(key -> lies.stream().anyMatch(lie -> field(lie, "a").equals(key)));
     }
@@ -321,8 +321,8 @@ class BehavioursTest {
     }
 
     @Test
-    void spoiltPartsOfTheStateAreServedAndRefused() {
-        // Replica 3 is away for several checkpoints, so that it has to fetch the state, first from the liar.
+    void corruptStateChunksAreRejected() {
+        // Replica 3 misses several checkpoints and has to fetch the state, first from the Byzantine replica.
         SimResult result = run("--seed 37 --ops 96 --byzantine 0=bad-state-chunk --crash 3@50 --restart 3@700");
         assertThat(result.verdict()).isEqualTo(SimResult.Verdict.OK);
         List<String> lies = events(result, "lie", "bad-state-chunk");

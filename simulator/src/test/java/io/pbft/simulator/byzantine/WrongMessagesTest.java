@@ -17,7 +17,7 @@ import java.util.TreeSet;
 import java.util.function.Function;
 import org.junit.jupiter.api.Test;
 
-/** What a behaviour says is what its name says: the content of the wrong message, as the trace has it. */
+/** Verifies from the trace that the messages of each Byzantine behaviour have the intended content. */
 class WrongMessagesTest {
     private static Traced run(String behaviour) {
         Traced traced = Traced.run("--seed 3 --ops 48 --byzantine 0=" + behaviour);
@@ -38,7 +38,7 @@ class WrongMessagesTest {
     }
 
     @Test
-    void theDigestIsNotThatOfTheBatch() {
+    void wrongDigestAltersOnlyTheDigest() {
         assertThat(lies(run("wrong-digest"), "wrong-digest"))
                 .allMatch(lie -> text(lie.sent(), "m").equals("PROPOSAL")
                         && same(lie, "seq")
@@ -48,7 +48,7 @@ class WrongMessagesTest {
     }
 
     @Test
-    void theBatchStaysAway() {
+    void withholdBodiesOmitsTheBatch() {
         assertThat(lies(run("withhold-bodies"), "withhold-bodies"))
                 .allMatch(lie -> text(lie.sent(), "m").equals("PRE_PREPARE")
                         && text(lie.honest(), "m").equals("PROPOSAL")
@@ -57,33 +57,33 @@ class WrongMessagesTest {
     }
 
     @Test
-    void theSequenceNumberIsAnother() {
+    void sequenceJumpAltersTheSequenceNumber() {
         List<Said> lies = lies(run("sequence-jump"), "sequence-jump");
         assertThat(lies).allMatch(lie -> same(lie, "requests") && !same(lie, "seq"));
         assertThat(lies).anyMatch(lie -> number(lie.sent(), "seq") > number(lie.honest(), "seq"));
     }
 
     @Test
-    void theTimeIsAnother() {
+    void badTimeAltersTheTimestamp() {
         assertThat(lies(run("bad-time"), "bad-time"))
                 .allMatch(lie -> same(lie, "seq") && same(lie, "requests") && !same(lie, "time"));
     }
 
     @Test
-    void theViewIsAnotherOfTheSamePrimary() {
+    void staleViewUsesADifferentViewOfTheSamePrimary() {
         assertThat(lies(run("stale-view"), "stale-view"))
                 .allMatch(lie -> !same(lie, "view") && number(lie.sent(), "view") % 4 == 0);
     }
 
     @Test
-    void theAnswerIsAnother() {
+    void lieReplyAltersTheResult() {
         assertThat(lies(run("lie-reply"), "lie-reply"))
                 .allMatch(lie -> text(lie.sent(), "m").equals("REPLY"))
                 .anyMatch(lie -> !same(lie, "items"));
     }
 
     @Test
-    void theStateVouchedForIsNobodys() {
+    void badCheckpointSignsANonexistentState() {
         Traced traced = run("bad-checkpoint");
         Map<Long, String> correct = new HashMap<>();
         traced.sent("r1", "CHECKPOINT").forEach(line -> correct.put(number(line, "seq"), text(line, "digest")));
@@ -94,7 +94,7 @@ class WrongMessagesTest {
     }
 
     @Test
-    void theNameUnderAMessageIsAnothers() {
+    void forgeSignatureImpersonatesOtherNodes() {
         Traced traced = run("forge-signature");
         assertThat(lies(traced, "forge-signature"))
                 .anyMatch(lie ->
@@ -106,7 +106,7 @@ class WrongMessagesTest {
     }
 
     @Test
-    void oneFieldOfAMessageIsAnother() {
+    void randomMutatesVariousFields() {
         List<Said> lies = lies(run("random"), "random");
         Set<String> changed = new TreeSet<>();
         for (Said lie : lies) {
@@ -121,7 +121,7 @@ class WrongMessagesTest {
     }
 
     @Test
-    void whatWasSaidBeforeIsSaidAgain() {
+    void replayResendsEarlierMessages() {
         Traced traced = run("replay");
         Set<String> before = new HashSet<>();
         int again = 0;
@@ -139,7 +139,7 @@ class WrongMessagesTest {
     }
 
     @Test
-    void viewsAreAskedForThatNobodyElseWants() {
+    void viewChangeSpamRequestsFutureViews() {
         Traced traced = run("view-change-spam");
         assertThat(lies(traced, "view-change-spam"))
                 .anyMatch(lie -> text(lie.sent(), "m").equals("VIEW_CHANGE")
@@ -147,10 +147,10 @@ class WrongMessagesTest {
     }
 
     @Test
-    void whoFloodsSaysMoreThanTheOthers() {
+    void floodSendsMoreThanACorrectReplica() {
         Traced traced = run("flood");
         Map<String, Long> from = new HashMap<>();
-        // Decisions are what the others answer to its own false questions.
+        // Exclude decisions, which peers send in response to the flooder's false STATUS messages.
         traced.events(
                         "send",
                         line -> text(line, "from").startsWith("r")
@@ -159,7 +159,10 @@ class WrongMessagesTest {
         assertThat(from.get("r0")).isGreaterThan(from.getOrDefault("r1", 0L) * 5 / 4);
     }
 
-    /** Replica 1 of four lies to clients, and whoever asks has every answer, without an error and without a new session. */
+    /**
+     * Runs with replica 1 of four misbehaving toward clients, and asserts that every operation completes without an
+     * error or a new session.
+     */
     private static Traced unnoticed(String behaviour) {
         Traced traced = Traced.run("--seed 3 --ops 48 --read-share 0.4 --byzantine 1=" + behaviour);
         SimResult result = traced.result();
@@ -175,7 +178,7 @@ class WrongMessagesTest {
     }
 
     @Test
-    void whatIsRightIsSignedForAnotherCluster() {
+    void otherClusterSignsCorrectContentForTheWrongCluster() {
         Traced traced = unnoticed("other-cluster");
         List<Said> lies = traced.lies("r1", "other-cluster");
         for (String type : List.of("REPLY", "PREPARE", "COMMIT", "CHECKPOINT")) {
@@ -185,7 +188,7 @@ class WrongMessagesTest {
                 .allMatch(lie -> number(lie.sent(), "by") == 1
                         && List.of("m", "view", "seq", "digest", "items").stream()
                                 .allMatch(field -> same(lie, field)));
-        // Nothing in it is wrong but for what it was signed with.
+        // Only the signature is invalid.
         Set<String> keys = new HashSet<>();
         lies.stream()
                 .filter(lie -> text(lie.sent(), "to").equals("r2"))
@@ -195,7 +198,7 @@ class WrongMessagesTest {
     }
 
     @Test
-    void clientsAreToldOfAViewThatIsToComeAndAskNobodyElseForIt() {
+    void clientsIgnoreFalseFutureViews() {
         Traced traced = unnoticed("false-view");
         List<Said> lies = traced.lies("r1", "false-view");
         assertThat(lies)
@@ -206,14 +209,14 @@ class WrongMessagesTest {
                         "send",
                         line -> text(line, "from").startsWith("c")
                                 && text(line, "m").equals("REQUEST")
-                                // Whether its session is taken, a client asks all.
+                                // Exclude session requests, which a client sends to all replicas.
                                 && number(line, "first") < 1L << 40))
                 .isNotEmpty()
                 .allMatch(line -> text(line, "to").equals("r0"));
     }
 
     @Test
-    void clientsAreToldOfAViewThatIsOver() {
+    void falseViewReportsPastViews() {
         Traced traced = Traced.run("--seed 7 --ops 48 --byzantine 2=false-view --crash 0@100 --restart 0@1500");
         assertThat(traced.result().verdict()).isEqualTo(SimResult.Verdict.OK);
         assertThat(traced.result().answered()).isEqualTo(48);
@@ -222,7 +225,7 @@ class WrongMessagesTest {
     }
 
     @Test
-    void requestsAreRefusedAtOnceAndInPlaceOfTheAnswerAndSuchAsNobodySent() {
+    void refuseRejectsExecutedAndNonexistentRequests() {
         Traced traced = unnoticed("refuse");
         List<Said> lies = traced.lies("r1", "refuse");
         assertThat(lies)
@@ -235,7 +238,7 @@ class WrongMessagesTest {
     }
 
     @Test
-    void whatIsToBeOrderedIsRefusedBeforeItIsOrdered() {
+    void refuseRejectsRequestsOnArrival() {
         Traced traced = run("refuse");
         List<Said> premature = lies(traced, "refuse").stream()
                 .filter(lie -> lie.honest().isMissingNode())
@@ -243,11 +246,11 @@ class WrongMessagesTest {
         Set<Long> epochs = new HashSet<>();
         premature.forEach(lie -> epochs.add(number(lie.sent(), "epoch")));
         assertThat(premature).isNotEmpty().allMatch(lie -> text(lie.sent(), "m").equals("REFUSAL"));
-        assertThat(epochs).as("sessions that are, and sessions that are not").hasSizeGreaterThan(4);
+        assertThat(epochs).as("real and invented sessions").hasSizeGreaterThan(4);
     }
 
     @Test
-    void clientsAreSentFarMoreThanTheyAsk() {
+    void floodClientsSendsUnsolicitedMessages() {
         Traced traced = unnoticed("flood-clients");
         Map<String, Long> from = new HashMap<>();
         traced.events("send", line -> text(line, "to").startsWith("c"))
@@ -260,7 +263,7 @@ class WrongMessagesTest {
     }
 
     @Test
-    void aSilentPrimaryProposesNothingAndSaysAllElse() {
+    void silentWithholdsOnlyProposals() {
         Traced traced = run("silent");
         assertThat(traced.sent("r0", "PROPOSAL")).isEmpty();
         assertThat(traced.sent("r0", "STATUS")).isNotEmpty();
@@ -268,7 +271,7 @@ class WrongMessagesTest {
     }
 
     @Test
-    void onlyFriendsAreTalkedTo() {
+    void selectiveSendsOnlyToListedReplicas() {
         Traced traced = run("selective=1,2");
         assertThat(traced.events("send", line -> text(line, "from").equals("r0")))
                 .noneMatch(line -> text(line, "to").equals("r3"))
@@ -295,7 +298,7 @@ class WrongMessagesTest {
     }
 
     @Test
-    void laterProposalsOvertakeEarlierOnesAndRequestsTurnRound() {
+    void reorderSwapsProposalsAndReversesRequests() {
         Traced traced = Traced.run("--seed 3 --ops 48 --clients 8 --think 2ms --byzantine 0=reorder");
         List<JsonNode> heard = traced.events(
                 "deliver",
@@ -312,9 +315,9 @@ class WrongMessagesTest {
         });
     }
 
-    /** The log grows, over several checkpoints' worth, with one old batch, and no client gets an answer. */
+    /** The log grows by several checkpoint intervals of the same old batch, and no client gets a reply meanwhile. */
     @Test
-    void oldRequestsAreOrderedAgainAndNoOthers() {
+    void oldRequestsProposesOnlyExecutedRequests() {
         Traced traced = run("old-requests");
         List<Said> lies = lies(traced, "old-requests");
         assertThat(lies.stream().map(lie -> text(lie.sent(), "requests")).distinct())
@@ -331,7 +334,7 @@ class WrongMessagesTest {
                 .mapToLong(line -> number(line, "t"))
                 .min()
                 .orElse(Long.MAX_VALUE);
-        // Executed, and nothing was left to be done: an operation runs once.
+        // The batches execute no operations, because each operation runs only once.
         assertThat(executed.stream()
                         .filter(line -> number(line, "t") < entered && number(line, "a") > 1)
                         .toList())
@@ -347,7 +350,7 @@ class WrongMessagesTest {
     }
 
     @Test
-    void eachReceiverIsToldAnotherViewChange() {
+    void conflictingViewChangeDiffersByReceiver() {
         Traced traced =
                 Traced.run("--seed 7 --ops 48 --byzantine 1=conflicting-view-change --crash 0@300 --restart 0@1500");
         assertThat(traced.lies("r1", "conflicting-view-change")).isNotEmpty();
@@ -375,14 +378,14 @@ class WrongMessagesTest {
     }
 
     @Test
-    void aClientSignsWithAnothersName() {
+    void forgingClientImpersonatesADifferentClient() {
         client(
                 "forge",
                 traced -> traced.lies("c1", "forge").stream().anyMatch(lie -> number(lie.sent(), "client") != 1));
     }
 
     @Test
-    void aClientSaysAgainWhatItSaid() {
+    void replayingClientResendsRequests() {
         client("replay", traced -> {
             Set<String> before = new HashSet<>();
             return traced.sent("c1", "REQUEST").stream()
@@ -393,7 +396,7 @@ class WrongMessagesTest {
     }
 
     @Test
-    void aClientAsksForTwoThingsUnderOneNumber() {
+    void conflictingClientReusesOperationNumbers() {
         client("conflicting-requests", traced -> {
             Map<Long, Set<String>> keys = new HashMap<>();
             traced.sent("c1", "REQUEST")
@@ -412,7 +415,7 @@ class WrongMessagesTest {
     }
 
     @Test
-    void aClientTellsSomeReplicasOnly() {
+    void partialSendClientSkipsSomeReplicas() {
         client("partial-send", traced -> {
             Map<String, Set<String>> heard = new HashMap<>();
             traced.sent("c1", "REQUEST")

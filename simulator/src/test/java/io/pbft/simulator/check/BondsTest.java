@@ -30,7 +30,7 @@ import java.util.Map;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
-/** Each rule of {@link Bonds} catches what is planted here, and lets the honest case through. */
+/** Verifies that each rule of {@link Bonds} detects a violation and accepts correct behaviour. */
 class BondsTest {
     private static final Signature SIGNATURE = Signature.copyOf(new byte[Signature.SIZE], 0, Signature.SIZE);
     private static final Digest A = Digest.of(Bytes.utf8("a"));
@@ -66,7 +66,7 @@ class BondsTest {
     }
 
     @Test
-    void whatIsReservedInAViewOnlyGrows() {
+    void detectsShrinkingReservation() {
         reserves(0, 92);
         reserves(0, 100);
         reserves(1, 33);
@@ -104,7 +104,7 @@ class BondsTest {
                         Optional.empty()));
     }
 
-    private void allIsWell() {
+    private void assertNoViolation() {
         assertThat(findings.violations()).isEmpty();
     }
 
@@ -112,7 +112,7 @@ class BondsTest {
         assertThat(findings.violations()).extracting(Findings.Violation::check).containsExactly(Check.PROMISES);
     }
 
-    /** View 2 begins at checkpoint 8 and carries A over at 9. */
+    /** Starts view 2 at checkpoint 8, carrying over A at sequence number 9. */
     private void viewTwoBegins() {
         Signed<ViewChange> change = signed(new ViewChange(2, EIGHT, List.of(), 0));
         Signed<PrePrepare> proposal = signed(new PrePrepare(2, 9, A, 2));
@@ -120,74 +120,74 @@ class BondsTest {
     }
 
     @Test
-    void aViewThatWasEnteredIsNotForgotten() {
+    void detectsForgottenNewView() {
         viewTwoBegins();
         isIn(2);
-        allIsWell();
+        assertNoViolation();
         isIn(1);
         found();
     }
 
     @Test
-    void aViewThatWasAskedForIsNotForgotten() {
+    void detectsForgottenViewChange() {
         durable(Kind.VIEW_CHANGE, 0, 0, signed(new ViewChange(3, EIGHT, List.of(), 1)));
         isIn(3);
-        allIsWell();
+        assertNoViolation();
         isIn(2);
         found();
     }
 
     @Test
-    void whatAViewCarriesOverBinds() {
+    void detectsVoteAgainstCarriedOverBatch() {
         viewTwoBegins();
         durable(Kind.PREPARE, 9, 2, signed(new Prepare(2, 9, A, 1)));
         durable(Kind.PREPARE, 10, 2, signed(new Prepare(2, 10, B, 1)));
         durable(Kind.PREPARE, 9, 3, signed(new Prepare(3, 9, B, 1)));
-        allIsWell();
+        assertNoViolation();
         durable(Kind.PREPARE, 9, 2, signed(new Prepare(2, 9, B, 1)));
         found();
     }
 
     @Test
-    void nobodyVotesBelowTheCheckpointThatAViewBeginsWith() {
+    void detectsVoteAtTheViewsInitialCheckpoint() {
         durable(Kind.PREPARE, 8, 1, signed(new Prepare(1, 8, A, 1)));
         viewTwoBegins();
-        allIsWell();
+        assertNoViolation();
         durable(Kind.COMMIT, 8, 2, signed(new Commit(2, 8, A, 1)));
         found();
     }
 
     @Test
-    void aViewChangeShowsTheNewestCertificates() {
+    void detectsOutdatedCertificateInViewChange() {
         prepares(0, 9, A);
         prepares(1, 9, B);
         prepares(0, 8, A);
         leaves(2, EIGHT, prepared(1, 9, B));
-        allIsWell();
+        assertNoViolation();
         leaves(2, EIGHT, prepared(0, 9, A));
         found();
     }
 
     @Test
-    void aViewChangeLeavesNoCertificateOut() {
+    void detectsMissingCertificateInViewChange() {
         prepares(0, 9, A);
         leaves(1, EIGHT);
         found();
     }
 
     @Test
-    void aPreparedBatchIsKept() {
+    void detectsFetchOfPreparedBatch() {
         prepares(0, 9, A);
         prepares(1, 9, B);
         prepares(1, 8, A);
         bonds.fetches(1, new BatchFetch(List.of(A)), 8);
-        allIsWell();
+        assertNoViolation();
         bonds.fetches(1, new BatchFetch(List.of(A, B)), 8);
         found();
     }
 
     @Test
-    void aReadWaitsForWhatWasPromised() {
+    void detectsReadBeforeCommittedBatchIsExecuted() {
         ReadRequest read = new ReadRequest(5, true, true, Bytes.utf8("get"));
         durable(Kind.COMMIT, 3, 0, signed(new Commit(0, 3, A, 1)));
         bonds.asked(1, 0, read);
@@ -195,7 +195,7 @@ class BondsTest {
         durable(Kind.COMMIT, 4, 0, signed(new Commit(0, 4, A, 1)));
         bonds.wanted(1, new Effect.Query(0, 5, 3, 0, true, Bytes.utf8("get")));
         bonds.wanted(1, new Effect.Query(2, 5, 0, 0, true, Bytes.utf8("get")));
-        allIsWell();
+        assertNoViolation();
         bonds.asked(1, 0, read);
         bonds.wanted(1, new Effect.Query(0, 5, 3, 0, true, Bytes.utf8("get")));
         found();

@@ -27,7 +27,7 @@ import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
-/** What is not whole is found, whatever is wrong with it; the certificates of four replicas that did right are not. */
+/** Verifies that the checker detects each kind of invalid certificate and accepts valid certificates. */
 class CertificatesTest {
     private static final Signature GOOD = Signature.copyOf(new byte[Signature.SIZE], 0, Signature.SIZE);
     private static final Signature FORGED = forged();
@@ -102,7 +102,7 @@ class CertificatesTest {
     }
 
     @Test
-    void aDecisionOfTooFewOrOfAnotherBatch() {
+    void detectsDecisionWithTooFewCommits() {
         certificates.sent(1, new Decision(committed(NULL, 0, 2, 3), Batch.NULL));
         fine();
         certificates.sent(1, new Decision(committed(NULL, 0, 2), Batch.NULL));
@@ -110,19 +110,19 @@ class CertificatesTest {
     }
 
     @Test
-    void aDecisionOfAnotherBatch() {
+    void detectsDecisionWithWrongBatch() {
         certificates.sent(1, new Decision(committed(A, 0, 2, 3), Batch.NULL));
         found("a batch with the digest " + NULL + " for " + A);
     }
 
     @Test
-    void aVoteThatCountsTwice() {
+    void detectsDuplicateVote() {
         certificates.sent(1, new Decision(committed(NULL, 0, 2, 2), Batch.NULL));
         found("committed by [0, 2] alone");
     }
 
     @Test
-    void aVoteForSomethingElse() {
+    void detectsMismatchedVote() {
         CommitCertificate honest = committed(NULL, 0, 2, 3);
         List<Signed<Commit>> commits =
                 List.of(honest.commits().get(0), honest.commits().get(1), signed(new Commit(1, 3, NULL, 3)));
@@ -131,7 +131,7 @@ class CertificatesTest {
     }
 
     @Test
-    void aForgedSignature() {
+    void detectsForgedSignature() {
         List<Signed<Checkpoint>> proof = List.of(
                 signed(new Checkpoint(8, STATE, 0)),
                 signed(new Checkpoint(8, STATE, 1)),
@@ -141,7 +141,7 @@ class CertificatesTest {
     }
 
     @Test
-    void aCheckpointThatIsNotStable() {
+    void detectsUnstableCheckpoint() {
         certificates.wanted(1, new Effect.Truncate(stable(8, 0, 1, 2)));
         certificates.wanted(1, new Effect.Truncate(CheckpointCertificate.GENESIS));
         fine();
@@ -149,9 +149,9 @@ class CertificatesTest {
         found("replica 1 forgets what is behind its stable checkpoint: stable at 8 by [0, 1] alone");
     }
 
-    /** f + 1 are one of a correct replica, which is enough to fetch its state. */
+    /** f + 1 CHECKPOINTs include a correct replica's, which is enough to fetch the state. */
     @Test
-    void aStateThatNoCorrectReplicaVouchesFor() {
+    void detectsStateTransferWithTooFewCheckpoints() {
         certificates.wanted(1, new Effect.InstallState(stable(8, 0, 1)));
         fine();
         certificates.wanted(1, new Effect.InstallState(stable(8, 0)));
@@ -159,26 +159,26 @@ class CertificatesTest {
     }
 
     @Test
-    void whatDidNotPrepare() {
+    void detectsCommitWithoutPreparedCertificate() {
         Commit commit = new Commit(0, 3, A, 1);
         certificates.wanted(
                 1, new Effect.Bind(new Promise.CommitTo(commit, prepared(0, 3, A, 1, 2), Optional.empty())));
         fine();
-        // The primary's PREPARE is no second word for its own proposal.
+        // A PREPARE from the primary does not count in addition to its proposal.
         certificates.wanted(
                 1, new Effect.Bind(new Promise.CommitTo(commit, prepared(0, 3, A, 0, 2), Optional.empty())));
         found("prepared by the backups [2] alone");
     }
 
     @Test
-    void aProposalOfSomebodyElse() {
+    void detectsProposalFromBackup() {
         Proposal proposal = new Proposal(signed(new PrePrepare(0, 3, NULL, 2)), Batch.NULL);
         certificates.wanted(1, new Effect.Bind(new Promise.AgreeTo(new Prepare(0, 3, NULL, 1), proposal)));
         found("not by the primary of its view");
     }
 
     @Test
-    void aViewChangeThatShowsWhatItCannot() {
+    void detectsDuplicateCertificateInViewChange() {
         ViewChange twice = new ViewChange(
                 1, CheckpointCertificate.GENESIS, List.of(prepared(0, 3, A, 1, 2), prepared(0, 3, A, 1, 2)), 1);
         certificates.wanted(1, new Effect.Bind(new Promise.LeaveView(twice)));
@@ -186,7 +186,7 @@ class CertificatesTest {
     }
 
     @Test
-    void aNewViewFollowsFromItsViewChanges() {
+    void detectsNewViewThatContradictsItsViewChanges() {
         CheckpointCertificate low = stable(8, 0, 1, 2);
         Digest b = Digest.of(Bytes.utf8("b"));
         List<Signed<ViewChange>> changes = List.of(
@@ -200,7 +200,7 @@ class CertificatesTest {
     }
 
     @Test
-    void aNewViewWithProposalsOfAnotherView() {
+    void detectsNewViewWithProposalsOfADifferentView() {
         List<Signed<ViewChange>> changes = List.of(
                 viewChange(6, CheckpointCertificate.GENESIS, 0, prepared(4, 1, A, 1, 2)),
                 viewChange(6, CheckpointCertificate.GENESIS, 1),
@@ -212,14 +212,14 @@ class CertificatesTest {
     }
 
     @Test
-    void aNewViewOfOneSender() {
+    void detectsNewViewWithOneDistinctSender() {
         Signed<ViewChange> own = viewChange(6, CheckpointCertificate.GENESIS, 2);
         enter(List.of(own, own, own), List.of());
         found("view 6 begins with VIEW-CHANGEs of [2] alone");
     }
 
     @Test
-    void aNewViewByWhoIsNotItsPrimary() {
+    void detectsNewViewFromBackup() {
         List<Signed<ViewChange>> changes = List.of(
                 viewChange(6, CheckpointCertificate.GENESIS, 0),
                 viewChange(6, CheckpointCertificate.GENESIS, 1),

@@ -28,7 +28,7 @@ import java.util.Optional;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
 
-/** Each checker is trusted because it catches what is planted here, and because it lets the honest case through. */
+/** Verifies that each checker detects an injected violation and accepts correct behaviour. */
 class CheckersTest {
     private static final Signature SIGNATURE = Signature.copyOf(new byte[Signature.SIZE], 0, Signature.SIZE);
     private static final Digest A = Digest.of(Bytes.utf8("a"));
@@ -89,7 +89,7 @@ class CheckersTest {
     }
 
     @Test
-    void agreementFindsAnotherTime() {
+    void agreementFindsDifferentTimestamps() {
         order.executed(0, new Effect.Execute(1, 1_000, A, List.of(), ResultBudget.UNBOUNDED));
         order.executed(1, new Effect.Execute(1, 1_001, A, List.of(), ResultBudget.UNBOUNDED));
         found(Check.AGREEMENT);
@@ -111,7 +111,7 @@ class CheckersTest {
     }
 
     @Test
-    void theLogReplayFindsAStateThatTheLogDoesNotGive() {
+    void logReplayFindsStateThatDiffersFromTheLog() {
         for (boolean lost : new boolean[] {false, true}) {
             Call x = put(0, "k", "x");
             LogReplay log = new LogReplay(findings);
@@ -130,7 +130,7 @@ class CheckersTest {
     }
 
     @Test
-    void validityFindsWhatACorrectClientNeverSigned() {
+    void validityFindsUnsignedOperation() {
         order.executed(0, batch(1, 2, put(0, "k", "of a Byzantine client")));
         assertThat(findings.isEmpty()).isTrue();
         order.executed(0, batch(2, 0, put(1, "k", "forged")));
@@ -157,7 +157,7 @@ class CheckersTest {
     }
 
     @Test
-    void promisesFindTwoVotesForOnePlace() {
+    void promisesFindConflictingVotes() {
         promises.sent(1, signed(new Prepare(0, 3, A, 1)));
         promises.sent(1, signed(new Prepare(0, 3, A, 1)));
         promises.sent(1, signed(new Prepare(1, 3, B, 1)));
@@ -193,7 +193,7 @@ class CheckersTest {
     }
 
     @Test
-    void persistenceFindsAVoteThatLeavesBeforeItIsDurable() {
+    void persistenceFindsAVoteSentBeforeItIsDurable() {
         promises.sent(1, signed(new Commit(0, 3, A, 1)));
         assertThat(findings.isEmpty()).isTrue();
         durable = false;
@@ -212,7 +212,7 @@ class CheckersTest {
     }
 
     @Test
-    void evidenceFindsWhatIsNoConflict() {
+    void evidenceFindsStatementsThatDoNotConflict() {
         Evidence evidence = new Evidence(findings, Set.of(3), client -> client == 1, signed -> true, named::add);
         evidence.accused(0, signed(new PrePrepare(3, 1, A, 3)), signed(new PrePrepare(3, 1, B, 3)));
         assertThat(findings.isEmpty()).isTrue();
@@ -222,7 +222,7 @@ class CheckersTest {
     }
 
     @Test
-    void evidenceFindsThatACorrectClientIsTakenForALiar() {
+    void evidenceFindsAccusationOfCorrectClient() {
         Evidence evidence = new Evidence(findings, Set.of(3), client -> client == 1, signed -> true, named::add);
         evidence.contradicts(0, 1);
         assertThat(findings.isEmpty()).isTrue();
@@ -232,7 +232,7 @@ class CheckersTest {
     }
 
     @Test
-    void evidenceFindsASignatureThatIsNobodys() {
+    void evidenceFindsInvalidSignature() {
         Signed<?> forged = signed(new PrePrepare(3, 1, B, 3));
         Evidence evidence =
                 new Evidence(findings, Set.of(3), client -> client == 1, signed -> !signed.equals(forged), named::add);
@@ -241,7 +241,7 @@ class CheckersTest {
     }
 
     @Test
-    void evidenceFindsThatACorrectReplicaIsNamed() {
+    void evidenceFindsAccusationOfCorrectReplica() {
         Evidence evidence = new Evidence(findings, Set.of(3), client -> client == 1, signed -> true, named::add);
         evidence.accused(3, signed(new Prepare(3, 1, A, 2)), signed(new Prepare(3, 1, B, 2)));
         found(Check.EVIDENCE);
@@ -280,7 +280,7 @@ class CheckersTest {
     }
 
     @Test
-    void theReplayAcceptsAReadOfEitherStateWhileAWriteIsUnderWay() {
+    void replayAcceptsEitherValueDuringAConcurrentWrite() {
         Call write = put(0, "k", "x");
         history.invoked(0, write, false, 0);
         now = 1;
@@ -296,16 +296,16 @@ class CheckersTest {
     }
 
     @Test
-    void theReplayFindsAResultThatTheOrderDoesNotGive() {
+    void replayFindsIncorrectResult() {
         Call write = put(0, "k", "x");
         history.invoked(0, write, false, 0);
-        answer(write, "somebody else's", 1, 1);
+        answer(write, "incorrect", 1, 1);
         history.replay(List.of(batch(1, 0, write)));
         found(Check.REPLAY);
     }
 
     @Test
-    void theReplayFindsAnOrderAgainstTime() {
+    void replayFindsViolationOfRealTimeOrder() {
         Call first = put(0, "k", "x");
         Call second = put(1, "j", "y");
         history.invoked(0, first, false, 0);
@@ -318,7 +318,7 @@ class CheckersTest {
     }
 
     @Test
-    void durabilityFindsAnAnsweredOperationThatNobodyHas() {
+    void durabilityFindsAcknowledgedOperationMissingFromTheLog() {
         Call write = put(0, "k", "x");
         history.invoked(0, write, false, 0);
         answer(write, "-", 1, 1);

@@ -11,7 +11,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** Whole runs: who is named by evidence, and that it is the liar. That nobody else is, every run checks. */
+/**
+ * Verifies in complete runs that evidence identifies Byzantine nodes. Every run already checks for false accusations.
+ */
 class EvidenceTest {
     private static final int SEEDS = 300;
 
@@ -29,8 +31,8 @@ class EvidenceTest {
 
     @ParameterizedTest
     @CsvSource({"4, 0=equivocate", "5, 0=equivocate", "7, 0=equivocate --byzantine 1=equivocate"})
-    @DisplayName("Where a primary told correct replicas of different batches, and no message is lost, it is named")
-    void whoEquivocatesIsNamed(int n, String liars) {
+    @DisplayName("An equivocating primary is identified if no message is lost")
+    void equivocatingPrimaryIsIdentified(int n, String liars) {
         int splits = 0;
         for (int seed = 1; seed <= SEEDS / n; seed++) {
             SimResult result =
@@ -45,8 +47,8 @@ class EvidenceTest {
     }
 
     @Test
-    @DisplayName("A key that two replicas sign with is proven to be one that its owner does not keep")
-    void twinsAreNamed() {
+    @DisplayName("Two replicas that share a key produce evidence against it")
+    void twinsAreIdentified() {
         int named = 0;
         for (int seed = 1; seed <= 40; seed++) {
             named += hit(run("--seed " + seed + " --ops 24 --byzantine 0=twin"), Probes.NAMED) ? 1 : 0;
@@ -55,7 +57,7 @@ class EvidenceTest {
     }
 
     @Test
-    @DisplayName("A client that tells replicas different operations under one number is caught; a correct one never is")
+    @DisplayName("Only a client that signs different operations with the same number is accused")
     void onlyClientsThatContradictThemselvesAreCaught() {
         int caught = 0;
         for (int seed = 1; seed <= 40; seed++) {
@@ -67,8 +69,8 @@ class EvidenceTest {
     }
 
     @Test
-    @DisplayName("Crashes, restarts and lost messages make nobody look like a liar")
-    void correctReplicasAreNotNamed() {
+    @DisplayName("Crashes, restarts and lost messages produce no evidence")
+    void correctReplicasAreNotAccused() {
         for (int seed = 1; seed <= SEEDS; seed++) {
             int first = seed % 4;
             int second = (seed + 1 + seed / 4 % 3) % 4;

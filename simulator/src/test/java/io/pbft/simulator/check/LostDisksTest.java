@@ -9,7 +9,7 @@ import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.Signed;
 import org.junit.jupiter.api.Test;
 
-/** Planted votes. */
+/** Tests the lost-disk checker with hand-written votes. */
 class LostDisksTest {
     private final Findings findings = new Findings(() -> 0, violation -> {});
     private final LostDisks lostDisks = new LostDisks(findings);
@@ -19,7 +19,7 @@ class LostDisksTest {
     }
 
     @Test
-    void whoForgotItsVotesHasNoneUntilItsWindowBeginsBeyondThem() {
+    void detectsVoteBeforeWindowPassesLostVotes() {
         lostDisks.sent(2, 0, commit(2, 17));
         lostDisks.lost(2);
         lostDisks.sent(2, 17, commit(2, 20));
@@ -32,7 +32,7 @@ class LostDisksTest {
     }
 
     @Test
-    void whatItPassesOnIsNotItsVote() {
+    void ignoresForwardedVotes() {
         lostDisks.sent(2, 0, commit(2, 17));
         lostDisks.lost(2);
         lostDisks.sent(2, 4, commit(1, 18));

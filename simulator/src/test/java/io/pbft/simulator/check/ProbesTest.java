@@ -23,7 +23,7 @@ import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** Each path is marked when it is taken, and not before. */
+/** Verifies that each probe fires when its path is taken, and not earlier. */
 class ProbesTest {
     private static final Signature SIGNATURE = Signature.copyOf(new byte[Signature.SIZE], 0, Signature.SIZE);
     private static final Digest A = Digest.of(Bytes.utf8("a"));
@@ -70,7 +70,7 @@ class ProbesTest {
     }
 
     @Test
-    void changesOfView() {
+    void viewChangeProbesFire() {
         leave(1);
         enter(1, List.of(viewChange(1, 0, 0), viewChange(1, 1, 0)));
         leave(2);
@@ -84,7 +84,7 @@ class ProbesTest {
     }
 
     @Test
-    void whatAViewBeginsWith() {
+    void newViewProbesFire() {
         leave(6);
         hits.clear();
         enter(6, List.of(viewChange(6, 0, 0, prepared(4, A)), viewChange(6, 1, 0, prepared(5, A))), A);
@@ -96,7 +96,7 @@ class ProbesTest {
     }
 
     @Test
-    void agreementsAndTransfers() {
+    void prepareAndStateTransferProbesFire() {
         agree(0, A);
         agree(1, A);
         install();
@@ -110,7 +110,7 @@ class ProbesTest {
     }
 
     @Test
-    void whatAnEquivocatingPrimaryBringsAbout() {
+    void equivocationProbesFire() {
         agree(0, A);
         agree(0, A);
         probes.wanted(1, new Effect.Send(NodeId.replica(2), signed(new Prepare(0, 9, A, 1))));
@@ -122,7 +122,7 @@ class ProbesTest {
     }
 
     @Test
-    void checkpointsAtNullRequests() {
+    void nullCheckpointProbeFires() {
         probes.checkpointAfter(new Effect.Execute(8, 1, A, List.of(), ResultBudget.UNBOUNDED));
         assertThat(hits).isEmpty();
         probes.checkpointAfter(new Effect.Execute(16, 1, Batch.NULL.digest(), List.of(), ResultBudget.UNBOUNDED));

@@ -28,7 +28,7 @@ import java.util.Optional;
 import java.util.function.UnaryOperator;
 import org.junit.jupiter.api.Test;
 
-/** The checks of a whole run, each with something planted that it must catch, and the honest case beside it. */
+/** Verifies that the checks of a complete run detect injected violations and accept correct behaviour. */
 class RunChecksTest {
     private static SimOptions options(String line) {
         return SimOptions.parse(List.of(line.split(" ")));
@@ -36,7 +36,7 @@ class RunChecksTest {
 
     private static Checks checks(String line) {
         return new Checks(new World(options(line), false), replica -> {
-            throw new IllegalStateException("no replica is looked at here");
+            throw new IllegalStateException("this test has no replicas");
         });
     }
 
@@ -85,7 +85,7 @@ class RunChecksTest {
     }
 
     @Test
-    void memoryFindsAJournalThatIsNeverCutOff() {
+    void memoryFindsAJournalThatIsNeverTruncated() {
         Checks checks = checks("--seed 1");
         checks.reported(1, report(0, 0, 0), 1_000_000);
         found(checks, Check.MEMORY);
@@ -114,13 +114,13 @@ class RunChecksTest {
     }
 
     @Test
-    void checkpointsFindsOneThatIsNotTaken() {
+    void checkpointsFindsASkippedCheckpoint() {
         Checks checks = checks("--seed 1");
         long interval = SimOptions.PARAMETERS.checkpointInterval();
         checks.wanted(1, new Effect.Execute(interval, 1, Digest.ZERO, List.of(), ResultBudget.UNBOUNDED));
         checks.wanted(1, new Effect.TakeSnapshot(interval, Map.of()));
         checks.wanted(1, new Effect.Execute(interval + 1, 1, Digest.ZERO, List.of(), ResultBudget.UNBOUNDED));
-        // A replica that started again after it had executed that far does so anew.
+        // A replica that restarts before taking the checkpoint executes the earlier batches again.
         checks.wanted(2, new Effect.Execute(interval, 1, Digest.ZERO, List.of(), ResultBudget.UNBOUNDED));
         checks.wanted(2, new Effect.Execute(3, 1, Digest.ZERO, List.of(), ResultBudget.UNBOUNDED));
         assertThat(checks.findings().isEmpty()).isTrue();
@@ -132,7 +132,7 @@ class RunChecksTest {
     @Test
     void receiptsAreReported() {
         Checks checks = checks("--seed 1");
-        checks.badReceipt(0, "nobody signed it");
+        checks.badReceipt(0, "unsigned");
         found(checks, Check.RECEIPTS);
     }
 
@@ -148,8 +148,8 @@ class RunChecksTest {
     }
 
     @Test
-    void livenessFindsAClientThatWaitsForEver() {
-        // Every replica has an answer of its own: no two are equal, and the client must not believe any.
+    void livenessFindsAStarvedClient() {
+        // Every replica returns a different result, so the client must not accept any of them.
         SimResult result = run("--seed 1 --ops 3 --read-share 0", new UnaryOperator<>() {
             private int answers;
 
@@ -166,12 +166,12 @@ class RunChecksTest {
     }
 
     @Test
-    void theSameRunsHoldWithNothingPlanted() {
+    void runPassesWithoutInjectedFault() {
         assertThat(run("--seed 1 --ops 3 --read-share 0", answer -> answer).verdict())
                 .isEqualTo(SimResult.Verdict.OK);
     }
 
-    /** A run in which {@code planted} is done to every answer of the state machine. */
+    /** Runs a simulation that applies {@code planted} to every result of the state machine. */
     private static SimResult run(String line, UnaryOperator<Bytes> planted) {
         SimOptions options = options(line);
         return Simulation.run(options, false, keyed -> new Spoilt(keyed, options.readShare(), planted));

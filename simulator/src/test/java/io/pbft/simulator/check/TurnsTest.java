@@ -11,7 +11,7 @@ import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** Whether the checker sees a client that takes the place of others. */
+/** Verifies that the checker detects a client that crowds out other clients. */
 class TurnsTest {
     private static final Signature NONE = Signature.copyOf(new byte[Signature.SIZE], 0, Signature.SIZE);
 
@@ -31,13 +31,13 @@ class TurnsTest {
     }
 
     @Test
-    void oneThatIsAloneMayFillABatch() {
+    void singleClientMayFillABatch() {
         add(1, 100 * Turns.REQUESTS_MAX);
         assertThat(isFair()).isTrue();
     }
 
     @Test
-    void besideOthersEachHasItsTurn() {
+    void sharedBatchLimitsRequestsPerClient() {
         add(1, Turns.REQUESTS_MAX);
         add(2, Turns.REQUESTS_MAX);
         assertThat(isFair()).isTrue();

@@ -14,7 +14,7 @@ import org.junit.jupiter.api.TestInstance;
 class SeedsTest {
     private final List<Long> seen = new ArrayList<>();
 
-    /** The built-in service; half of what it gets are bytes that it mostly does not understand. */
+    /** Tests the built-in key-value service. Half of its operations are random, mostly invalid bytes. */
     @Seeds(first = 3, last = 6)
     void everySeedIsATest(long seed) {
         SimulatedCluster.Summary summary = SimulatedCluster.of(KvStateMachine::new)
@@ -35,7 +35,7 @@ class SeedsTest {
     }
 
     @AfterAll
-    void noneWasLeftOut() {
+    void assertAllSeedsRan() {
         assertThat(seen).containsExactly(3L, 4L, 5L, 6L);
     }
 }

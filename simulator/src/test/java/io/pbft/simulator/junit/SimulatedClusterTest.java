@@ -21,7 +21,7 @@ import java.util.function.BiFunction;
 import org.junit.jupiter.api.Test;
 
 class SimulatedClusterTest {
-    /** An account that money is paid into: "17" adds 17, "" reads. Anything else fails. */
+    /** An account in which "17" deposits 17, "" reads the balance, and non-numeric input fails. */
     private static class Account implements StateMachine {
         private static final Bytes KEY = Bytes.utf8("balance");
 
@@ -47,7 +47,7 @@ class SimulatedClusterTest {
         }
     }
 
-    /** The account, with something in its answer that does not belong there. */
+    /** An account that appends an extra, possibly nondeterministic value to each result. */
     private static final class Strange extends Account {
         private final BiFunction<Strange, Operation, Object> addition;
         private long field;
@@ -101,7 +101,7 @@ class SimulatedClusterTest {
     }
 
     @Test
-    void theAgreedTimeAndSeedAreNoCauseOfDivergence() {
+    void agreedTimeAndSeedAreDeterministic() {
         assertThat(cluster(() -> new Strange((self, operation) -> operation.timeMillis() + " " + operation.seed()))
                         .check(1, 5)
                         .seeds())
@@ -114,7 +114,7 @@ class SimulatedClusterTest {
     }
 
     @Test
-    void theFineClockIsCaught() {
+    void nanoTimeIsCaught() {
         caught((self, operation) -> System.nanoTime());
     }
 
@@ -124,7 +124,7 @@ class SimulatedClusterTest {
     }
 
     @Test
-    void aFieldThatSurvivesIsCaught() {
+    void stateInAFieldIsCaught() {
         caught((self, operation) -> self.field++);
     }
 
@@ -164,7 +164,7 @@ class SimulatedClusterTest {
     }
 
     @Test
-    void theReplayShowsTheSame() {
+    void replayReproducesTheFailure() {
         SimulatedCluster strange = cluster(() -> new Strange((self, operation) -> self.field++));
         assertThatThrownBy(() -> strange.replay("--seed 9 --ops 6"))
                 .isInstanceOf(AssertionError.class)
@@ -172,9 +172,9 @@ class SimulatedClusterTest {
         cluster(Account::new).replay("--seed 9 --ops 6");
     }
 
-    /** Long answers, for which there is little room: what finds none is undone, and the replay at the end knows it. */
+    /** Large results exhaust the result capacity. The affected operations are rolled back, also in the final replay. */
     @Test
-    void anOperationWhoseResultFindsNoRoomIsUndoneInTheReplayToo() {
+    void replayRollsBackOperationsThatExceedResultCapacity() {
         SimulatedCluster talkative = SimulatedCluster.of(() -> new Account() {
                     @Override
                     public Bytes apply(Operation operation, State state) {
@@ -198,7 +198,7 @@ class SimulatedClusterTest {
     }
 
     @Test
-    void aResultThatIsTooLongIsNamed() {
+    void oversizedResultIsReported() {
         SimulatedCluster talkative = cluster(() -> new Account() {
             @Override
             public Bytes apply(Operation operation, State state) {
@@ -213,7 +213,7 @@ class SimulatedClusterTest {
     }
 
     @Test
-    void aQuestionThatApplyRefusesIsNamed() {
+    void readThatApplyRejectsIsReported() {
         SimulatedCluster divided = cluster(() -> new Account() {
             @Override
             public Bytes apply(Operation operation, State state) {
@@ -231,7 +231,7 @@ class SimulatedClusterTest {
     }
 
     @Test
-    void aRunInWhichEveryOperationFailsIsNoPass() {
+    void runFailsIfEveryOperationFails() {
         SimulatedCluster misspelt = SimulatedCluster.of(Account::new)
                 .operations((number, random) -> Bytes.utf8("deposit " + number))
                 .reads(0.3, (number, random) -> Bytes.utf8("balance"));
@@ -245,7 +245,7 @@ class SimulatedClusterTest {
     }
 
     @Test
-    void anOperationThatOverflowsTheStackIsNamedWithItsSeed() {
+    void stackOverflowIsReportedWithOperationAndSeed() {
         SimulatedCluster deep = cluster(() -> new Account() {
             @Override
             public Bytes apply(Operation operation, State state) {
@@ -262,7 +262,7 @@ class SimulatedClusterTest {
     }
 
     @Test
-    void whatMakesTheOperationsMayFailTooAndTheSeedIsNamed() {
+    void generatorFailureIsReportedWithSeed() {
         SimulatedCluster broken = SimulatedCluster.of(Account::new).operations((number, random) -> {
             throw new IllegalArgumentException("no operation " + number);
         });
@@ -272,7 +272,7 @@ class SimulatedClusterTest {
     }
 
     @Test
-    void withoutOperationsItSaysSo() {
+    void missingOperationsAreReported() {
         assertThatThrownBy(() -> SimulatedCluster.of(Account::new).check(1, 1))
                 .isInstanceOf(IllegalStateException.class)
                 .hasMessageContaining("operations");

@@ -12,7 +12,7 @@ import org.junit.jupiter.api.Test;
 class LinearizabilityTest {
     private static final long STEPS = 1_000_000;
 
-    /** A register: {@code null} reads, a number writes. */
+    /** A register. An empty input reads it and a number writes it. */
     private static final Model<Integer, Optional<Integer>, Integer> REGISTER = new Model<>() {
         @Override
         public Integer initial() {
@@ -43,7 +43,7 @@ class LinearizabilityTest {
     }
 
     @Test
-    void aReadMayReturnAConcurrentWriteOrWhatWasBefore() {
+    void readDuringWriteMayReturnEitherValue() {
         assertThat(check(write(0, 1, 0, 10), read(1, 1, 2, 3), read(2, 1, 4, 5)))
                 .isEqualTo(Verdict.LINEARIZABLE);
         assertThat(check(write(0, 1, 0, 10), read(1, 0, 2, 3), read(2, 1, 4, 5)))
@@ -62,7 +62,7 @@ class LinearizabilityTest {
     }
 
     @Test
-    void aReadOfWhatNobodyWroteIsFound() {
+    void readOfUnwrittenValueIsFound() {
         assertThat(check(write(0, 1, 0, 1), read(1, 7, 2, 3))).isEqualTo(Verdict.NOT_LINEARIZABLE);
     }
 
@@ -87,7 +87,7 @@ class LinearizabilityTest {
     }
 
     @Test
-    void aSearchThatRunsOutOfStepsSaysSo() {
+    void exhaustedSearchReturnsUnknown() {
         List<Entry<Optional<Integer>, Integer>> history = new ArrayList<>();
         for (int i = 1; i <= 12; i++) {
             history.add(write(i, i, 0, 100));
@@ -97,9 +97,9 @@ class LinearizabilityTest {
         assertThat(Linearizability.check(REGISTER, history, 10_000_000)).isEqualTo(Verdict.NOT_LINEARIZABLE);
     }
 
-    /** Histories are made by running the register at points inside the intervals, so they are linearizable by construction. */
+    /** Each history runs the register at points inside the intervals, so it is linearizable until it is mutated. */
     @Test
-    void historiesThatRanOneAfterTheOtherAreAcceptedAndSpoiltOnesAgreeWithBruteForce() {
+    void randomHistoriesAgreeWithBruteForce() {
         int refused = 0;
         for (int seed = 0; seed < 2_000; seed++) {
             SplittableRandom random = new SplittableRandom(seed);
@@ -126,7 +126,7 @@ class LinearizabilityTest {
             boolean expected = bruteForce(history, 0, 0, 0);
             refused += expected ? 0 : 1;
             assertThat(Linearizability.check(REGISTER, history, STEPS))
-                    .as("spoilt history of seed %d", seed)
+                    .as("mutated history of seed %d", seed)
                     .isEqualTo(expected ? Verdict.LINEARIZABLE : Verdict.NOT_LINEARIZABLE);
         }
         assertThat(refused).isGreaterThan(500);

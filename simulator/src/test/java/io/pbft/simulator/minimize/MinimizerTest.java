@@ -12,7 +12,7 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 
 class MinimizerTest {
-    /** Two liars of four break safety; the rest is there to be taken out. */
+    /** Two Byzantine replicas out of four violate safety. The other options are noise for the minimizer to remove. */
     private static final String BUSY =
             "--seed 8 --byzantine 0=reorder,lie-reply --byzantine 1=withhold-bodies,lie-reply "
                     + "--drop 0.05 --duplicate 0.1 --reorder 0.1 --gst 400 "
@@ -24,7 +24,7 @@ class MinimizerTest {
     }
 
     @Test
-    void aRunWithEverythingInItShrinksToWhatBreaksIt() {
+    void removesIrrelevantOptions() {
         SimResult failing = run(BUSY);
         assertThat(failing.verdict()).as("%s", failing.command()).isEqualTo(SimResult.Verdict.SAFETY);
         List<Minimized> steps = new ArrayList<>();
@@ -42,7 +42,7 @@ class MinimizerTest {
         assertThat(small.byzantine()).isNotEmpty();
         assertThat(found.result().plan().size()).isLessThan(failing.plan().size() / 2);
 
-        // The command line that is printed shows the same failure.
+        // The printed command line reproduces the failure.
         SimResult again = run(small.toCommandLine().replace("'", ""));
         assertThat(again.traceHash()).isEqualTo(found.result().traceHash());
         assertThat(again.violations()).isEqualTo(found.result().violations());
@@ -50,7 +50,7 @@ class MinimizerTest {
     }
 
     @Test
-    void twoSearchesFindTheSame() {
+    void searchIsDeterministic() {
         SimResult failing = run(BUSY);
         Minimized first = Minimizer.minimize(failing, 20, options -> Simulation.run(options, false), step -> {});
         Minimized second = Minimizer.minimize(failing, 20, options -> Simulation.run(options, false), step -> {});
@@ -60,7 +60,7 @@ class MinimizerTest {
     }
 
     @Test
-    void nothingIsLeftThatCouldGoAlone() {
+    void noSingleRemainingPartIsRemovable() {
         Minimized found = Minimizer.minimize(run(BUSY), step -> {});
         Scenario small = Scenario.of(found.options());
         for (int i = 0; i < small.parts().size(); i++) {
@@ -77,10 +77,10 @@ class MinimizerTest {
     }
 
     @Test
-    void aReplicaThatDoesNotComeBackIsNotMadeTheCauseOfALackOfProgress() {
+    void shrinksLivenessFailureToOneFault() {
         SimResult failing = run("--seed 5 --ops 12 --crash 1@100 --restart 1@200 --pause 2@50..150");
         assertThat(failing.verdict()).isEqualTo(SimResult.Verdict.OK);
-        // As if progress were lost in every run in which replica 1 crashes.
+        // Pretend that every run with a node fault violates liveness.
         SimResult stuck = withLiveness(failing);
         Minimized found = Minimizer.minimize(
                 stuck,
@@ -119,15 +119,15 @@ class MinimizerTest {
     }
 
     @Test
-    void theRunThatHeldHasNothingToShrink() {
+    void rejectsPassingRun() {
         SimResult fine = run("--seed 1 --ops 3");
         assertThatThrownBy(() -> Minimizer.minimize(fine, step -> {}))
                 .isInstanceOf(IllegalArgumentException.class)
-                .hasMessageStartingWith("only a run that fails can be made smaller");
+                .hasMessageStartingWith("cannot minimize a run that passed all checks");
     }
 
     @Test
-    void aCommandLineTakenApartAndPutTogetherIsTheSameRun() {
+    void optionsRoundTripThroughScenario() {
         for (long seed = 0; seed < 200; seed++) {
             SimOptions drawn =
                     io.pbft.simulator.CampaignOptions.parse(List.of()).run(seed);

@@ -6,7 +6,7 @@ import java.util.List;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
 
-/** The rules of {@code spec/Border.tla}, for whole runs: replica 3 leaves at 4, and 4 comes in its place. */
+/** Tests the rules of {@code spec/Border.tla}. Replica 4 replaces replica 3 at sequence number 4. */
 class EraModelsTest {
     private static final long VIEW = 1L << 40;
 
@@ -21,7 +21,7 @@ class EraModelsTest {
         assertThat(eras.broken(step)).as(step.toString()).isNull();
     }
 
-    /** Four batches, and as many CHECKPOINTs as there are {@code vouching}. */
+    /** Commits four batches, which the replicas in {@code vouching} execute and checkpoint. */
     private void comeToTheBorder(int... vouching) {
         for (long seq = 1; seq <= 4; seq++) {
             allowed(new Step.Propose(0, 0, seq, "a"));
@@ -41,25 +41,25 @@ class EraModelsTest {
     }
 
     @Test
-    void anEraBeginsWithAQuorumOfTheOneBefore() {
+    void newEraRequiresCheckpointQuorum() {
         comeToTheBorder(0, 1);
         assertThat(eras.take(cross(0, 4))).contains("no quorum vouches for the state at 4");
     }
 
     @Test
-    void whoHasGoneOnVotesInTheNewEraAlone() {
+    void replicaInNewEraCannotVoteInOldEra() {
         comeToTheBorder(0, 1, 2);
         allowed(cross(0, 4));
         allowed(cross(1, 4));
         allowed(new Step.Propose(0, VIEW, 5, "b"));
         allowed(new Step.Prepare(1, VIEW, 5, "b"));
         assertThat(eras.take(new Step.Prepare(1, 0, 5, "b"))).contains("not in that view");
-        // One that is late is in the old era still, which has nothing more to decide.
+        // A lagging replica is still in the old era, which has no sequence numbers left.
         assertThat(eras.take(new Step.Prepare(2, 0, 5, "b"))).contains("the era ends at 4");
     }
 
     @Test
-    void nobodyHasVotedBeyondTheBorder() {
+    void rejectsVotesBeyondTheBoundary() {
         comeToTheBorder(0, 1, 2);
         allowed(new Step.Stabilize(0, 4));
         allowed(new Step.Propose(0, 0, 5, "b"));
@@ -67,7 +67,7 @@ class EraModelsTest {
     }
 
     @Test
-    void allBeginAnEraWithTheSameMembersAtTheSamePlace() {
+    void replicasMustAgreeOnMembersAndBoundary() {
         comeToTheBorder(0, 1, 2);
         allowed(cross(0, 4));
         allowed(cross(0, 4));
@@ -76,7 +76,7 @@ class EraModelsTest {
     }
 
     @Test
-    void checkpointsStandAtMultiplesAndNullRequests() {
+    void checkpointsAreAllowedOnlyAtIntervalsAndNullRequests() {
         for (long seq = 1; seq <= 2; seq++) {
             String batch = seq == 1 ? "a" : "null";
             allowed(new Step.Propose(0, 0, seq, batch));

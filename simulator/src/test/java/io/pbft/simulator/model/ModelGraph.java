@@ -10,15 +10,17 @@ import java.util.Set;
 import java.util.function.Consumer;
 
 /**
- * All states that {@link ProtocolModel} can reach in a scope, with the steps that {@code spec/Scopes.tla} draws there: every
- * action of every correct replica, with every parameter.
+ * Enumerates the states that {@link ProtocolModel} can reach in a scope. Like {@code spec/Scopes.tla}, it tries every
+ * action of every correct replica with every argument.
  */
 final class ModelGraph {
     private static final String NULL = "null";
 
     /**
-     * @param views how many there are, from 0 on
-     * @param levels how far from the first state the search goes: one less than so many steps
+     * The bounds of a search.
+     *
+     * @param views the number of views, starting at 0
+     * @param levels the search depth, counted in states, which is one more than the number of steps
      */
     record Scope(
             int liar,
@@ -173,7 +175,7 @@ final class ModelGraph {
         return new Step.Restart(r, executed, stable, view, upTo, scope.interval, scope.window, kept);
     }
 
-    /** What a quorum of VIEW-CHANGEs for {@code view} can demand, each with such a quorum. */
+    /** Returns every plan that a quorum of VIEW-CHANGEs for {@code view} can produce, each with one such quorum. */
     private Map<Step.Plan, List<Step.Change>> plans(ProtocolModel model, long view) {
         Map<Step.Plan, List<Step.Change>> plans = new HashMap<>();
         for (int without = 0; without < quorum.replicas(); without++) {

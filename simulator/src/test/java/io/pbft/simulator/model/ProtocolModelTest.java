@@ -26,7 +26,7 @@ class ProtocolModelTest {
         return new EraModels(4, 4, 8, "null", Set.of(liars));
     }
 
-    /** What four replicas do for one batch, each in its own order. */
+    /** Returns the steps of four replicas for one batch. */
     private static Map<Integer, List<Step>> oneBatch() {
         Map<Integer, List<Step>> traces = new TreeMap<>();
         for (int replica = 0; replica < 4; replica++) {
@@ -48,7 +48,7 @@ class ProtocolModelTest {
     }
 
     @Test
-    void theFirstStepThatIsNotAllowedIsNamed() {
+    void reportsFirstInvalidStep() {
         Map<Integer, List<Step>> traces = oneBatch();
         traces.get(2).set(1, new Step.Commit(2, 0, 1, "b"));
         Merge.Result result = Merge.check(eras(), traces);
@@ -60,7 +60,7 @@ class ProtocolModelTest {
     }
 
     @Test
-    void whatNobodySaidIsMissed() {
+    void rejectsStepsThatDependOnUnsentMessages() {
         Map<Integer, List<Step>> traces = oneBatch();
         traces.get(1).clear();
         traces.get(3).clear();
@@ -70,7 +70,7 @@ class ProtocolModelTest {
     }
 
     @Test
-    void aVoteThatACrashHasTakenIsNotContradicted() {
+    void voteLostInACrashCannotBeContradicted() {
         ProtocolModel model = model(0);
         assertThat(model.take(new Step.Prepare(1, 0, 1, "a"))).isNull();
         assertThat(model.take(new Step.Restart(1, 0, 0, 0, 0, 4, 8, List.of())))
@@ -81,14 +81,14 @@ class ProtocolModelTest {
     }
 
     @Test
-    void aTraceIsReadAsItWasWritten(@TempDir Path folder) throws IOException {
+    void traceFileRoundTrips(@TempDir Path folder) throws IOException {
         List<Path> files = new ArrayList<>();
         for (Map.Entry<Integer, List<Step>> trace : oneBatch().entrySet()) {
             Path file = folder.resolve("trace-" + trace.getKey() + ".jsonl");
             files.add(file);
             Config config = new Config(trace.getKey(), new Quorum(4), 1, ProtocolParameters.DEFAULT);
             for (Step step : trace.getValue()) {
-                // Each process of a replica goes on with the file of the one before.
+                // Each process of a replica appends to the same file.
                 try (TraceFile out = new TraceFile(file, config)) {
                     out.accept(step);
                 }
@@ -96,7 +96,7 @@ class ProtocolModelTest {
         }
         assertThat(TraceFile.check(files).steps()).isEqualTo(12);
         assertThat(TraceFile.check(files).holds()).isTrue();
-        // The one that is left out may have said what the others rest on.
+        // A replica without a trace may have sent the messages that its peers depend on.
         assertThat(TraceFile.check(files.subList(1, 4)).holds()).isTrue();
 
         Files.writeString(files.get(2), "nonsense\n", java.nio.file.StandardOpenOption.APPEND);

@@ -8,11 +8,11 @@ import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** Searches {@code spec/Pbft.tla} with TLC, and holds {@link ProtocolModel} against it. */
+/** Model-checks {@code spec/Pbft.tla} with TLC and compares {@link ProtocolModel} with it. */
 class SpecificationTest {
     private record Checked(int exitCode, String output) {}
 
-    /** Runs {@code spec/check}, as a person would, with the TLC of the class path. */
+    /** Runs the {@code spec/check} script with the TLC jar from the class path. */
     private static Checked check(String scope) throws IOException, InterruptedException {
         ProcessBuilder builder = new ProcessBuilder("bash", "check", scope);
         builder.directory(Path.of("..", "spec").toFile()).redirectErrorStream(true);
@@ -34,20 +34,20 @@ class SpecificationTest {
     }
 
     @Test
-    void noScheduleOfOneChangeOfViewBreaksAgreement() throws IOException, InterruptedException {
+    void agreementHoldsAcrossOneViewChange() throws IOException, InterruptedException {
         Checked checked = check("views");
         assertThat(checked.output()).contains("views: holds in all ");
         assertThat(checked.exitCode()).isZero();
     }
 
     @Test
-    void aPlantedMistakeIsFoundAndTold() throws IOException, InterruptedException {
+    void injectedBugIsReported() throws IOException, InterruptedException {
         Checked checked = check("views=quorum-one-less");
         assertThat(checked.output()).contains("Agreement does not hold").contains("PREPARE 0 1 a");
         assertThat(checked.exitCode()).isEqualTo(1);
     }
 
-    /** The same rules have the same states: each one that is missing in one of the two, or too many, changes their number. */
+    /** Equivalent models reach the same number of states, so a missing or extra rule shows up as a different count. */
     @Test
     void theModelInJavaHasTheSameStates() throws IOException, InterruptedException {
         assertSame("graph", new ModelGraph.Scope(0, 2, List.of("a"), 2, 1, 2, 1, 7));

@@ -18,7 +18,7 @@ import io.pbft.simulator.workload.Call;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** A proof that proves nothing is seen as one, whatever is wrong with it. */
+/** Verifies that each kind of invalid receipt is detected. */
 class ReceiptCheckTest {
     private static final Call CALL = new Call(1, "put", "k", "v", "");
     private static final Bytes RESULT = Bytes.utf8("-");
@@ -32,7 +32,7 @@ class ReceiptCheckTest {
         return new ReplyLeaf(0, 7, 1, 3, World.WALL_MILLIS, Digest.of(operation), Outcome.EXECUTED, Digest.of(result));
     }
 
-    /** A replica's word for a leaf that is alone in its tree. */
+    /** Returns a replica's attestation of a tree with a single leaf. */
     private static AgreedReply.Attestation word(Sealer sealer, int claimed, ReplyLeaf leaf) {
         Digest root = MerkleTree.leafHash(Codec.leafBytes(leaf));
         return new AgreedReply.Attestation(
@@ -44,14 +44,14 @@ class ReceiptCheckTest {
     }
 
     @Test
-    void twoWordsForTheLeafAreAProof() {
+    void acceptsTwoAttestations() {
         ReplyLeaf leaf = leaf(CALL.encode(), RESULT);
         assertThat(faults(new AgreedReply(leaf, RESULT, List.of(word(first, 0, leaf), word(second, 1, leaf)))))
                 .isEmpty();
     }
 
     @Test
-    void oneWordIsTooFew() {
+    void rejectsSingleAttestation() {
         ReplyLeaf leaf = leaf(CALL.encode(), RESULT);
         assertThat(faults(new AgreedReply(leaf, RESULT, List.of(word(first, 0, leaf), word(first, 0, leaf)))))
                 .hasSize(1)
@@ -61,7 +61,7 @@ class ReceiptCheckTest {
     }
 
     @Test
-    void anotherResultOrOperationIsSeen() {
+    void rejectsMismatchedResultOrOperation() {
         ReplyLeaf leaf = leaf(CALL.encode(), RESULT);
         List<AgreedReply.Attestation> words = List.of(word(first, 0, leaf), word(second, 1, leaf));
         assertThat(faults(new AgreedReply(leaf, Bytes.utf8("forged"), words)))
@@ -79,7 +79,7 @@ class ReceiptCheckTest {
     }
 
     @Test
-    void aWordForAnotherTreeDoesNotHold() {
+    void rejectsAttestationOfDifferentTree() {
         ReplyLeaf leaf = leaf(CALL.encode(), RESULT);
         ReplyLeaf other = leaf(CALL.encode(), Bytes.utf8("other"));
         assertThat(faults(new AgreedReply(leaf, RESULT, List.of(word(first, 0, leaf), word(second, 1, other)))))

@@ -10,16 +10,19 @@ import java.util.function.LongFunction;
 import java.util.regex.Pattern;
 
 /**
- * Runs seeds of the default portfolio. {@link PlantedProduct} loads it anew for each bug, so what goes in and comes out are types
- * of the JDK: a seed, and what was violated first, as {@code CHECK: TEXT}; empty where all was well.
+ * Runs seeds with the default fault mix. {@link PlantedProduct} loads this class separately for each bug, so its
+ * interface uses only JDK types. It maps a seed to the first violation, as {@code CHECK: TEXT}, or to an empty string
+ * if the run passed.
  */
 public final class Hunt implements LongFunction<String> {
     private final SimOptions base;
     private final Pattern aim;
 
     /**
-     * @param options what all runs have, as on a command line
-     * @param aim a regular expression: only runs whose command line has a match for it are run
+     * Creates a seed runner.
+     *
+     * @param options the command-line options that all runs share
+     * @param aim a regular expression; runs whose command line does not match it are skipped
      */
     public Hunt(String options, String aim) {
         this.aim = Pattern.compile(aim, Pattern.CASE_INSENSITIVE);
@@ -29,7 +32,7 @@ public final class Hunt implements LongFunction<String> {
     @Override
     public String apply(long seed) {
         SimOptions options = Swarm.drawMoreThanF(seed, base);
-        // The liars that a bug asks for come on top of those that are drawn, and more than f may break anything.
+        // A bug's options add Byzantine replicas to the generated faults. Skip runs that then exceed f.
         boolean tooMany = !base.byzantine().isEmpty()
                 && options.faulty().size() > options.quorum().faulty();
         if (tooMany || !aim.matcher(options.toCommandLine()).find()) {

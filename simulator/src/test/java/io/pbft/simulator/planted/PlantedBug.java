@@ -14,17 +14,17 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /**
- * A mistake that one could make, put into the product on purpose to see the simulator find it. It is a change of the
- * product's source text: the product itself knows nothing of it.
+ * A plausible bug that is injected into the production code to verify that the simulator detects it. It is a source
+ * patch, so the production code contains no hooks for it.
  *
- * @param name one word that names it
- * @param rule the rule that is taken out, in words
- * @param aim what the command line of a run must match for the bug to matter much in it; empty: anything
- * @param options what all runs have in which it is hunted, as on a command line; empty: nothing besides the default
- * @param changes the changed places, by the name of the class they are in
+ * @param name a one-word identifier
+ * @param rule a description of the rule that the patch breaks
+ * @param aim a regular expression for the command lines of runs that are likely to expose the bug, or empty for all
+ * @param options additional command-line options for all runs, or empty
+ * @param changes the patches, by class name
  */
 record PlantedBug(String name, String rule, String aim, String options, Map<String, List<Change>> changes) {
-    /** Text of the product and what stands there instead. How the text is laid out makes no difference. */
+    /** A piece of production source and its replacement. Matching ignores whitespace. */
     record Change(String before, String after) {
         private static final Pattern TOKEN = Pattern.compile("\"(?:\\\\.|[^\"\\\\])*\"|\\w+|\\S");
 
@@ -47,7 +47,7 @@ record PlantedBug(String name, String rule, String aim, String options, Map<Stri
         }
     }
 
-    /** The catalogue, in the order of its files. */
+    /** Returns all bugs in the catalogue, in file order. */
     static List<PlantedBug> all() {
         return Catalogue.read(Path.of("src", "test", "resources", "planted-bugs"));
     }
@@ -56,10 +56,10 @@ record PlantedBug(String name, String rule, String aim, String options, Map<Stri
         return all().stream()
                 .filter(bug -> bug.name.equals(name))
                 .findFirst()
-                .orElseThrow(() -> new IllegalArgumentException("no planted bug has the name " + name));
+                .orElseThrow(() -> new IllegalArgumentException("unknown injected bug: " + name));
     }
 
-    /** The changed sources, by class name. Fails where the product's text is not what the catalogue says. */
+    /** Returns the patched sources by class name. Fails if a patch no longer matches the production source. */
     Map<String, String> sources() {
         Map<String, String> sources = new LinkedHashMap<>();
         changes.forEach((className, here) -> {
@@ -92,9 +92,9 @@ record PlantedBug(String name, String rule, String aim, String options, Map<Stri
     }
 
     /**
-     * Reads the catalogue: {@code = NAME}, a line with the rule, {@code ~ AIM} and {@code ? OPTIONS} where there are any,
-     * {@code @ CLASS} for each class that changes, and below it lines that begin with {@code -} for the text as it is and with
-     * {@code +} for what takes its place.
+     * Parses the catalogue. A bug consists of {@code = NAME}, a line with the rule, optional {@code ~ AIM} and {@code ?
+     * OPTIONS} lines, and {@code @ CLASS} for each patched class. Below a class, {@code -} lines contain the original
+     * text and {@code +} lines its replacement.
      */
     private static final class Catalogue {
         private final List<PlantedBug> bugs = new ArrayList<>();

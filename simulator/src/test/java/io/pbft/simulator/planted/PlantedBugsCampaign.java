@@ -24,20 +24,22 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Hunts every planted bug through the default portfolio, from seed 1 on, until the first seed that catches it, and writes down
- * how many seeds that took and which checker fired. Much too long for every build, so its name is not that of a test: it
- * runs when asked for, with {@code -Dtest=PlantedBugsCampaign}. System properties:
+ * Runs the mutation tests. For each injected bug, it runs seeds from 1 upward until one detects the bug, and records
+ * the number of seeds and the failing check. This takes too long for every build, so the class is not named like a test
+ * and runs only with {@code -Dtest=PlantedBugsCampaign}. It reads these system properties:
  *
  * <ul>
- *   <li>{@code planted.only}: names, between commas; all bugs otherwise;
- *   <li>{@code planted.seeds}: how many at most, 10000; {@code planted.seconds}: how long at most for each bug, 60;
- *   <li>{@code planted.total}: seconds after which no further bug is begun, 3600;
- *   <li>{@code planted.aimed=true}: runs only the seeds that the bug's aim fits, which finds rare ones sooner: the seed that
- *       fails is then an upper bound, and is marked as one. A hunt of all seeds that is to follow begins at the first;
- *   <li>{@code planted.replicas}: 4; {@code planted.threads}: as many as there are processors;
- *   <li>{@code planted.out}: the directory of {@code planted-bugs.json}, which is carried on: a bug that was caught rests
- *       unless {@code planted.only} names it, one that got away is hunted from where it was left, the least hunted first.
- *       The table in {@code planted-bugs.md} beside it, below the marked line, is written anew.
+ * <li>{@code planted.only}: a comma-separated list of bug names. The default is all bugs.
+ * <li>{@code planted.seeds}: the maximum number of seeds per bug (default 10000).
+ * <li>{@code planted.seconds}: the time limit per bug (default 60).
+ * <li>{@code planted.total}: the number of seconds after which no further bug is started (default 3600).
+ * <li>{@code planted.aimed=true}: runs only the seeds that match the bug's aim, which finds rare bugs sooner. The
+ * failing seed is then marked as an upper bound, and a later unfiltered search starts again at seed 1.
+ * <li>{@code planted.replicas}: the cluster size (default 4).
+ * <li>{@code planted.threads}: the number of threads (default one per CPU).
+ * <li>{@code planted.out}: the directory of {@code planted-bugs.json}, from which the campaign resumes. Detected bugs
+ * are skipped unless {@code planted.only} names them. Undetected bugs continue from their last seed, starting with the
+ * least tested bug. The table below the marker in {@code planted-bugs.md}, in the same directory, is regenerated.
  * </ul>
  */
 class PlantedBugsCampaign {
@@ -56,7 +58,7 @@ class PlantedBugsCampaign {
             Integer.getInteger("planted.threads", Runtime.getRuntime().availableProcessors());
     private final String out = System.getProperty("planted.out", "");
 
-    /** The product as it is, by the options of its runs. Looked up, never iterated over. */
+    /** The runners for the unpatched code, by their options. */
     private final Map<String, LongFunction<String>> product = new ConcurrentHashMap<>();
 
     private final ObjectMapper mapper = new ObjectMapper();
@@ -83,7 +85,7 @@ class PlantedBugsCampaign {
             pool.shutdownNow();
         }
         assertThat(bugs.stream().map(PlantedBug::name).filter(name -> isNamed(name) && !caught(name)))
-                .as("planted bugs that were not caught")
+                .as("injected bugs that were not detected")
                 .isEmpty();
     }
 
@@ -125,7 +127,7 @@ class PlantedBugsCampaign {
         if (!violation.isEmpty()) {
             assertThat(product.computeIfAbsent(bug.options(), options -> PlantedProduct.unchanged(replicas, options))
                             .apply(seed))
-                    .as("the product itself, seed %d", seed)
+                    .as("unpatched code, seed %d", seed)
                     .isEmpty();
         }
         synchronized (results) {
@@ -143,7 +145,7 @@ class PlantedBugsCampaign {
                     bug.name(),
                     seed,
                     (System.nanoTime() - started) / 1_000_000,
-                    violation.isEmpty() ? "still at large" : violation);
+                    violation.isEmpty() ? "not detected" : violation);
         }
     }
 

@@ -16,12 +16,12 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /**
- * A few planted bugs that every build must catch, each of another kind, and all of them findable in the sources of
- * today. When this test fails since a bug's text is not there, the product has changed: adapt {@code planted-bugs/},
- * and see that the bug is still caught (PlantedBugsCampaign with {@code -Dplanted.only=NAME}).
+ * Checks in every build that the simulator detects a few injected bugs of different kinds, and that all patches still
+ * apply. If a patch no longer matches the source, update it in {@code planted-bugs/} and confirm that the bug is still
+ * detected (PlantedBugsCampaign with {@code -Dplanted.only=NAME}).
  */
 class PlantedBugsTest {
-    /** The canary: when it is not caught, nothing that the simulator says can be believed. */
+    /** If the simulator misses this bug, none of its results can be trusted. */
     @Test
     void theCanaryIsCaught() {
         assertThat(firstViolation("quorum-one-less", 20, "certificates")).startsWith("certificates");
@@ -45,7 +45,9 @@ class PlantedBugsTest {
         assertThat(firstViolation(name, 200, check)).startsWith(check);
     }
 
-    /** The first one that {@code check} found: others may see the same bug by its consequences in earlier seeds. */
+    /**
+     * Returns the first violation of {@code check}. Other checks may detect the bug's consequences in earlier seeds.
+     */
     private static String firstViolation(String name, int seeds, String check) {
         LongFunction<String> planted = PlantedProduct.with(PlantedBug.named(name), 4);
         Set<String> others = new TreeSet<>();
@@ -60,7 +62,7 @@ class PlantedBugsTest {
     }
 
     @Test
-    void everyBugFindsItsPlace() {
+    void everyPatchApplies() {
         List<PlantedBug> bugs = PlantedBug.all();
         assertThat(bugs).hasSizeGreaterThan(60);
         Set<String> names = new HashSet<>();
@@ -82,7 +84,7 @@ class PlantedBugsTest {
     }
 
     @Test
-    void aBugWhosePlaceIsGoneFailsLoudly() {
+    void missingOrAmbiguousPatchTargetFails() {
         PlantedBug gone = new PlantedBug(
                 "gone",
                 "",
@@ -102,7 +104,7 @@ class PlantedBugsTest {
     }
 
     @Test
-    void whatDoesNotCompileFailsLoudly() {
+    void patchThatDoesNotCompileFails() {
         PlantedBug nonsense = new PlantedBug(
                 "nonsense",
                 "",

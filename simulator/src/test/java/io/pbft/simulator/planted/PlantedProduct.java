@@ -22,9 +22,9 @@ import javax.tools.StandardJavaFileManager;
 import javax.tools.ToolProvider;
 
 /**
- * The product and the simulator with a {@link PlantedBug} in them: the changed classes are compiled in memory, and a class
- * loader of their own loads them and, unchanged, all other classes of the project. Whoever runs the product in any other way
- * can never meet one.
+ * Loads the production code and the simulator with a {@link PlantedBug} applied. It compiles the patched classes in
+ * memory and loads them, together with all other project classes, in a separate class loader. The bug therefore cannot
+ * affect any other use of the code.
  */
 final class PlantedProduct extends ClassLoader {
     private final Map<String, byte[]> changed;
@@ -34,17 +34,17 @@ final class PlantedProduct extends ClassLoader {
         this.changed = changed;
     }
 
-    /** Runs seeds of the product with {@code bug} in it: see {@link Hunt}. */
+    /** Returns a seed runner for the code with {@code bug} applied. See {@link Hunt}. */
     static LongFunction<String> with(PlantedBug bug, int replicas) {
         return hunt(compile(bug.sources()), replicas, bug.options(), "");
     }
 
-    /** Likewise, but only seeds whose runs {@link PlantedBug#aim} fits; all others count as passed. */
+    /** Like {@link #with}, but seeds that do not match {@link PlantedBug#aim} are skipped and count as passed. */
     static LongFunction<String> aimedAt(PlantedBug bug, int replicas) {
         return hunt(compile(bug.sources()), replicas, bug.options(), bug.aim());
     }
 
-    /** Runs seeds of the product as it is, with these options. */
+    /** Returns a seed runner for the unpatched code with these options. */
     static LongFunction<String> unchanged(int replicas, String options) {
         return hunt(Map.of(), replicas, options, "");
     }
@@ -97,7 +97,7 @@ final class PlantedProduct extends ClassLoader {
             List<String> flags = List.of(
                     "--release", "17", "-proc:none", "-nowarn", "-classpath", System.getProperty("java.class.path"));
             if (!compiler.getTask(said, manager, null, flags, null, units).call()) {
-                throw new IllegalStateException("what is planted does not compile:\n" + said);
+                throw new IllegalStateException("the patched source does not compile:\n" + said);
             }
         } catch (IOException e) {
             throw new UncheckedIOException(e);

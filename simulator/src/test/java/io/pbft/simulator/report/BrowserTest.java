@@ -18,11 +18,13 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The page in a real browser: it runs without an error, draws, and filters. Skipped loudly without Chromium. */
+/**
+ * Verifies in a real browser that the report loads, draws and filters. Skipped with a notice if Chromium is missing.
+ */
 class BrowserTest {
     private static final long BROWSER_SECONDS_MAX = 60;
 
-    /** Runs last in the page; what it finds stands in the document's attributes. */
+    /** Runs last on the page and stores its measurements in attributes of the body. */
     private static final String PROBE = """
             <script>
             const b = document.body.dataset, c = document.getElementById('canvas');
@@ -53,7 +55,7 @@ class BrowserTest {
             } catch (e) { b.error = String(e); }
             </script></body>""";
 
-    /** Runs first: an error anywhere in the page ends up in the document. */
+    /** Runs first and stores any script error in an attribute of the body. */
     private static final String WATCH =
             "<body><script>window.onerror = (m, s, l) => { document.body.dataset.error = m + ' in"
                     + " line ' + l; };</script>";
@@ -61,7 +63,7 @@ class BrowserTest {
     @TempDir
     Path directory;
 
-    /** A sequence number that the page is asked for first. */
+    /** The sequence number that the probe filters for first. */
     private String far = "1";
 
     private static Optional<Path> chromium() {
@@ -80,7 +82,7 @@ class BrowserTest {
     private String dom(String page, String fragment) throws IOException, InterruptedException {
         Optional<Path> chromium = chromium();
         assumeThat(chromium)
-                .as("SKIPPED: no Chromium on the PATH, so nobody looked whether the report works in a browser"
+                .as("SKIPPED: no Chromium on the PATH, so the report was not tested in a browser"
                         + " (Debian: apt-get install chromium)")
                 .isPresent();
         Path file = directory.resolve("report.html");
@@ -108,12 +110,12 @@ class BrowserTest {
                 .start();
         try {
             assertThat(process.waitFor(BROWSER_SECONDS_MAX, TimeUnit.SECONDS))
-                    .as("the browser came to an end")
+                    .as("the browser exited")
                     .isTrue();
         } finally {
             process.descendants().forEach(ProcessHandle::destroyForcibly);
             process.destroyForcibly();
-            // Its children write into the profile until they are gone, and the folder is deleted after the test.
+            // Child processes write to the profile until they exit, and the directory is deleted after the test.
             process.waitFor(BROWSER_SECONDS_MAX, TimeUnit.SECONDS);
         }
         return Files.readString(out, StandardCharsets.UTF_8);
@@ -140,7 +142,7 @@ class BrowserTest {
         assertThat(dom).contains("data-ready=\"yes\"").doesNotContain("data-error");
         assertThat(number(dom, "messages")).isEqualTo(model.messages().size());
         assertThat(number(dom, "probe-colours")).isGreaterThan(20);
-        // What is filtered for and lies out of sight is brought there.
+        // Filtering scrolls an off-screen match into view.
         assertThat(Integer.parseInt(far)).isGreaterThan(5);
         assertThat(number(dom, "probe-far-slot")).isPositive();
         int unfolded = number(dom, "probe-unfolded");
@@ -157,7 +159,7 @@ class BrowserTest {
     }
 
     @Test
-    void ofTwoRunsTheAddressSaysWhichIsShown() throws Exception {
+    void urlFragmentSelectsTheRun() throws Exception {
         SimResult whole = HtmlReportTest.run(HtmlReportTest.UNSAFE);
         SimResult smallest = HtmlReportTest.run(HtmlReportTest.UNSAFE + " --ops 30");
         assertThat(smallest.messages()).isNotEqualTo(whole.messages());

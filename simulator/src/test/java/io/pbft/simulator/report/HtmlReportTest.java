@@ -17,7 +17,7 @@ import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
 
 class HtmlReportTest {
-    /** Two liars of four, so that safety may break; this seed's does. */
+    /** Two of four replicas are Byzantine, and this seed violates safety. */
     static final String UNSAFE = "--seed 11 --byzantine 0=twin --byzantine 1=twin";
 
     static SimResult run(String line) {
@@ -31,7 +31,7 @@ class HtmlReportTest {
     }
 
     @Test
-    void everyMessageAndEveryLineOfTheTraceIsThere() throws Exception {
+    void includesEveryMessageAndTraceLine() throws Exception {
         SimResult result = run("--seed 3 --ops 12 --drop 0.05 --duplicate 0.1 --gst 200");
         String page = HtmlReport.render(result);
         JsonNode data = data(page);
@@ -64,13 +64,13 @@ class HtmlReportTest {
     }
 
     @Test
-    void nothingIsFetched() {
+    void pageLoadsNoExternalResources() {
         String page = HtmlReport.render(run("--seed 4 --ops 3"));
         assertThat(page).doesNotContain("http://", "https://", "src=", "@import", "url(");
     }
 
     @Test
-    void dataCannotEndTheScriptThatHoldsThem() throws Exception {
+    void dataCannotCloseTheScriptElement() throws Exception {
         ObjectNode json = JsonNodeFactory.instance.objectNode();
         String evil = "</script><script>alert(1)</script><!-- & \u2028 \" \\";
         json.put("x", evil);
@@ -81,7 +81,7 @@ class HtmlReportTest {
     }
 
     @Test
-    void aDetailOfTheTraceThatLooksLikeMarkupStaysText() throws Exception {
+    void markupInTheTraceIsEscaped() throws Exception {
         SimResult plain = run("--seed 4 --ops 3");
         String evil =
                 "{\"t\":1,\"e\":\"note\",\"at\":\"r0\",\"a\":0,\"b\":0,\"detail\":\"</script><img onerror=x>\"}\n";
@@ -111,7 +111,7 @@ class HtmlReportTest {
     }
 
     @Test
-    void aTamperedMessageShowsWhatAnHonestOneWouldHaveSaid() {
+    void tamperedMessageIncludesTheOriginal() {
         ReportModel model = ReportModel.of(run("--seed 3 --ops 24 --byzantine 0=equivocate"));
         List<ReportModel.Sent> lies = model.messages().stream()
                 .filter(sent -> sent.behaviour.equals("equivocate"))
@@ -138,7 +138,7 @@ class HtmlReportTest {
     }
 
     @Test
-    void aTimerThatExpiresIsABarThatEndsWhereTheViewIsLeft() {
+    void expiredTimerBarEndsAtTheTimeout() {
         ReportModel model = ReportModel.of(run("--seed 5 --ops 24 --crash 0@100 --restart 0@900"));
         List<TimerBars.Bar> expired = model.timers().stream()
                 .filter(bar -> bar.end() == TimerBars.End.EXPIRED)
@@ -172,16 +172,16 @@ class HtmlReportTest {
     }
 
     @Test
-    void aFailedRunShowsTheSmallestOneFirstAndLeadsToTheWhole() {
+    void failedRunShowsMinimizedRunFirst() {
         SimResult whole = run(UNSAFE);
         String page = HtmlReport.render(whole, run(UNSAFE + " --ops 30"));
         assertThat(page.indexOf("data-run=\"smallest\"")).isPositive().isLessThan(page.indexOf("data-run=\"whole\""));
-        assertThat(page).contains("<a href=\"#whole\">", "<a href=\"#smallest\">", "It broke here");
+        assertThat(page).contains("<a href=\"#whole\">", "<a href=\"#smallest\">", "Violation detected at");
         assertThat(HtmlReport.render(whole)).doesNotContain("data-run=\"smallest\"");
     }
 
     @Test
-    void theConeOfAViolationHoldsWhatLedToItAndLeavesTheRestOut() {
+    void causalConeContainsOnlyRelevantMessages() {
         SimResult result = run(UNSAFE);
         assertThat(result.verdict()).isEqualTo(SimResult.Verdict.SAFETY);
         ReportModel model = ReportModel.of(result);
@@ -194,14 +194,14 @@ class HtmlReportTest {
     }
 
     @Test
-    void eachCheckIsSaidInWords() {
+    void everyCheckHasAnExplanation() {
         for (Check check : Check.values()) {
             assertThat(HtmlReport.meaning(check)).endsWith(".");
         }
     }
 
     @Test
-    void aRunWithoutATraceIsRefusedWithTheReason() {
+    void rejectsRunWithoutTrace() {
         SimResult result = Simulation.run(SimOptions.parse(List.of("--ops", "1")), false);
         assertThatThrownBy(() -> HtmlReport.render(result))
                 .isInstanceOf(IllegalArgumentException.class)

@@ -23,8 +23,7 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * Messages in a few words. Digests have names in the order of their appearance, so that a change of the encoding changes no
- * transcript.
+ * Formats messages briefly. Digests are named in order of appearance, so encoding changes do not affect transcripts.
  */
 final class MessageText {
     private final Map<Digest, String> names = new TreeMap<>();

@@ -11,18 +11,18 @@ import java.util.TreeMap;
 import java.util.function.Predicate;
 
 /**
- * Runs the commands of a transcript and writes below each what it caused. A line that begins with {@code >} is a command, one
- * with {@code #} a comment; everything else is output.
+ * Runs the commands of a transcript and writes the effects of each below it. Lines that start with {@code >} are
+ * commands, lines that start with {@code #} are comments, and all other lines are output.
  *
  * <pre>
- *   cluster n=4 [clients=2] [byzantine=0] [FIELD=NUMBER of the parameters ...]
- *   request c=0 op=a [to=0,1]        the client's next number, to all replicas unless told otherwise
- *   propose by=0 seq=1 requests=c0#1,c1#1 to=1,2 [view=0]   of the Byzantine replica
- *   deliver 0->2 [TYPE]   deliver TYPE   deliver c0->1      what is under way and fits; * stands for every node
- *   drop    likewise
- *   stabilize                        delivers everything, and what follows from it
- *   tick MILLIS   crash I   restart I   state
- *   rejoin I                         crash, and start with an empty disk and the order to rejoin
+ * cluster n=4 [clients=2] [byzantine=0] [PARAMETER=NUMBER ...]
+ * request c=0 op=a [to=0,1]        send the client's next request, by default to all replicas
+ * propose by=0 seq=1 requests=c0#1,c1#1 to=1,2 [view=0]   send a proposal from the Byzantine replica
+ * deliver 0->2 [TYPE]   deliver TYPE   deliver c0->1      deliver matching in-flight messages; * matches any node
+ * drop                             like deliver, but drop the messages
+ * stabilize                        deliver messages until none is left
+ * tick MILLIS   crash I   restart I   state
+ * rejoin I                         crash, and restart in rejoin mode with an empty disk
  * </pre>
  */
 final class Transcript {
@@ -33,7 +33,7 @@ final class Transcript {
 
     private Transcript() {}
 
-    /** The transcript as it should be: the same commands and comments with what they cause now. */
+    /** Returns the same commands and comments with the output that the current code produces. */
     static List<String> run(List<String> lines) {
         Transcript transcript = new Transcript();
         List<String> out = new ArrayList<>();

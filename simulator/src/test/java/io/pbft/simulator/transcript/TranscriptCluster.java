@@ -40,13 +40,13 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Real replicas and drivers on the simulator's disks, with a network that delivers what it is told to. What happens is written
- * down in the order in which it happens.
+ * Runs real replicas and drivers on simulated disks, with a network that delivers messages only on command. It logs all
+ * events in order.
  */
 final class TranscriptCluster {
     private static final int DELIVERIES_MAX = 10_000;
 
-    /** A message under way; {@code to} is a replica. */
+    /** An in-flight message to replica {@code to}. */
     record Letter(NodeId from, int to, Message message) {}
 
     private final World world;
@@ -60,7 +60,7 @@ final class TranscriptCluster {
     private long nowMillis;
     private int hiddenStatuses;
 
-    /** @param byzantine the replica that does nothing but what it is told, or -1 */
+    /** @param byzantine the replica that acts only on explicit commands, or -1 for none */
     TranscriptCluster(SimOptions options, int byzantine) {
         this.options = options;
         this.world = new World(options, false);
@@ -73,7 +73,7 @@ final class TranscriptCluster {
         nodes.forEach(node -> node.start(false));
     }
 
-    /** What happened since the last call. */
+    /** Returns the lines logged since the last call. */
     List<String> drain() {
         if (hiddenStatuses > 0) {
             lines.add("(" + hiddenStatuses + " STATUS)");
@@ -105,7 +105,7 @@ final class TranscriptCluster {
         }
     }
 
-    /** A Byzantine primary's proposal, to some. */
+    /** Sends a Byzantine primary's proposal to selected replicas. */
     void propose(int by, long view, long seq, List<String> names, List<Integer> to) {
         List<Signed<Request>> chosen = names.stream().map(requests::get).toList();
         Batch batch = new Batch(World.WALL_MILLIS + nowMillis, chosen);
@@ -120,18 +120,18 @@ final class TranscriptCluster {
         }
     }
 
-    /** Delivers everything, in the order in which it was sent, and what follows from it. */
+    /** Delivers messages in the order sent until none is left. */
     void stabilize() {
         int delivered = 0;
         while (!underWay.isEmpty()) {
             if (++delivered > DELIVERIES_MAX) {
-                throw new IllegalStateException("the replicas do not come to rest");
+                throw new IllegalStateException("the replicas keep sending messages");
             }
             deliver(underWay.remove(0));
         }
     }
 
-    /** Delivers what is under way now and fits; what it gives rise to waits. */
+    /** Delivers the matching in-flight messages. Messages sent in response stay in flight. */
     void deliver(Predicate<Letter> which) {
         for (Letter letter : take(which)) {
             deliver(letter);
@@ -147,7 +147,7 @@ final class TranscriptCluster {
     private List<Letter> take(Predicate<Letter> which) {
         List<Letter> taken = underWay.stream().filter(which).toList();
         if (taken.isEmpty()) {
-            throw new IllegalStateException("nothing of that kind is under way");
+            throw new IllegalStateException("no matching message is in flight");
         }
         underWay.removeIf(which);
         return taken;
@@ -157,13 +157,13 @@ final class TranscriptCluster {
         int before = lines.size();
         nodes.get(letter.to).receive(letter);
         settleDisks();
-        // A delivery without consequences is not worth a line.
+        // Log only deliveries that had an effect.
         if (lines.size() > before) {
             lines.add(before, name(letter.from) + " => r" + letter.to + " " + text.of(letter.message));
         }
     }
 
-    /** Time passes and nothing arrives. */
+    /** Advances time without delivering messages. */
     void tick(long millis) {
         for (long i = 0; i < millis; i += options.parameters().tickMillis()) {
             nowMillis += options.parameters().tickMillis();
@@ -183,7 +183,7 @@ final class TranscriptCluster {
         settleDisks();
     }
 
-    /** The replica's disk is lost; it comes back with an empty one and is told so. */
+    /** Restarts a replica in rejoin mode with an empty disk. */
     void rejoin(int replica) {
         nodes.get(replica).loseDisk();
         nodes.get(replica).start(true);
@@ -200,7 +200,7 @@ final class TranscriptCluster {
         return (node.isReplica() ? "r" : "c") + node.index();
     }
 
-    /** The state is what was asked for: each operation under its own name. */
+    /** Stores each operation under its payload as the key. */
     private static final class Remember implements StateMachine {
         @Override
         public Bytes apply(Operation operation, State state) {

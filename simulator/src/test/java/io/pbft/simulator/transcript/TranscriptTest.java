@@ -11,14 +11,14 @@ import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.TestFactory;
 
 /**
- * What the protocol does, written down. A change of behaviour is a change of these files, which a reader can judge:
- * {@code -Dtranscripts.rewrite=true} writes them anew.
+ * Compares the protocol's behaviour with recorded transcripts, so that every change shows up as a reviewable diff.
+ * Regenerate them with {@code -Dtranscripts.rewrite=true}.
  */
 class TranscriptTest {
     private static final Path FOLDER = Path.of("src", "test", "resources", "transcripts");
 
     @TestFactory
-    List<DynamicTest> everyTranscriptIsWhatHappens() throws IOException {
+    List<DynamicTest> transcriptsMatchCurrentBehaviour() throws IOException {
         try (Stream<Path> files = Files.list(FOLDER)) {
             List<DynamicTest> tests = files.sorted()
                     .map(file -> DynamicTest.dynamicTest(file.getFileName().toString(), () -> check(file)))
@@ -35,7 +35,7 @@ class TranscriptTest {
             Files.writeString(file, String.join("\n", now) + "\n");
         } else {
             assertThat(now)
-                    .as("%s, to be written anew with -Dtranscripts.rewrite=true", file)
+                    .as("%s (regenerate with -Dtranscripts.rewrite=true)", file)
                     .isEqualTo(written);
         }
     }

@@ -32,7 +32,7 @@ class EventQueueTest {
     }
 
     @Test
-    void whatShouldHaveHappenedInThePastHappensNow() {
+    void eventScheduledInThePastRunsNow() {
         EventQueue queue = new EventQueue();
         List<Long> times = new ArrayList<>();
         queue.at(10, () -> queue.at(3, () -> times.add(queue.now())));

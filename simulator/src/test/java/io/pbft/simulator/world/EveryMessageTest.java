@@ -12,7 +12,7 @@ import java.nio.file.Path;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
-/** The simulator knows every type of message: the golden bytes of the protocol have one of each. */
+/** Verifies that the simulator handles every message type, using the protocol's golden files as examples. */
 class EveryMessageTest {
     private static final Path GOLDEN =
             Path.of("..", "protocol", "src", "test", "resources", "io", "pbft", "protocol", "golden");

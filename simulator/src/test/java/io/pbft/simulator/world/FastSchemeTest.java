@@ -16,7 +16,7 @@ class FastSchemeTest {
     private final Signer bob = scheme.signer(Bytes.utf8("thirty-two bytes of a seed ....."));
 
     @Test
-    void acceptsWhatItsSignerSignedAndNothingElse() {
+    void acceptsOnlyUnmodifiedSignaturesFromTheSigner() {
         byte[] payload = "PREPARE 3 of view 0".getBytes(StandardCharsets.UTF_8);
         Signature signature = alice.sign(payload);
         assertThat(scheme.verify(alice.publicKey(), payload, signature)).isTrue();
@@ -35,7 +35,7 @@ class FastSchemeTest {
     }
 
     @Test
-    void knowsOnlyTheKeysOfItsOwnWorld() {
+    void rejectsUnknownKeys() {
         Bytes stranger = Bytes.wrap(new byte[PublicKey.SIZE]);
         assertThatThrownBy(() -> scheme.publicKey(stranger)).isInstanceOf(IllegalArgumentException.class);
         assertThat(scheme.verify(new PublicKey(stranger), new byte[1], alice.sign(new byte[1])))

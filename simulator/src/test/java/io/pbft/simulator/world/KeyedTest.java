@@ -20,7 +20,7 @@ class KeyedTest {
     }
 
     @Test
-    void aDecisionTakenOutLeavesTheOthersAsTheyWere() {
+    void removingADecisionPreservesAllOtherDecisions() {
         FaultPlan plan = new FaultPlan();
         List<Long> all = fired(plan);
         assertThat(all).hasSizeBetween(60, 140);
@@ -35,7 +35,7 @@ class KeyedTest {
     }
 
     @Test
-    void theSameQuestionHasTheSameAnswerWheneverItIsAsked() {
+    void decisionsAreIndependentOfCallOrder() {
         Keyed one = new Keyed(7, new FaultPlan());
         Keyed two = new Keyed(7, new FaultPlan());
         long first = one.bits(Fault.LATENCY, 5, 0);

@@ -10,7 +10,7 @@ import java.util.List;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 
-/** What a virtual disk does to a journal. */
+/** Tests the journal on healthy, failing, slow and misdirecting virtual disks. */
 class SimJournalTest {
     private final EventQueue events = new EventQueue();
     private final FaultPlan plan = new FaultPlan();
@@ -34,12 +34,12 @@ class SimJournalTest {
 
     private void run() {
         while (events.step()) {
-            // Until nothing is left to do.
+            // Run until the queue is empty.
         }
     }
 
     @Test
-    void whatWaitsBecomesDurableInOrder() {
+    void appendsBecomeDurableInOrder() {
         SimJournal journal = open();
         LongStream.rangeClosed(1, 5).forEach(seq -> append(journal, seq));
         run();
@@ -49,7 +49,7 @@ class SimJournalTest {
     }
 
     @Test
-    void anErrorOfTheDiskIsTheEndOfTheJournalAndNothingIsReportedDurable() {
+    void diskErrorClosesJournalWithoutAcknowledgingAppends() {
         SimJournal journal = open();
         health.failing(true);
         append(journal, 1);
@@ -60,13 +60,13 @@ class SimJournalTest {
         run();
         assertThat(failures).singleElement().isInstanceOf(StorageFailure.class);
         assertThat(durable).isEmpty();
-        // What was under way when the error came may be there or not; what came later is not.
+        // The write in progress may or may not survive the error, but later appends never do.
         assertThat(disk.holds(JournalEntry.Kind.PREPARE, 2, 0)).isFalse();
         assertThat(disk.holds(JournalEntry.Kind.PREPARE, 3, 0)).isFalse();
     }
 
     @Test
-    void theNextJournalOnThatDiskWritesAgain() {
+    void reopenedJournalWritesAfterDiskError() {
         SimJournal journal = open();
         health.failing(true);
         append(journal, 1);
@@ -79,7 +79,7 @@ class SimJournalTest {
     }
 
     @Test
-    void nothingIsForgottenBeforeWhatWasAppendedBeforeIsDurable() {
+    void truncationWaitsForEarlierAppends() {
         SimJournal journal = open();
         append(journal, 1);
         append(journal, 2);
