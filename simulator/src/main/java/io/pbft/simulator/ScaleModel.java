@@ -67,7 +67,7 @@ public final class ScaleModel {
         options.parameters = parameters(batch);
         SimResult result = Simulation.run(options.build(), false);
         if (result.verdict() != SimResult.Verdict.OK || result.views() > 0) {
-            throw new IllegalStateException("not the normal case: " + result.command());
+            throw new IllegalStateException("the run failed or had a view change: " + result.command());
         }
         return row(result, batch);
     }

@@ -274,7 +274,7 @@ final class SimOptionsParser {
         SortedSet<Long> ids = new TreeSet<>();
         for (String id : value.split(",", -1)) {
             if (!id.matches("[0-9a-f]{1,16}")) {
-                throw new OptionError(name, "numbers of decisions in hexadecimal, as a plan lists them", value);
+                throw new OptionError(name, "comma-separated fault IDs in hexadecimal", value);
             }
             ids.add(Long.parseUnsignedLong(id, 16));
         }

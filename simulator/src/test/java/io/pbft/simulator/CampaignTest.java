@@ -102,7 +102,8 @@ class CampaignTest {
         assertThat(result.count("ok")).isEqualTo(1);
         assertThat(result.toJson().path("failures").path(0).path("verdict").asText())
                 .isEqualTo("nondeterministic");
-        assertThat(output.toString(StandardCharsets.UTF_8)).contains("seed 5 nondeterministic two runs of the seed produced different traces");
+        assertThat(output.toString(StandardCharsets.UTF_8))
+                .contains("seed 5 nondeterministic two runs of the seed produced different traces");
     }
 
     @Test

@@ -9,7 +9,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** Regression tests. Each command line once exposed a bug, which its comment describes. */
 class OnceFailedTest {
     /** Round trips exceeded the state transfer timeout, so every response arrived late and was discarded. */
-    private static final String TRANSFER_WITH_HIGH_LATENCY = "--seed 5264 --clients 5 --think 282819us --read-share 0.34"
+    private static final String HIGH_LATENCY_TRANSFER = "--seed 5264 --clients 5 --think 282819us --read-share 0.34"
             + " --byzantine 3=lie-read --latency 50ms..399972us --drop-type commit=0.45 --drop-type decision=0.52"
             + " --gst 2817942us --parameters batchOperationsMax=10,checkpointInterval=4,fairnessTimeoutMillis=1320,"
             + "pipelineDepth=6,requestTimeoutMillis=330,statusIntervalMillis=60,viewChangeTimeoutMaxMillis=3000,"
@@ -117,7 +117,7 @@ class OnceFailedTest {
             + "statusIntervalMillis=170";
 
     @ParameterizedTest
-    @ValueSource(strings = {TRANSFER_WITH_HIGH_LATENCY, DIED_WHILE_FETCHING})
+    @ValueSource(strings = {HIGH_LATENCY_TRANSFER, DIED_WHILE_FETCHING})
     void stateTransferRegressionsPass(String line) {
         SimResult result = Simulation.run(SimOptions.parse(List.of(line.split(" "))), true);
         assertThat(result.verdict()).as(result.violations().toString()).isEqualTo(SimResult.Verdict.OK);

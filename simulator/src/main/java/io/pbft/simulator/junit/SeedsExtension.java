@@ -21,7 +21,7 @@ final class SeedsExtension implements TestTemplateInvocationContextProvider {
     public Stream<TestTemplateInvocationContext> provideTestTemplateInvocationContexts(ExtensionContext context) {
         Seeds seeds = context.getRequiredTestMethod().getAnnotation(Seeds.class);
         if (seeds == null || seeds.first() < 0 || seeds.last() < seeds.first()) {
-            throw new IllegalArgumentException("@Seeds: the first seed is 0 or more and the last not below it");
+            throw new IllegalArgumentException("@Seeds requires 0 <= first <= last");
         }
         return LongStream.rangeClosed(seeds.first(), seeds.last()).mapToObj(OneSeed::new);
     }

@@ -114,7 +114,7 @@ public final class SimulatedCluster {
     /** Sets the generator of unordered reads, and their share of all operations, from 0 to 1. */
     public SimulatedCluster reads(double share, Operations operations) {
         if (!(share >= 0 && share <= 1)) {
-            throw new IllegalArgumentException("the share of reads is from 0 to 1, not " + share);
+            throw new IllegalArgumentException("the share of reads must be between 0 and 1, but is " + share);
         }
         readShare = share;
         reads = operations;
@@ -234,7 +234,7 @@ public final class SimulatedCluster {
 
     private void requireOperations() {
         if (writes == null) {
-            throw new IllegalStateException("there is nothing to run: give operations(...) first");
+            throw new IllegalStateException("no operations are configured; call operations(...) first");
         }
     }
 

@@ -19,7 +19,7 @@ public final class Recording implements Corruption {
 
     @Override
     public Parts corrupt(Config config, Sealer sealer, Parts honest) {
-        throw new IllegalStateException("a trace begins with what is on the disk");
+        throw new IllegalStateException("recording a trace requires the recovered state");
     }
 
     @Override

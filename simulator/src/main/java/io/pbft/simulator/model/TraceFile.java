@@ -81,7 +81,7 @@ public final class TraceFile implements Consumer<Step>, AutoCloseable {
         } catch (IOException e) {
             // Tracing is only a diagnostic aid, so a failure must not stop the replica.
             broken = true;
-            LOG.warn("the trace {} ends here, and is of no use to check: {}", file, e.toString());
+            LOG.warn("Cannot write trace {}, so it is incomplete and cannot be checked: {}", file, e.toString());
         }
     }
 

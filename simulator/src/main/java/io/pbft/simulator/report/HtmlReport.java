@@ -287,7 +287,8 @@ public final class HtmlReport {
                 "A correct node threw an exception, which no message or disk fault may cause,"
                         + " or a correct replica rejected a correct peer's message.";
             case LIVENESS ->
-                "With the network stable and at most f replicas faulty," + " some work did not complete within the time limit.";
+                "With the network stable and at most f replicas faulty,"
+                        + " some work did not complete within the time limit.";
             case CALM -> "Replicas changed the view although nothing was wrong.";
             case SUCCESS -> "Every operation of the state machine failed, so the run tests nothing.";
         };

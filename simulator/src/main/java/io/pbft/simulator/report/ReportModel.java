@@ -88,7 +88,7 @@ final class ReportModel {
 
     static ReportModel of(SimResult result) {
         if (result.trace().isEmpty()) {
-            throw new IllegalArgumentException("there is no trace to make a report of: run with --report or --trace");
+            throw new IllegalArgumentException("a report requires a trace; run with --report or --trace");
         }
         ReportModel model = new ReportModel();
         model.lanes(result.options());
@@ -198,7 +198,7 @@ final class ReportModel {
         } else {
             message = messageOf.getOrDefault(id, NONE);
             if (message == NONE) {
-                throw new IllegalStateException("the trace has no sending for " + line);
+                throw new IllegalStateException("the trace has no send event for " + line);
             }
             Sent sent = messages.get(message);
             if (sent.endEvent == NONE) {

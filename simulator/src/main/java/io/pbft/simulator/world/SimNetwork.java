@@ -204,7 +204,7 @@ public final class SimNetwork {
             message = Codec.decode(frame);
         } catch (MalformedMessage e) {
             if (!endpoints.get(from).faulty()) {
-                throw new IllegalStateException("a correct node sent what nobody can decode: " + original.message(), e);
+                throw new IllegalStateException("a correct node sent an undecodable message: " + original.message(), e);
             }
             trace.message(
                     "malformed",

@@ -1,6 +1,6 @@
 'use strict';
 (() => {
-// A page may hold two runs: the smallest that fails, and the one it was made from. The address says which is shown.
+// A page may contain both a minimized run and the original run. The URL fragment selects one.
 const runs = [...document.querySelectorAll('script[data-run]')].map(e => e.dataset.run);
 const run = runs.includes(location.hash.slice(1)) ? location.hash.slice(1) : runs[0];
 for (const e of document.querySelectorAll('[data-run]')) if (e.dataset.run !== run) e.remove();
@@ -10,16 +10,16 @@ const $ = id => document.getElementById(id);
 const text = (tag, string, cls) => { const e = document.createElement(tag); e.textContent = string; if (cls) e.className = cls; return e; };
 const ev = D.events.map((r, i) => ({ i, t: r[0], kind: r[1], lane: r[2], m: r[3], a: r[4], b: r[5], detail: r[6] || '' }));
 const msgs = D.messages.map((r, i) => ({ i, id: r[0], from: r[1], to: r[2], c: D.contents[r[3]], ci: r[3], s: r[4], e: r[5],
-  cone: r[6] === 1, lie: r[7] || '', instead: r[8], fate: r[5] < 0 ? 'under way' : D.events[r[5]][1] }));
+  cone: r[6] === 1, lie: r[7] || '', instead: r[8], fate: r[5] < 0 ? 'in flight' : D.events[r[5]][1] }));
 const lanes = D.lanes;
 const last = ev.length - 1, tEnd = ev.length ? ev[last].t : 1;
 
-// Colours of Okabe and Ito, which those who see few colours tell apart; the dash says the same again.
+// The colour-blind-safe palette of Okabe and Ito. Dash patterns also distinguish the types.
 const STYLE = {
   REQUEST: ['#0072b2', []], PROPOSAL: ['#d55e00', []], PRE_PREPARE: ['#d55e00', [2, 2]], PREPARE: ['#009e73', [7, 3]], COMMIT: ['#cc79a7', [2, 3]],
   REPLY: ['#56b4e9', [10, 3, 2, 3]], CHECKPOINT: ['#a6761d', [5, 5]], VIEW_CHANGE: ['#e69f00', [8, 3]], NEW_VIEW: ['#e69f00', []],
   READ_REQUEST: ['#0072b2', [4, 3]], READ_REPLY: ['#56b4e9', [2, 2]], DECISION: ['#7570b3', []], STATUS: ['#999999', [1, 4]] };
-// The same on a dark ground, where deep blue and brown cannot be read.
+// Lighter variants for a dark background, on which deep blue and brown are unreadable.
 const DARK = { '#0072b2': '#4dabe8', '#d55e00': '#ff8a3d', '#009e73': '#35cfa0', '#cc79a7': '#e79fc6', '#56b4e9': '#8ccdf3', '#a6761d': '#d6a750', '#e69f00': '#f2b632', '#7570b3': '#a9a4e8', '#8c8c5a': '#b9b98a' };
 const darkGround = matchMedia('(prefers-color-scheme: dark)'), tone = colour => darkGround.matches && DARK[colour] || colour;
 const STYLES = {};
@@ -29,14 +29,14 @@ const VOTES = { PREPARE: 'P', COMMIT: 'C', CHECKPOINT: 'K', REPLY: 'R', VIEW_CHA
 const types = Object.keys(STYLE).concat([...new Set(msgs.map(m => m.c.m))].sort()).filter((t, i, all) => all.indexOf(t) === i && msgs.some(m => m.c.m === t));
 const on = new Set(types.filter(t => t !== 'STATUS'));
 
-// Copies of one message that leave together are one fan.
+// Copies of a message that are sent together form one fan.
 const fans = new Map();
 for (const m of msgs) {
   const key = m.from + '|' + m.ci + '|' + ev[m.s].t;
   if (!fans.has(key)) fans.set(key, []);
   fans.get(key).push(m); m.fan = fans.get(key);
 }
-// Equal votes that reach a node are one badge, where the quorum is full.
+// Matching votes at a node fold into one badge, placed at the event that completes the quorum.
 const votes = new Map();
 for (const e of ev) {
   const m = e.m >= 0 ? msgs[e.m] : null;
@@ -62,7 +62,7 @@ const Y = lane => TOP + LANE * (lane + .5);
 const timeOf = v => axis === 'time' ? v : ev[Math.max(0, Math.min(last, Math.round(v)))].t;
 const ms = t => (t / 1000).toFixed(t % 1000 ? 3 : 0) + ' ms';
 const visible = m => on.has(m.c.m) && (!coneOnly || m.cone) && (!seqs || seqs(m.c.seq));
-// The end of an arrow that never arrived.
+// The end position of an arrow, including arrows for messages that never arrived.
 const tail = m => m.e >= 0 && ev[m.e].t > ev[m.s].t ? pos(m.e) : pos(m.s) + (axis === 'time' ? 700 : 6);
 const arrived = m => m.fate === 'deliver';
 
@@ -113,7 +113,7 @@ function draw() {
 }
 const clip = (s, n) => s.length > n ? s.slice(0, n - 1) + '…' : s;
 const later = () => { if (!frame) frame = requestAnimationFrame(draw); };
-// The panel says where replicas stand at the right edge: once the edge has come to rest.
+// The panel shows the replicas' state at the right edge, and updates after scrolling stops.
 let resting = 0;
 const stateLater = () => { clearTimeout(resting); if (cursor < 0) resting = setTimeout(showState, 80); };
 
@@ -140,8 +140,8 @@ function drawBands(dim) {
     if (w > g.measureText(label).width + 8) { g.fillStyle = dim; g.fillText(label, a + 4, y + 4); }
   }
 }
-// A thin bar at the lower edge of the lane, from start to end; a short red one closes it where time was up.
-const TIMER = { REQUEST: ['#0072b2', 'patience with the primary'], NEW_VIEW: ['#e69f00', 'wait for the NEW-VIEW'] };
+// A timer is a thin bar at the bottom of the lane. A red mark at its end means that it expired.
+const TIMER = { REQUEST: ['#0072b2', 'request timer'], NEW_VIEW: ['#e69f00', 'NEW-VIEW timer'] };
 const timerY = lane => Y(lane) + LANE * .42 - 4;
 function drawTimers(bad) {
   for (const [lane, from, to, wait, , how] of D.timers) {
@@ -157,10 +157,10 @@ function timerAt(x, y) {
   if (lane < 0 || lane >= lanes.length || Math.abs(y - timerY(lane) - 2) > 5) return null;
   return D.timers.find(t => t[0] === lane && X(pos(t[1])) - 2 <= x && x <= X(pos(t[2])) + 3) || null;
 }
-const ENDS = { STOPPED: 'stopped: nothing is waited for', RESTARTED: 'started anew: something was executed', EXPIRED: 'expired: the view is left', CUT_OFF: 'still running' };
+const ENDS = { STOPPED: 'stopped because nothing is pending', RESTARTED: 'restarted after progress', EXPIRED: 'expired, so the replica leaves the view', CUT_OFF: 'still running' };
 const timerText = t => lanes[t[0]].name + ': ' + TIMER[t[3]][1] + ', ' + ms(ev[t[2]].t - ev[t[1]].t) + ' of ' + ms(t[4] * D.tick) + ', ' + ENDS[t[5]];
 
-// Sequence numbers upwards, a strip for each replica: its window between stable checkpoint and high mark, and what it has executed.
+// One strip per replica plots its log window and its last executed sequence number.
 const strips = lanes.map((lane, i) => ({ lane: i, name: lane.name, steps: ev.filter(e => e.lane === i && e.kind === 'marks') })).filter(s => lanes[s.lane].replica && s.steps.length);
 const STRIP = Math.max(38, Math.min(64, 320 / Math.max(1, strips.length))), LADDER = strips.length * STRIP + 22, ladder = $('ladder'), lg = ladder.getContext('2d');
 function stepsInSight(s) {
@@ -220,7 +220,7 @@ function arrow(m, wide, alpha, head, bad) {
   g.globalAlpha = alpha; g.strokeStyle = colour; g.lineWidth = wide; g.setLineDash(dash);
   if (m.lie) { g.save(); g.strokeStyle = bad; g.globalAlpha = Math.max(.35, alpha * .4); g.lineWidth = wide + 4; g.setLineDash([]); g.beginPath(); g.moveTo(xa, ya); g.lineTo(xb, yb); g.stroke(); g.restore(); }
   g.beginPath(); g.moveTo(xa, ya); g.lineTo(xb, yb); g.stroke(); g.setLineDash([]);
-  if (!arrived(m) && m.fate !== 'under way') { g.strokeStyle = bad; g.lineWidth = 1.5; g.beginPath(); g.moveTo(xb - 4, yb - 4); g.lineTo(xb + 4, yb + 4); g.moveTo(xb + 4, yb - 4); g.lineTo(xb - 4, yb + 4); g.stroke(); }
+  if (!arrived(m) && m.fate !== 'in flight') { g.strokeStyle = bad; g.lineWidth = 1.5; g.beginPath(); g.moveTo(xb - 4, yb - 4); g.lineTo(xb + 4, yb + 4); g.moveTo(xb + 4, yb - 4); g.lineTo(xb - 4, yb + 4); g.stroke(); }
   else if (head) { const d = Math.atan2(yb - ya, xb - xa); g.fillStyle = colour; g.beginPath(); g.moveTo(xb, yb); g.lineTo(xb - 8 * Math.cos(d - .35), yb - 8 * Math.sin(d - .35)); g.lineTo(xb - 8 * Math.cos(d + .35), yb - 8 * Math.sin(d + .35)); g.fill(); }
   g.globalAlpha = 1;
 }
@@ -265,7 +265,7 @@ function labels(list, bg) {
   }
 }
 function drawBadges(list, fg, bg) {
-  // Where there are too many for their lanes, one row of them below leaves the marks to be seen.
+  // If there are many badges, use one row below the lane so that the marks stay visible.
   const rows = list.length > 25 * lanes.length ? [21] : [-9, 9, 21], right = lanes.map(() => rows.map(() => -99));
   g.font = '600 10px system-ui, "DejaVu Sans", sans-serif'; g.textAlign = 'left'; g.textBaseline = 'middle';
   for (const v of list) {
@@ -285,7 +285,7 @@ function drawMarks(fg, bg, bad) {
   for (const e of MARKS) {
     const x = X(pos(e.i));
     if (x < LEFT || x > W) continue;
-    // First of all: what is filtered out must not crowd out what is shown.
+    // Filter first, so that hidden marks do not displace visible marks.
     if (e.kind === 'execute' && (seqs && !seqs(e.a) || coneOnly && D.slot >= 0 && e.a !== D.slot)) continue;
     const name = e.detail.split(':')[0], lane = e.kind === 'violation' ? (D.anchor >= 0 ? ev[D.anchor].lane : 0) : e.lane, y = Y(lane);
     const key = lane + e.kind + name, close = lastX[key] !== undefined && x - lastX[key] < 12;
@@ -305,7 +305,7 @@ function drawMarks(fg, bg, bad) {
   }
 }
 
-// What a replica had said and done up to an event.
+// Returns the state of a node at an event.
 function stateAt(lane, at) {
   const s = { view: 0, status: 'NORMAL', executed: 0, stable: 0, note: '', asked: 0, answered: 0 };
   for (const b of D.bands) if (b[0] === lane && b[1] <= at) { s.view = b[3]; s.status = b[4]; }
@@ -336,7 +336,7 @@ function showState() {
   });
   box.append(table);
   const lane = cursor >= 0 && ev[cursor].lane >= 0 ? ev[cursor].lane : -1;
-  if (lane >= 0) { const s = stateAt(lane, at); box.append(text('p', lanes[lane].replica ? lanes[lane].name + ' last noted: ' + (s.note || 'nothing') : lanes[lane].name + ': ' + s.answered + ' of ' + s.asked + ' asked operations answered', 'note')); }
+  if (lane >= 0) { const s = stateAt(lane, at); box.append(text('p', lanes[lane].replica ? lanes[lane].name + ' last noted: ' + (s.note || 'nothing') : lanes[lane].name + ': ' + s.answered + ' of ' + s.asked + ' operations answered', 'note')); }
 }
 function fields(m, box) {
   const title = text('p', lanes[m.from].name + ' → ' + lanes[m.to].name + ' ' + m.c.m); title.style.fontWeight = 700; box.append(title);
@@ -351,7 +351,7 @@ function fields(m, box) {
     if (m.lie && honest !== undefined && String(honest) !== String(m.c[k])) add('honest ' + k, String(honest));
   }
   if (m.lie && m.instead && m.instead.m !== m.c.m) for (const k of Object.keys(m.instead)) add('honest ' + k, String(m.instead[k]));
-  if (m.lie && !m.instead) add('honest', 'nothing: it speaks unasked');
+  if (m.lie && !m.instead) add('honest', 'none (unsolicited message)');
   box.append(table);
 }
 function select(i, quiet) {
@@ -363,7 +363,7 @@ function select(i, quiet) {
   showState(); markLine(i, !quiet); later();
 }
 
-// The list of events: the page's own text, taken over.
+// The event list reuses the static text of the page.
 const list = document.querySelector('.list'), blocks = [...list.querySelectorAll('pre')];
 const lines = []; for (const b of blocks) for (const l of b.textContent.replace(/\n$/, '').split('\n')) lines.push(l);
 let listed = lines.map((_, i) => i); const PER = 250, LINE = 18;
@@ -390,7 +390,7 @@ const zoom = (k, at) => view(at - (at - x0) * k, at + (x1 - at) * k);
 const pan = k => view(x0 + (x1 - x0) * k, x1 + (x1 - x0) * k);
 const whole = () => view(-end() * .01, end() * 1.01);
 function span(a, b) { const pa = pos(a), pb = pos(b), w = Math.max(pb - pa, axis === 'time' ? 500 : 8); view(pa - w * .04, pb + w * .06); }
-// Where the eye should begin: what led to the violation; else the first change of view; else the first messages.
+// Zooms to the violation, the first Byzantine message, the first view change or the first messages, in that order.
 function home() {
   const c = msgs.filter(m => m.cone && on.has(m.c.m));
   if (coneOnly && c.length) return span((c.find(m => m.c.m !== 'REQUEST') || c[0]).s, D.anchor);
@@ -401,7 +401,7 @@ function home() {
   }
   const away = ev.findIndex(e => e.kind === 'note' && /^(REQUEST_TIMED_OUT|JOINED_VIEW_CHANGE|STATUS_CHANGED: VIEW_CHANGE)/.test(e.detail));
   if (away >= 0) {
-    // Those who enter with the first; who comes back long after is not waited for.
+    // Include only replicas that enter the view promptly, and not those that return much later.
     const enters = ev.filter(e => e.i > away && e.t < ev[away].t + 3e6 && e.kind === 'note' && e.detail.startsWith('VIEW_ENTERED'));
     const in0 = enters.length ? enters.filter(e => e.a === enters[0].a && e.t < enters[0].t + 2e4).pop().i : away;
     const after = ev.find(e => e.t > ev[in0].t + 8000) || ev[last], before = ev.findIndex(e => e.t > ev[away].t - 5000);
@@ -427,7 +427,7 @@ function step(by, sameLane) {
   select(i);
 }
 const redo = () => { later(); showState(); };
-// What is asked for and lies elsewhere is brought into sight.
+// Filters by sequence number, and scrolls to the matches if none is visible.
 function filterSeqs(s) {
   seqs = parseSeqs(s); redo();
   const found = seqs ? msgs.filter(visible) : [];
@@ -488,7 +488,7 @@ for (const t of types) {
   b.addEventListener('click', () => { if (on.has(t)) on.delete(t); else on.add(t); b.setAttribute('aria-pressed', on.has(t)); later(); });
   $('legend').append(b);
 }
-for (const k of ['◆ executed (committed)', '✓ stable checkpoint', '⚑ view entered', '◷ timeout', '○ kept back by a liar', '× lost on the way', 'broad red: tampered', 'thin bar: a timer runs, red end: expired', 'hatched: down (dense) or paused (wide)', 'P C K R VC: a quorum of prepares, commits, checkpoints, replies, view changes'])
+for (const k of ['◆ executed (committed)', '✓ stable checkpoint', '⚑ view entered', '◷ timeout', '○ withheld by a Byzantine node', '× lost in transit', 'broad red: tampered', 'thin bar: running timer (red end: expired)', 'hatched: down (dense) or paused (wide)', 'P C K R VC: a quorum of prepares, commits, checkpoints, replies, view changes'])
   $('legend').append(text('span', k, 'key'));
 $('cone').disabled = D.anchor < 0;
 coneOnly = $('cone').checked = D.failed && D.slot >= 0 && msgs.some(m => m.cone);
