@@ -23,8 +23,10 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
-/** What README.md shows in Java is compiled here, and runs. */
+/** Runs the README's Java listings, and checks that they and the tutorial's listings match compiled sources. */
 class ReadmeTest {
     private static final Pattern LISTING = Pattern.compile("```java\\n(.*?)```", Pattern.DOTALL);
 
@@ -61,15 +63,16 @@ class ReadmeTest {
         assertThat(printed.toString(StandardCharsets.UTF_8).lines()).containsExactly("alice", "alice");
     }
 
-    @Test
-    void everyListingStandsInASourceThatIsCompiled() throws IOException {
+    @ParameterizedTest
+    @ValueSource(strings = {"README.md", "docs/tutorial/first-service.md"})
+    void everyListingOccursInACompiledSource(String page) throws IOException {
         String sources;
         try (Stream<Path> files = Files.walk(Path.of("src"))) {
             sources = files.filter(file -> file.toString().endsWith(".java"))
                     .map(ReadmeTest::read)
                     .collect(Collectors.joining("\n"));
         }
-        Matcher listings = LISTING.matcher(read(Path.of("..", "README.md")));
+        Matcher listings = LISTING.matcher(read(Path.of("..", page)));
         int count = 0;
         while (listings.find()) {
             assertThat(sources).contains(withoutIndentation(listings.group(1)));

@@ -1,0 +1,112 @@
+package io.pbft.cli;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.replica.server.net.FreePorts;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Runs the shell blocks of the first tutorial with the real jar, and compares the output that the page shows. */
+@Tag("slow")
+class TutorialIT {
+    private static final Path PAGE = Path.of("..", "docs", "tutorial", "first-cluster.md");
+    private static final ObjectMapper JSON = new ObjectMapper();
+
+    /** Matches a shell block and, if one follows directly, the text block with its expected output. */
+    private static final Pattern STEP = Pattern.compile("```sh\\n([^`]*)```(?:\\s*```text\\n([^`]*)```)?");
+
+    private final List<PbftProcess> servers = new ArrayList<>();
+
+    @AfterEach
+    void stopServers() throws Exception {
+        servers.forEach(server -> server.handle().destroy());
+        try {
+            for (PbftProcess server : servers) {
+                server.result();
+            }
+        } finally {
+            servers.forEach(PbftProcess::close);
+        }
+    }
+
+    @Test
+    @Timeout(600)
+    void firstClusterTutorialWorksAsWritten(@TempDir Path temp) throws Exception {
+        Path dir = temp.resolve("cluster");
+        // "pbft up" reuses an existing cluster, which lets the test choose free ports.
+        new ClusterFolder(dir).create(new ClusterFolder.Plan("127.0.0.1", FreePorts.on("127.0.0.1", 4), 1));
+
+        int outputsCompared = 0;
+        Matcher step = STEP.matcher(Files.readString(PAGE));
+        while (step.find()) {
+            String commands = step.group(1);
+            if (commands.startsWith("./pbft up ")) {
+                startServer(commands, dir, "4 replicas are up");
+            } else if (commands.startsWith("./pbft replica ")) {
+                startServer(commands, dir, "replica 0 serves");
+            } else {
+                String output = run(commands, dir);
+                if (step.group(2) != null) {
+                    assertThat(output).as(commands).isEqualTo(step.group(2));
+                    outputsCompared++;
+                }
+            }
+        }
+        assertThat(outputsCompared).isEqualTo(4);
+        assertThat(servers).hasSize(2);
+
+        JsonNode replicas = replicaStatus(dir);
+        while (!haveCaughtUp(replicas)) {
+            replicas = replicaStatus(dir);
+        }
+        assertThat(replicas.get(0).get("view").asLong()).isPositive();
+    }
+
+    private void startServer(String command, Path dir, String readyMessage) throws Exception {
+        PbftProcess server = shell("exec " + command, dir);
+        servers.add(server);
+        server.awaitErr(line -> line.contains(readyMessage));
+    }
+
+    private static String run(String commands, Path dir) throws Exception {
+        try (PbftProcess process = shell(commands, dir)) {
+            PbftProcess.Result result = process.result();
+            assertThat(result.exit()).as(commands + result.err()).isZero();
+            return result.out();
+        }
+    }
+
+    /** Starts a shell whose arguments are the command line of the jar, so that they can replace the launcher. */
+    private static PbftProcess shell(String commands, Path dir) throws IOException {
+        String script = commands.replace("./pbft", "\"$@\"").replace("my-cluster", "'" + dir + "'");
+        return PbftProcess.startAfter("set -e\n" + script + "exit");
+    }
+
+    private static JsonNode replicaStatus(Path dir) throws Exception {
+        String output = run("./pbft status --dir my-cluster --json\n", dir);
+        return JSON.readTree(output).get("replicas");
+    }
+
+    private static boolean haveCaughtUp(JsonNode replicas) {
+        Set<Long> positions = new HashSet<>();
+        for (JsonNode replica : replicas) {
+            positions.add(replica.get("lastExecuted").asLong(-1));
+        }
+        return positions.size() == 1;
+    }
+}
