@@ -1,7 +1,6 @@
 package io.pbft.checkpoint.io;
 
 import io.pbft.checkpoint.StorageFailure;
-import io.pbft.checkpoint.journal.SegmentFiles;
 import java.io.IOException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.FileVisitResult;
@@ -9,6 +8,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.SimpleFileVisitor;
 import java.nio.file.StandardCopyOption;
+import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.BasicFileAttributes;
 import java.util.List;
 import java.util.TreeMap;
@@ -43,12 +43,19 @@ public final class Folders {
             if (mark != null) {
                 Files.deleteIfExists(mark);
             }
-            SegmentFiles.forceFolder(own.resolveSibling("."));
+            forceFolder(own.resolveSibling("."));
         } catch (IOException e) {
             throw new StorageFailure(
                     what + " " + own + " cannot be put aside (" + StorageFailure.reason(e)
                             + "); check permissions and health of the disk",
                     e);
+        }
+    }
+
+    /** Calls fsync on a directory, so that file creations, renames and deletions in it are durable. */
+    public static void forceFolder(Path folder) throws IOException {
+        try (UninterruptibleFile opened = UninterruptibleFile.open(folder, StandardOpenOption.READ)) {
+            opened.force(true);
         }
     }
 

@@ -1,6 +1,7 @@
 package io.pbft.checkpoint.journal;
 
 import io.pbft.checkpoint.StorageFailure;
+import io.pbft.checkpoint.io.Folders;
 import io.pbft.checkpoint.io.FullDisk;
 import io.pbft.checkpoint.io.UninterruptibleFile;
 import java.io.IOException;
@@ -122,7 +123,7 @@ final class JournalMark implements AutoCloseable {
     void force() {
         try {
             opened.force(true);
-            SegmentFiles.forceFolder(folder);
+            Folders.forceFolder(folder);
         } catch (IOException e) {
             throw failure(file, "made durable", e);
         }

@@ -1,11 +1,9 @@
 package io.pbft.checkpoint.journal;
 
-import io.pbft.checkpoint.io.UninterruptibleFile;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
-import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.TreeMap;
@@ -86,12 +84,6 @@ public final class SegmentFiles {
             Files.move(file, folder.resolve("spare-%012d".formatted(number)), StandardCopyOption.REPLACE_EXISTING);
         } else {
             Files.delete(file);
-        }
-    }
-
-    public static void forceFolder(Path folder) throws IOException {
-        try (UninterruptibleFile opened = UninterruptibleFile.open(folder, StandardOpenOption.READ)) {
-            opened.force(true);
         }
     }
 }

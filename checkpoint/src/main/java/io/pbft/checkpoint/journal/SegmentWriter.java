@@ -1,5 +1,6 @@
 package io.pbft.checkpoint.journal;
 
+import io.pbft.checkpoint.io.Folders;
 import io.pbft.checkpoint.io.UninterruptibleFile;
 import io.pbft.checkpoint.journal.JournalFormat.GroupHead;
 import io.pbft.checkpoint.journal.JournalMark.Mark;
@@ -98,12 +99,12 @@ final class SegmentWriter {
             // As long as it is there, the segment before it does not look like the last one, which alone may be
             // torn.
             Files.delete(found.unbegun().get());
-            SegmentFiles.forceFolder(folder);
+            Folders.forceFolder(folder);
         }
         if (found.segments().isEmpty()) {
             startSegment(1);
             current().force(true);
-            SegmentFiles.forceFolder(folder);
+            Folders.forceFolder(folder);
         } else {
             for (JournalScan.Segment old : found.segments()) {
                 if (old.number() < found.oldestSegment()) {
@@ -282,7 +283,7 @@ final class SegmentWriter {
         past.add(new Past(segment, highest));
         current().close();
         startSegment(segment + 1);
-        SegmentFiles.forceFolder(folder);
+        Folders.forceFolder(folder);
     }
 
     private void startSegment(long number) throws IOException {
