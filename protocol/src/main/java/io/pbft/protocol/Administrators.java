@@ -5,16 +5,16 @@ import io.pbft.protocol.membership.Change;
 import java.util.List;
 
 /**
- * Who may change a cluster while it runs. They send requests as clients do, with numbers of their own, and what counts is how
- * many of them have signed a {@link Change}.
+ * The administrators who may reconfigure a running cluster. They send requests like clients, under reserved client IDs.
+ * A {@link Change} is authorized by the number of administrators that signed it.
  *
- * @param needed how many signatures a change needs
- * @param keys of administrator 0 and on; none: nobody changes the cluster while it runs, and {@code cluster.json} says who
- *     its clients are
- * @param configuration the number of the configuration up to which these are known; 1: the one that the cluster began with
+ * @param needed the number of signatures that a change requires
+ * @param keys the public keys, indexed by administrator. If the list is empty, the cluster cannot be changed while it
+ *     runs and {@code cluster.json} defines its clients
+ * @param configuration the number of the latest configuration that this record reflects; the initial configuration is 1
  */
 public record Administrators(int needed, List<PublicKey> keys, int configuration) {
-    /** Of a cluster that no administrator changes. */
+    /** The value for a cluster without administrators. */
     public static final Administrators NONE = new Administrators(0, List.of());
 
     public static final int MAX = 64;
@@ -37,7 +37,7 @@ public record Administrators(int needed, List<PublicKey> keys, int configuration
         }
     }
 
-    /** Those that a cluster begins with. */
+    /** Creates the administrators of the initial configuration. */
     public Administrators(int needed, List<PublicKey> keys) {
         this(needed, keys, 1);
     }
@@ -46,7 +46,10 @@ public record Administrators(int needed, List<PublicKey> keys, int configuration
         return !keys.isEmpty();
     }
 
-    /** Whether there are some, and enough of them stand under a change or a plan. Whether they signed it is another question. */
+    /**
+     * Returns whether administrators exist and enough distinct ones appear in {@code approvals}. Does not verify the
+     * signatures.
+     */
     public boolean approve(List<Change.Approval> approvals) {
         return exist()
                 && approvals.stream()

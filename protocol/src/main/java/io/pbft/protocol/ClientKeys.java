@@ -4,15 +4,15 @@ import io.pbft.crypto.PublicKey;
 import java.util.List;
 
 /**
- * By which keys clients are known. A client has one; while a configuration is being replaced on one replica after the other
- * it may have the one before as well. Thread-safe, and the answers may change.
+ * Looks up the public keys of clients. A client normally has one key, but its previous key may also be accepted while a
+ * new configuration is rolled out to the replicas. Implementations are thread-safe, and results may change over time.
  */
 @FunctionalInterface
 public interface ClientKeys {
-    /** Empty: there is no such client. */
+    /** Returns the keys of a client, or an empty list if the client is unknown. */
     List<PublicKey> of(int client);
 
-    /** Clients whose numbers are their places in a list. */
+    /** Returns a lookup in which each client's ID is its index in {@code keys}. */
     static ClientKeys listed(List<PublicKey> keys) {
         List<List<PublicKey>> known = keys.stream().map(List::of).toList();
         return client -> client >= 0 && client < known.size() ? known.get(client) : List.of();

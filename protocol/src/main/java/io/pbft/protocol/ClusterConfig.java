@@ -14,27 +14,32 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * A cluster, as everybody in it must see it: {@code cluster.json}. Nothing in it is secret.
+ * The cluster configuration that all replicas and clients share, stored as {@code cluster.json}. It contains no
+ * secrets.
  *
  * <pre>
- *   {
- *     "clusterId": "64 hexadecimal digits",
- *     "replicas": [{"id": 0, "host": "127.0.0.1", "port": 7000, "publicKey": "64 hexadecimal digits"}, ...],
- *     "clients": [{"id": 0, "publicKey": "64 hexadecimal digits"}, ...],
- *     "parameters": {"window": 256, ...},
- *     "administrators": {"needed": 1, "publicKeys": ["64 hexadecimal digits", ...]},
- *     "era": {"number": 1, "id": "64 hexadecimal digits", "base": 576, "root": "64 hexadecimal digits", "leader": 0}
- *   }
+ * {
+ *   "clusterId": "64 hexadecimal digits",
+ *   "replicas": [{"id": 0, "host": "127.0.0.1", "port": 7000, "publicKey": "64 hexadecimal digits"}, ...],
+ *   "clients": [{"id": 0, "publicKey": "64 hexadecimal digits"}, ...],
+ *   "parameters": {"window": 256, ...},
+ *   "administrators": {"needed": 1, "publicKeys": ["64 hexadecimal digits", ...]},
+ *   "era": {"number": 1, "id": "64 hexadecimal digits", "base": 576, "root": "64 hexadecimal digits", "leader": 0}
+ * }
  * </pre>
  *
- * <p>Replicas and clients stand in the order of their ids, which begin at 0. "parameters" may be left out, whole or
- * in part: {@link ProtocolParameters#DEFAULT} stands for what is missing. Everything else must be there, and nothing
- * else may be, except for "administrators": where there are none, the clients are those of this file on every replica,
- * and where there are, they are a part of the replicated state, and the file says who they were at first; and for
- * "era", which is there once replicas or parameters have changed while the cluster ran, and says from which state on
- * these hold.
+ * <p>Replicas and clients are listed in ID order, starting at 0. Unknown fields are rejected, and all fields are
+ * required except these:
  *
- * @param clusterId goes into every signature, so that no two clusters take each other's
+ * <ul>
+ * <li>"parameters" may be omitted in whole or in part. Missing values come from {@link ProtocolParameters#DEFAULT}.
+ * <li>Without "administrators", every replica uses the clients in this file. With administrators, the clients are part
+ * of the replicated state, and the file lists only the initial ones.
+ * <li>"era" is present once the replicas or parameters have been reconfigured. It identifies the state from which this
+ * configuration applies.
+ * </ul>
+ *
+ * @param clusterId included in every signature, so that a signature from one cluster is invalid in any other
  */
 public record ClusterConfig(
         Digest clusterId,
@@ -43,21 +48,24 @@ public record ClusterConfig(
         ProtocolParameters parameters,
         Administrators administrators,
         Era era) {
-    /** The bytes of a file that are read at most: 65,536 clients take 8 MB. */
+    /** The maximum file size. A file with 65,536 clients is about 8 MB. */
     static final int FILE_BYTES_MAX = 64 << 20;
 
-    /** A replica, where it listens, and the key that it signs and authenticates with. */
+    /** A replica's ID, its listen address, and the key with which it signs and authenticates. */
     public record ReplicaInfo(int id, String host, int port, PublicKey publicKey) {
         public String address() {
             return Addresses.format(host, port);
         }
     }
 
-    /** A client and its key. */
+    /** A client's ID and public key. */
     public record ClientInfo(int id, PublicKey publicKey) {}
 
     /**
-     * @throws ConfigException when the parts do not fit together, naming the field; its file is "cluster configuration"
+     * Validates the configuration.
+     *
+     * @throws ConfigException if the values are inconsistent; it names the field and uses "cluster configuration" as
+     *     the file name
      */
     public ClusterConfig {
         replicas = List.copyOf(replicas);
@@ -72,7 +80,7 @@ public record ClusterConfig(
         }
     }
 
-    /** One whose members have not changed since it began. */
+    /** Creates a configuration in era 0, that is, before any reconfiguration. */
     public ClusterConfig(
             Digest clusterId,
             List<ReplicaInfo> replicas,
@@ -83,24 +91,24 @@ public record ClusterConfig(
     }
 
     private static Era firstEra(Digest clusterId, List<ReplicaInfo> replicas) {
-        // Too many or too few are complained of by name where they are counted.
+        // Clamp the count here so that ClusterConfigRules can report an invalid count with the field name.
         return Era.first(clusterId, Math.max(1, Math.min(replicas.size(), Limits.REPLICAS_MAX)));
     }
 
-    /** Without administrators. */
+    /** Creates a configuration in era 0 without administrators. */
     public ClusterConfig(
             Digest clusterId, List<ReplicaInfo> replicas, List<ClientInfo> clients, ProtocolParameters parameters) {
         this(clusterId, replicas, clients, parameters, Administrators.NONE);
     }
 
-    /** The cluster in the era that {@code link} leads to. */
+    /** Returns the configuration of the era that {@code link} leads to. */
     public ClusterConfig next(Link link) {
         Plan plan = link.plan().plan();
         return new ClusterConfig(
                 clusterId, plan.replicas(), clients, plan.parameters(), administrators, era.next(plan, link.border()));
     }
 
-    /** The same cluster with administrators who have taken the places of others. */
+    /** Returns this configuration with different administrators. */
     public ClusterConfig with(Administrators next) {
         return next.equals(administrators)
                 ? this
@@ -111,12 +119,12 @@ public record ClusterConfig(
         return new Quorum(replicas.size());
     }
 
-    /** A replica by its number: where members have changed that is not always its place in the list. */
+    /** Finds a replica by ID. After a reconfiguration, the ID may differ from the index in {@link #replicas}. */
     public Optional<ReplicaInfo> replica(int id) {
         return replicas.stream().filter(replica -> replica.id() == id).findFirst();
     }
 
-    /** Whether this cluster has the node. */
+    /** Returns whether the node is a replica, client or administrator in this configuration. */
     public boolean has(NodeId node) {
         if (isAdministrator(node)) {
             return node.index() - Administrators.FIRST_ID
@@ -129,7 +137,11 @@ public record ClusterConfig(
         return node.isClient() && node.index() >= Administrators.FIRST_ID;
     }
 
-    /** @throws IndexOutOfBoundsException when there is no such node: see {@link #has} */
+    /**
+     * Returns the public key of a node.
+     *
+     * @throws IndexOutOfBoundsException if the node does not exist; see {@link #has}
+     */
     public PublicKey key(NodeId node) {
         if (isAdministrator(node)) {
             return administrators.keys().get(node.index() - Administrators.FIRST_ID);
@@ -140,10 +152,10 @@ public record ClusterConfig(
     }
 
     /**
-     * Reads a file.
+     * Reads a configuration file.
      *
-     * @param scheme checks every public key
-     * @throws ConfigException when there is no such file, or it does not hold a configuration
+     * @param scheme validates every public key
+     * @throws ConfigException if the file is missing, unreadable or invalid
      */
     public static ClusterConfig read(Path file, SignatureScheme scheme) {
         try {
@@ -159,16 +171,16 @@ public record ClusterConfig(
     }
 
     /**
-     * Reads what a file holds.
+     * Parses the contents of a configuration file.
      *
-     * @param file its name, for the messages
-     * @throws ConfigException when it is not a configuration
+     * @param file the file name to use in error messages
+     * @throws ConfigException if the configuration is invalid
      */
     public static ClusterConfig parse(String file, byte[] json, SignatureScheme scheme) {
         return new ClusterConfigJson(file, scheme).parse(json);
     }
 
-    /** Pretty-printed JSON that {@link #parse} takes, with a newline at its end. */
+    /** Returns pretty-printed JSON that {@link #parse} accepts, with a trailing newline. */
     public String toJson() {
         return ClusterConfigJson.write(this);
     }

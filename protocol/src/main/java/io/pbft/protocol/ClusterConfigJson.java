@@ -26,14 +26,13 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * {@code cluster.json} to {@link ClusterConfig} and back. By hand and not by data binding, since every complaint has
- * to name the path, what was expected and what was found, and since nothing may be ignored: a misspelt field is an
- * error, and so is one that is there twice.
+ * Converts between {@code cluster.json} and {@link ClusterConfig}. It avoids data binding because every error must name
+ * the path, the expected value and the actual value, and because unknown and duplicate fields must be rejected.
  */
 final class ClusterConfigJson {
     private static final ObjectMapper MAPPER = new ObjectMapper().enable(SerializationFeature.INDENT_OUTPUT);
 
-    /** Deeper than any configuration, far from the end of the stack. */
+    /** Exceeds the depth of any valid configuration and prevents a stack overflow. */
     private static final int DEPTH_MAX = 16;
 
     private final String file;
@@ -97,7 +96,7 @@ final class ClusterConfigJson {
         }
     }
 
-    // Text to a tree
+    // Parsing text into a tree
 
     private JsonNode tree(byte[] json) {
         try (JsonParser parser = new JsonFactory().createParser(json)) {
@@ -152,7 +151,7 @@ final class ClusterConfigJson {
         return scalar(parser, token);
     }
 
-    /** Numbers that are no whole ones are only ever shown, as they stand in the file. */
+    /** Converts a scalar. Non-integer numbers appear only in error messages, so they retain their original text. */
     private static JsonNode scalar(JsonParser parser, JsonToken token) throws IOException {
         JsonNodeFactory nodes = JsonNodeFactory.instance;
         return switch (token) {
@@ -178,7 +177,7 @@ final class ClusterConfigJson {
         return text.matches("-?\\d{1,18}");
     }
 
-    /** A number that is no whole one, or too great. */
+    /** A number that is not an integer or is too large. */
     private record Unfit(String text) {
         @Override
         public String toString() {
@@ -186,13 +185,13 @@ final class ClusterConfigJson {
         }
     }
 
-    // A tree to values
+    // Converting the tree into values
 
     private static String join(String path, String name) {
         return path.isEmpty() ? name : path + "." + name;
     }
 
-    /** That {@code node} is an object and has no other field than these. */
+    /** Checks that {@code node} is an object with no fields other than {@code names}. */
     private void fields(String path, JsonNode node, String... names) {
         if (!node.isObject()) {
             throw expected(path, "a JSON object", node);
@@ -315,7 +314,7 @@ final class ClusterConfigJson {
         try {
             return ParameterValues.parameters(values);
         } catch (IllegalArgumentException e) {
-            // Its message begins with the field and a colon: see ProtocolParameters.
+            // The message starts with the field name and a colon; see ProtocolParameters.
             String[] fieldAndProblem = String.valueOf(e.getMessage()).split(": ", 2);
             throw new ConfigException(
                     file, join(path, fieldAndProblem[0]), fieldAndProblem[fieldAndProblem.length - 1]);
@@ -337,7 +336,7 @@ final class ClusterConfigJson {
         return text.length() <= 100 ? text : text.substring(0, 100) + "... (" + text.length() + " characters)";
     }
 
-    // Values to text
+    // Writing JSON
 
     static String write(ClusterConfig config) {
         ObjectNode root = JsonNodeFactory.instance.objectNode();
@@ -360,7 +359,7 @@ final class ClusterConfigJson {
         int[] values = ParameterValues.of(config.parameters());
         for (int i = 0; i < values.length; i++) {
             String name = ParameterValues.names().get(i);
-            // Builds from before there were events refuse a file that names them.
+            // Builds that predate events reject a file that contains this field.
             if (!name.equals("eventBytesMax") || values[i] > 0) {
                 parameters.put(name, values[i]);
             }

@@ -8,18 +8,20 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 
-/** What must hold between the parts of a {@link ClusterConfig}. */
+/** Validates the consistency of a {@link ClusterConfig}. */
 public final class ClusterConfigRules {
     private static final int HOST_CHARS_MAX = 255;
 
-    /** What the CHECKPOINTs in a NEW-VIEW take more where they name an era: 49 bytes for each of 21 times 21. */
+    /** The extra size of a NEW-VIEW whose CHECKPOINTs name an era: 49 bytes for each of up to 21 x 21 of them. */
     private static final int ERAS_NAMED_BYTES = 32 << 10;
 
     private ClusterConfigRules() {}
 
     /**
-     * @param changed whether the cluster's members have changed since it began: then their numbers may have gaps
-     * @throws ConfigException that names {@code file} and the field
+     * Validates a complete configuration.
+     *
+     * @param changed whether the cluster has been reconfigured, in which case replica IDs may have gaps
+     * @throws ConfigException naming {@code file} and the invalid field
      */
     static void check(
             String file,
@@ -47,7 +49,7 @@ public final class ClusterConfigRules {
         frame(file, new Quorum(replicas.size()), parameters, administrators.exist());
     }
 
-    /** The replicas of a cluster whose members have changed: their numbers may have gaps. */
+    /** Validates the replicas of a reconfigured cluster, whose IDs may have gaps. */
     public static void replicas(String file, List<ReplicaInfo> replicas) {
         size(file, "replicas", replicas.size(), Limits.REPLICAS_MIN, Limits.REPLICAS_MAX);
         replicas(file, replicas, true, new TreeMap<>());
@@ -125,9 +127,9 @@ public final class ClusterConfigRules {
     }
 
     /**
-     * A view change must be able to succeed however full the window is: its largest message fits in a frame.
+     * Checks that the largest possible NEW-VIEW fits in a frame, so that a view change can succeed with a full window.
      *
-     * @param changes whether CHECKPOINTs may name an era and its border
+     * @param changes whether CHECKPOINTs may name an era and its boundary
      */
     public static void frame(String file, Quorum quorum, ProtocolParameters parameters, boolean changes) {
         int room = Limits.FRAME_BYTES_MAX - (changes ? ERAS_NAMED_BYTES : 0);

@@ -2,9 +2,7 @@ package io.pbft.protocol;
 
 import java.io.Serial;
 
-/**
- * A configuration that cannot be used: says in which file, at which path in it, what was expected and what was found.
- */
+/** Reports an invalid configuration. The message names the file, the JSON path, and the expected and actual values. */
 public final class ConfigException extends RuntimeException {
     @Serial
     private static final long serialVersionUID = 1L;
@@ -12,7 +10,11 @@ public final class ConfigException extends RuntimeException {
     private final String file;
     private final String path;
 
-    /** @param path such as {@code replicas[2].port}; empty for the document as a whole */
+    /**
+     * Creates the exception.
+     *
+     * @param path the JSON path, for example {@code replicas[2].port}, or empty for the whole document
+     */
     public ConfigException(String file, String path, String problem) {
         super(file + ": " + (path.isEmpty() ? "" : path + ": ") + problem);
         this.file = file;

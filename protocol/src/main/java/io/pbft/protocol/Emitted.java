@@ -3,11 +3,11 @@ package io.pbft.protocol;
 import io.pbft.crypto.Bytes;
 
 /**
- * An event: what a state machine had to say while it ran an operation.
+ * An event that a state machine emitted while it executed an operation.
  *
  * @param timeMillis the agreed time of the operation
- * @param client whose operation it was
- * @param key what it is about, as the state machine named it; that of a service with a name has
- *     {@link io.pbft.protocol.service.Service#prefix} in front
+ * @param client the ID of the client that submitted the operation
+ * @param key the subject of the event, chosen by the state machine. Keys of a named service start with {@link
+ *     io.pbft.protocol.service.Service#prefix}
  */
 public record Emitted(Place place, long timeMillis, int client, Bytes key, Bytes body) {}

@@ -20,28 +20,31 @@ import java.nio.charset.StandardCharsets;
 import java.util.List;
 
 /**
- * One run of PBFT among one set of members. A cluster begins in era 0. Where its members, their keys or its parameters change, an
- * era ends at a checkpoint, the <em>border</em>, and the next begins there as on a cluster's first day: with that state,
- * which all know, in the place of the empty one. docs/how-to/reconfigure.md has the rules and why they are safe.
+ * One run of PBFT with a fixed configuration. A cluster starts in era 0. When its members, their keys or its parameters
+ * change, the era ends at a checkpoint called the era boundary (<em>border</em> in the API). The next era starts like a
+ * new cluster, except that its initial state is the state at that checkpoint. See docs/explanation/reconfiguration.md
+ * for the rules and the safety argument.
  *
- * <p>Views carry the number of their era in their upper part, so that they only grow, and places in a journal stay apart:
+ * <p>The upper bits of a view number contain the era, so that views always increase and the journal positions of
+ * different eras never collide:
  *
  * <pre>
- *   view = number of the era (23 bits) | view in the era (40 bits)
+ * view = era number (23 bits) | view within the era (40 bits)
  * </pre>
  *
- * @param id what the votes of its members are signed under: no vote of one era counts in another. Of era 0, the cluster's id
- * @param base the checkpoint that it begins with; nobody needs a proof of it
- * @param leader the member that is primary at first
+ * @param id the scope under which members sign their votes, so that a vote is invalid in any other era. In era 0 this
+ *     is the cluster ID
+ * @param base the checkpoint at which the era starts, which needs no proof
+ * @param leader the ID of the first primary
  */
 public record Era(long number, Digest id, CheckpointCertificate base, Members members, int leader) {
     private static final int VIEW_BITS = 40;
     private static final byte[] DOMAIN = "pbft.era.v1".getBytes(StandardCharsets.US_ASCII);
 
-    /** In the place of a number: no era in particular. */
+    /** A placeholder for the era number of a message that is valid in every era. */
     public static final long ANY = -1;
 
-    /** The highest number of an era. */
+    /** The highest era number. */
     public static final long NUMBER_MAX = Long.MAX_VALUE >>> VIEW_BITS;
 
     public Era {
@@ -53,15 +56,15 @@ public record Era(long number, Digest id, CheckpointCertificate base, Members me
         }
     }
 
-    /** That with which a cluster begins. */
+    /** Returns era 0 of a cluster. */
     public static Era first(Digest clusterId, int replicas) {
         return new Era(0, clusterId, CheckpointCertificate.GENESIS, Members.first(replicas), 0);
     }
 
     /**
-     * The one that begins at a border.
+     * Returns the era that follows this one.
      *
-     * @param border the certificate of the checkpoint at the border
+     * @param border the certificate of the checkpoint at the era boundary
      */
     public Era next(Plan plan, CheckpointCertificate border) {
         WireWriter out = new WireWriter();
@@ -74,17 +77,17 @@ public record Era(long number, Digest id, CheckpointCertificate base, Members me
         return new Era(plan.era(), Digest.of(out.toBytes()), begun, plan.members(), plan.leader());
     }
 
-    /** The view that it begins in. */
+    /** Returns the view in which this era starts. */
     public long firstView() {
         return number << VIEW_BITS | members.rank(leader);
     }
 
-    /** The number of the era that {@code view} belongs to. */
+    /** Returns the number of the era that {@code view} belongs to. */
     public static long of(long view) {
         return view >>> VIEW_BITS;
     }
 
-    /** The number of the era that {@code message} belongs to; {@link #ANY}: it means the same in all. */
+    /** Returns the number of the era that {@code message} belongs to, or {@link #ANY} if it is era-independent. */
     public static long of(Message message) {
         if (message instanceof Signed<?> signed) {
             return of(signed.statement());
@@ -116,19 +119,19 @@ public record Era(long number, Digest id, CheckpointCertificate base, Members me
         return ANY;
     }
 
-    /** The place of {@code view} in its era. */
+    /** Returns {@code view} without its era bits. */
     public static long within(long view) {
         return view & ((1L << VIEW_BITS) - 1);
     }
 
-    /** A view for people to read: {@code 7}, or {@code 7 of era 2}. */
+    /** Formats a view for display, for example {@code 7} or {@code 7 of era 2}. */
     public static String text(long view) {
         return of(view) == 0 ? Long.toString(view) : within(view) + " of era " + of(view);
     }
 
     /**
-     * What the signature of a statement covers besides it. Requests and replies outlive an era, so they are the cluster's; all
-     * that members say to each other is the era's.
+     * Returns the scope that a signature covers in addition to the statement. Requests and replies outlive an era, so
+     * they use the cluster ID. Statements between replicas use the era ID.
      */
     static Digest scope(Digest clusterId, Digest eraId, MessageType type) {
         return type == MessageType.REQUEST || type == MessageType.REPLY_ROOT ? clusterId : eraId;

@@ -1,83 +1,83 @@
 package io.pbft.protocol;
 
 /**
- * Every limit of the wire and of memory that a peer could try to exceed, by name. What an operator may tune is in
- * {@link ProtocolParameters}; its values are checked against these.
+ * Fixed limits on message sizes and memory use that a peer could try to exceed. Tunable values are in {@link
+ * ProtocolParameters}, which validates them against these limits.
  */
 public final class Limits {
     public static final int REPLICAS_MIN = 4;
     public static final int REPLICAS_MAX = 31;
     public static final int CLIENTS_MAX = 65_536;
 
-    /** One operation, and one result, of the application. */
+    /** The maximum size of one application operation, and of one result. */
     public static final int OPERATION_BYTES_MAX = 256 << 10;
 
     public static final int RESULT_BYTES_MAX = 256 << 10;
 
-    /** Operations that share one client signature, and their bytes together. */
+    /** The maximum count and total size of the operations that share one client signature. */
     public static final int REQUEST_OPERATIONS_MAX = 1_024;
 
     public static final int REQUEST_BYTES_MAX = 1 << 20;
 
-    /** Requests in one batch, and the bytes of the batch's encoding. */
+    /** The maximum number of requests in a batch, and the maximum size of the encoded batch. */
     public static final int BATCH_REQUESTS_MAX = 4_096;
 
     public static final int BATCH_BYTES_MAX = 4 << 20;
 
-    /** Operations in one batch, over all its requests. */
+    /** The maximum number of operations across all requests of a batch. */
     public static final int BATCH_OPERATIONS_MAX = 8_192;
 
-    /** Leaves of one tree of replies, which may gather the replies of several batches; and items of one REPLY. */
+    /** The maximum number of leaves in a reply tree, which may span several batches, and of items in a REPLY. */
     public static final int REPLY_LEAVES_MAX = 65_536;
 
-    /** Sequence numbers between the low and the high watermark: the log's size L. */
+    /** The maximum log size L, which is the distance between the low and high watermarks. */
     public static final int WINDOW_MAX = 1_024;
 
-    /** Bytes of operations in the log above the stable checkpoint, from which on a primary lets a checkpoint come first. */
+    /** Once the operations above the stable checkpoint reach this size, the primary gives priority to a checkpoint. */
     public static final long LOG_BYTES_MAX = 40L << 20;
 
-    /** Numbers that one session of a client may have outstanding. */
+    /** The maximum number of outstanding operations in one client session. */
     public static final int SESSION_WINDOW_MAX = 8_192;
 
-    /** Sessions of one client that are remembered at the same time. */
+    /** The maximum number of sessions that replicas track for one client. */
     public static final int SESSIONS_PER_CLIENT_MAX = 64;
 
-    /** Bytes of results that replicas keep until clients acknowledge them, of all clients together. */
+    /** Bounds on the total size of the unacknowledged results that a replica retains for all clients. */
     public static final int KEPT_RESULT_BYTES_MIN = 1 << 10;
 
     public static final int KEPT_RESULT_BYTES_MAX = 1 << 30;
 
-    /** Levels of a Merkle path over the replies of a batch: enough for every operation that a batch can hold. */
+    /** The maximum length of a Merkle path in a reply tree, which is enough for the largest batch. */
     public static final int MERKLE_PATH_MAX = 32;
 
-    /** A key and a value of the replicated state. */
+    /** The maximum size of a key, and of a value, in the replicated state. */
     public static final int KEY_BYTES_MAX = 4 << 10;
 
     public static final int VALUE_BYTES_MAX = 256 << 10;
 
-    /** Nodes of the state tree asked for, or sent, in one message; the bytes of one node, and of a message of nodes. */
+    /** The maximum number of state tree nodes in a message, and the maximum size of a node or a message of nodes. */
     public static final int STATE_NODES_MAX = 256;
 
     public static final int STATE_NODE_BYTES_MAX = 8 << 20;
     public static final int STATE_PATH_BYTES_MAX = 64;
 
-    /** Events sent in one message: the bytes of their chain, and its links. */
+    /** The maximum size and link count of the event chain in one message. */
     public static final int EVENTS_BYTES_MAX = 1 << 20;
 
     public static final int EVENT_LINKS_MAX = 1_024;
 
-    /** Bytes of events that the operations of one batch emit together, and what each event counts besides its bytes. */
+    /** The maximum total size of the events of one batch, and the overhead charged for each event. */
     public static final int EMITTED_BYTES_MAX = 8 << 20;
 
     public static final int EMITTED_EVENT_BYTES = 64;
 
-    /** Bytes of events that replicas keep. */
+    /** The maximum total size of the events that a replica retains. */
     public static final int KEPT_EVENT_BYTES_MAX = 1 << 30;
 
-    /** Batches asked for in one message. */
+    /** The maximum number of batches requested in one message. */
     public static final int FETCH_BATCHES_MAX = 64;
 
-    /** A frame: the largest message, which is a NEW-VIEW of the largest cluster with its window full. */
+    /** The maximum frame size. The largest message is a NEW-VIEW of the largest cluster with a full window. */
     public static final int FRAME_BYTES_MAX = 32 << 20;
 
     private Limits() {}

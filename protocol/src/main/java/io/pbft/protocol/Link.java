@@ -5,10 +5,10 @@ import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.Message;
 
 /**
- * Proof of what follows after an {@link Era}: its members have come to the border, and this plan is in force from there
- * on. Whoever trusts one era so learns the next, and needs nobody's word for it.
+ * Proves the transition from one {@link Era} to the next: the members reached the era boundary, and {@code plan}
+ * applies from there on. A node that trusts one era can verify the next without trusting the sender.
  *
- * @param border the CHECKPOINTs of a quorum of the earlier era at its border, which name the plan
+ * @param border the CHECKPOINTs of a quorum of the earlier era at its boundary, which name the plan
  */
 public record Link(Plan.Approved plan, CheckpointCertificate border) implements Message {
     @Override

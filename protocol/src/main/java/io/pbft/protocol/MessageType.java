@@ -1,8 +1,8 @@
 package io.pbft.protocol;
 
 /**
- * The type of a message, with the byte that stands for it on the wire and in signed payloads. Switch expressions over
- * this enum have no default branch, so that a new type breaks the build until every handler knows it.
+ * The type of a message and the byte that identifies it on the wire and in signed payloads. Switch expressions over
+ * this enum have no default branch, so a new type breaks the build until every handler covers it.
  */
 public enum MessageType {
     REQUEST(1),

@@ -1,8 +1,8 @@
 package io.pbft.protocol;
 
-/** A replica or a client of the cluster, by its place in the configuration. */
+/** Identifies a replica or a client by its ID in the cluster configuration. */
 public record NodeId(Kind kind, int index) implements Comparable<NodeId> {
-    /** In the order in which nodes compare. */
+    /** The kind of a node. The declaration order defines the sort order. */
     public enum Kind {
         REPLICA,
         CLIENT

@@ -1,21 +1,18 @@
 package io.pbft.protocol;
 
-/** What became of an ordered operation: the replicas agree on it as they agree on the result. */
+/** The outcome of an ordered operation. Replicas agree on the outcome as well as on the result. */
 public enum Outcome {
-    /** The state machine ran it; the result is what it returned. */
+    /** The state machine executed the operation and returned the result. */
     EXECUTED(1),
-    /** Not run: its session was forgotten, or is older than every session that is still remembered. */
+    /** Not executed, because the session was evicted or is older than every retained session. */
     SESSION_EXPIRED(2),
-    /** Not run: its session claims to have begun later than the agreed time allows. */
+    /** Not executed, because the session's start time is too far ahead of the agreed time. */
     SESSION_IN_FUTURE(3),
-    /** Not run: its number lies beyond the session's window. */
+    /** Not executed, because the operation number is beyond the session window. */
     OUT_OF_WINDOW(4),
-    /** Not run to its end: the state machine refused it with an error, whose text is the result. */
+    /** The state machine rejected the operation with an error. The result is the error text. */
     FAILED(5),
-    /**
-     * Without effect: the client keeps so many bytes of results that it has not acknowledged that there was no room
-     * for this one's.
-     */
+    /** The operation had no effect, because the client's unacknowledged results left no space for its result. */
     RESULTS_FULL(6);
 
     private final byte code;

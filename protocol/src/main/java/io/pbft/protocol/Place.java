@@ -1,18 +1,18 @@
 package io.pbft.protocol;
 
 /**
- * Where an event stands in the order: the same for everybody, and for ever. As "after this place" it says where to go on: an
- * application that keeps the place of the last event that it has dealt with misses none, and gets none twice.
+ * The position of an event in the total order. A position is the same on all replicas and never changes. It also serves
+ * as a cursor: an application that resumes after the last event it processed receives every later event exactly once.
  *
- * @param seq the sequence number of the batch that the event comes from
- * @param index how many events came before it in that batch, whoever asked for them; {@link Integer#MAX_VALUE} stands behind
- *     all of them
+ * @param seq the sequence number of the batch that emitted the event
+ * @param index the number of earlier events in that batch, from any client; {@link Integer#MAX_VALUE} is the position
+ *     after all of them
  */
 public record Place(long seq, int index) implements Comparable<Place> {
-    /** Before everything. */
+    /** The position before all events. */
     public static final Place START = endOf(0);
 
-    /** Behind everything that there is when somebody asks. */
+    /** The position after all events that exist when the subscription starts. */
     public static final Place NOW = endOf(Long.MAX_VALUE);
 
     private static final String NOW_TEXT = "now";
@@ -24,18 +24,18 @@ public record Place(long seq, int index) implements Comparable<Place> {
     }
 
     /**
-     * Behind everything of this sequence number. Whoever has read something at {@code seq} and follows from here on misses
-     * nothing between the two.
+     * Returns the position after all events of a sequence number. A client that reads at {@code seq} and then
+     * subscribes from this position misses no event in between.
      */
     public static Place endOf(long seq) {
         return new Place(seq, Integer.MAX_VALUE);
     }
 
     /**
-     * What {@link #toString} makes: {@code 17.3}, the event with index 3 of number 17; {@code 17}, behind all of them;
-     * {@code now}.
+     * Parses the format of {@link #toString}: {@code 17.3} for the event with index 3 at sequence number 17, {@code 17}
+     * for the end of that sequence number, or {@code now}.
      *
-     * @throws IllegalArgumentException when it is no place
+     * @throws IllegalArgumentException if the text is not a valid position
      */
     public static Place parse(String text) {
         if (text.equals(NOW_TEXT)) {
@@ -47,7 +47,7 @@ public record Place(long seq, int index) implements Comparable<Place> {
                 long seq = Long.parseLong(parts[0]);
                 return parts.length == 1 ? endOf(seq) : new Place(seq, Integer.parseInt(parts[1]));
             } catch (NumberFormatException e) {
-                // Too large for any place.
+                // The number overflows, which is reported below.
             }
         }
         throw new IllegalArgumentException("expected a place such as 17.3, 17, 0 or now, found \"" + text + "\"");

@@ -1,39 +1,37 @@
 package io.pbft.protocol;
 
 /**
- * What an operator may tune, equal on all replicas of a cluster. Times are in milliseconds.
+ * The tunable protocol parameters, which must be equal on all replicas of a cluster. Times are in milliseconds.
  *
  * <pre>{@code
- *   ProtocolParameters parameters =
- *           ProtocolParameters.builder().requestTimeoutMillis(2_000).build();
+ * ProtocolParameters parameters = ProtocolParameters.builder().requestTimeoutMillis(2_000).build();
  * }</pre>
  *
- * @param checkpointInterval K: a checkpoint every so many sequence numbers
- * @param window L: how many sequence numbers beyond the last stable checkpoint a replica takes; at least 2 K. A primary
- *     leaves the last K of them free, for backups whose window moves later than its own. So with 2 K it stands still at each
- *     checkpoint until that is stable, with 3 K there is a whole interval for that
- * @param pipelineDepth batches that a primary has in flight at most; it has several where there is much to do, or where the
- *     replicas are far from each other
- * @param batchOperationsMax operations in one batch; a single larger request still goes alone
- * @param batchBytesMax bytes of requests in one batch; likewise
- * @param tickMillis the unit in which the core counts time
- * @param requestTimeoutMillis how long a replica that knows of an unexecuted request sees no execution at all before it
- *     suspects the primary
- * @param disconnectedTimeoutMillis the same while the connection to the primary is down
- * @param fairnessTimeoutMillis how long one request may wait while others are executed, before the primary is
- *     suspected of leaving it out
- * @param viewChangeTimeoutMillis how long a replica waits for a NEW-VIEW after a quorum has asked for it; doubles
- *     with each view that fails
- * @param viewChangeTimeoutMaxMillis where the doubling ends
- * @param statusIntervalMillis how often replicas tell each other where they stand
- * @param clockSkewMillis how far a proposed time may lie from a backup's clock
- * @param sessionWindow numbers that one client session may have outstanding
- * @param sessionsPerClient sessions of one client that are remembered
- * @param resultBytesMax bytes of results that clients have not acknowledged, of all clients together: half of them
- *     are dealt out among the registered clients, the other half is for those that need more, one of which gets half
- *     of it at most
- * @param eventBytesMax bytes of events that every replica keeps for those who follow them, see {@link Emitted}; the oldest go
- *     first. 0: none are kept
+ * @param checkpointInterval K, the number of sequence numbers between checkpoints
+ * @param window L, the number of sequence numbers that a replica accepts beyond the last stable checkpoint; at least
+ *     2K. The primary leaves the last K unused for backups whose window advances later than its own. With 2K it
+ *     therefore stalls at each checkpoint until that checkpoint is stable, while 3K allows a full interval for it
+ * @param pipelineDepth the maximum number of batches that the primary has in flight. It uses several under high load or
+ *     if the latency between replicas is high
+ * @param batchOperationsMax the maximum number of operations in a batch. A larger request gets its own batch
+ * @param batchBytesMax the maximum size of the requests in a batch. A larger request gets its own batch
+ * @param tickMillis the time resolution of the protocol core
+ * @param requestTimeoutMillis how long a replica with a pending request waits for any execution before it suspects the
+ *     primary
+ * @param disconnectedTimeoutMillis the request timeout that applies while the connection to the primary is down
+ * @param fairnessTimeoutMillis how long one request may wait while other requests execute, before the replica suspects
+ *     the primary of censoring it
+ * @param viewChangeTimeoutMillis how long a replica waits for a NEW-VIEW after a quorum has requested the view change.
+ *     It doubles with each failed view
+ * @param viewChangeTimeoutMaxMillis the upper bound of the doubled view change timeout
+ * @param statusIntervalMillis the interval at which replicas report their progress to each other
+ * @param clockSkewMillis the maximum difference between a proposed time and a backup's clock
+ * @param sessionWindow the maximum number of outstanding operations in one client session
+ * @param sessionsPerClient the number of sessions that replicas track for one client
+ * @param resultBytesMax the total size of unacknowledged results for all clients. Half is divided among the registered
+ *     clients. The other half is a shared pool, of which one client may use at most half
+ * @param eventBytesMax the total size of the events that each replica retains for subscribers; see {@link Emitted}. The
+ *     oldest events are discarded first, and 0 disables retention
  */
 public record ProtocolParameters(
         int checkpointInterval,
@@ -54,11 +52,11 @@ public record ProtocolParameters(
         int resultBytesMax,
         int eventBytesMax) {
 
-    /** What is meant where a {@code cluster.json} leaves it out: so no events, which older clusters do not have. */
+    /** The values for parameters that {@code cluster.json} omits. Events are off, because older clusters have none. */
     public static final ProtocolParameters DEFAULT = new ProtocolParameters(
             64, 256, 8, 2_000, 1 << 20, 10, 1_000, 150, 4_000, 1_000, 60_000, 200, 10_000, 4_096, 16, 64 << 20);
 
-    /** What a new cluster gets: the same, and room for some 100,000 events of 100 bytes. */
+    /** The parameters of a new cluster: the defaults, plus capacity for about 100,000 events of 100 bytes. */
     public static final ProtocolParameters NEW_CLUSTER = DEFAULT.withEventBytesMax(16 << 20);
 
     public ProtocolParameters {
@@ -81,7 +79,7 @@ public record ProtocolParameters(
         Range.check("eventBytesMax", eventBytesMax, 0, Limits.KEPT_EVENT_BYTES_MAX);
     }
 
-    /** Of a cluster that keeps no events. */
+    /** Creates parameters for a cluster that retains no events. */
     public ProtocolParameters(
             int checkpointInterval,
             int window,
@@ -119,24 +117,24 @@ public record ProtocolParameters(
                 0);
     }
 
-    /** The same with another bound for the events that are kept; 0: none. */
+    /** Returns a copy with a different limit on retained events. A limit of 0 disables retention. */
     public ProtocolParameters withEventBytesMax(int bytes) {
         return toBuilder().eventBytesMax(bytes).build();
     }
 
-    /** A builder that begins with {@link #DEFAULT}. */
+    /** Returns a builder initialized with {@link #DEFAULT}. */
     public static Builder builder() {
         return DEFAULT.toBuilder();
     }
 
-    /** A builder that begins with these parameters. */
+    /** Returns a builder initialized with these parameters. */
     public Builder toBuilder() {
         return new Builder(this);
     }
 
     /**
-     * Parameters in the making: what is not set stays as it was. Whether they fit together is looked at in the end, so
-     * their order does not matter. Each is explained at {@link ProtocolParameters}. NOT thread-safe.
+     * Builds {@link ProtocolParameters}, which documents each value. Values that are not set remain unchanged. They are
+     * validated in {@link #build}, so setters may be called in any order. Not thread-safe.
      */
     public static final class Builder {
         private int checkpointInterval;
@@ -262,7 +260,11 @@ public record ProtocolParameters(
             return this;
         }
 
-        /** @throws IllegalArgumentException when one of them is out of its bounds, naming it */
+        /**
+         * Validates the values and creates the parameters.
+         *
+         * @throws IllegalArgumentException if a value is out of range; the message names the parameter
+         */
         public ProtocolParameters build() {
             return new ProtocolParameters(
                     checkpointInterval,

@@ -1,11 +1,12 @@
 package io.pbft.protocol;
 
 /**
- * How many replicas are how many. Every count of votes in this project comes from here.
+ * The quorum sizes for a cluster of n replicas. All vote counting uses these values.
  *
- * <p>With n replicas, at most f = floor((n - 1) / 3) are faulty. A quorum has ceil((n + f + 1) / 2) of them: two
- * quorums share f + 1 replicas, one of which is correct, and the n - f correct ones suffice for one (2f + 1 when
- * n = 3f + 1). A weak quorum has f + 1: one of it is correct. (TOCS'02, section 2, for any n.)
+ * <p>At most f = floor((n - 1) / 3) replicas are faulty. A quorum has ceil((n + f + 1) / 2) replicas, which is 2f + 1
+ * if n = 3f + 1. Any two quorums share at least f + 1 replicas, including a correct one, and the n - f correct replicas
+ * are enough to form a quorum. A weak quorum has f + 1 replicas, so it includes a correct one. (TOCS'02, section 2,
+ * generalized to any n.)
  */
 public record Quorum(int replicas) {
     public Quorum {
@@ -14,27 +15,27 @@ public record Quorum(int replicas) {
         }
     }
 
-    /** f: how many replicas may be faulty. */
+    /** Returns f, the maximum number of faulty replicas. */
     public int faulty() {
         return (replicas - 1) / 3;
     }
 
-    /** The size of a quorum. */
+    /** Returns the size of a quorum. */
     public int quorum() {
         return (replicas + faulty() + 2) / 2;
     }
 
-    /** The size of a weak quorum: at least one of its members is correct. */
+    /** Returns the size of a weak quorum, which includes at least one correct replica. */
     public int weak() {
         return faulty() + 1;
     }
 
-    /** PREPAREs of backups that, with the primary's PRE-PREPARE, make a prepared certificate: a quorum less one. */
+    /** Returns the number of PREPAREs in a prepared certificate. The PRE-PREPARE completes the quorum. */
     public int prepares() {
         return quorum() - 1;
     }
 
-    /** The primary of {@code view}: they take turns (TOCS'02, section 2.3). */
+    /** Returns the primary of {@code view}, chosen round-robin (TOCS'02, section 2.3). */
     public int primary(long view) {
         return (int) (view % replicas);
     }

@@ -1,10 +1,14 @@
 package io.pbft.protocol;
 
-/** What a field of a configuration may be. */
+/** Range checks for configuration fields. */
 public final class Range {
     private Range() {}
 
-    /** @throws IllegalArgumentException with the field's name and what was expected */
+    /**
+     * Checks that {@code value} is between {@code min} and {@code max}, inclusive.
+     *
+     * @throws IllegalArgumentException naming the field and the expected range
+     */
     public static void check(String field, int value, int min, int max) {
         if (value < min || value > max) {
             throw new IllegalArgumentException(

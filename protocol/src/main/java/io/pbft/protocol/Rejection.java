@@ -1,43 +1,43 @@
 package io.pbft.protocol;
 
-/** Why a {@link Verifier} does not accept a message: one reason each, so that they can be counted. */
+/** The reason why a {@link Verifier} rejected a message. Each rejection has exactly one, so they can be counted. */
 public enum Rejection {
-    /** The connection's node is not in the configuration, or nodes of its kind do not send this. */
+    /** The sender is not in the configuration, or its kind of node may not send this message. */
     WRONG_SENDER,
-    /** A statement names a signer that the configuration does not have. */
+    /** The signer of a statement is not in the configuration. */
     UNKNOWN_SIGNER,
-    /** A signature is not its signer's over this statement in this cluster. */
+    /** A signature is not valid for this signer, statement and cluster. */
     BAD_SIGNATURE,
-    /** A PRE-PREPARE or NEW-VIEW is not by the primary of its view. */
+    /** A PRE-PREPARE or NEW-VIEW does not come from the primary of its view. */
     NOT_BY_PRIMARY,
-    /** A PREPARE is by the primary of its view: its PRE-PREPARE stands for it, and it must not count twice. */
+    /** A PREPARE comes from the primary, whose PRE-PREPARE already counts as its vote. */
     PREPARE_BY_PRIMARY,
-    /** A view that this statement cannot be about. */
+    /** The view is invalid for this statement. */
     BAD_VIEW,
-    /** A sequence number that this statement cannot be about. */
+    /** The sequence number is invalid for this statement. */
     BAD_SEQ,
-    /** Not as many votes as a certificate has, exactly. */
+    /** A certificate does not have exactly the required number of votes. */
     WRONG_COUNT,
-    /** Votes of a certificate, or entries of a VIEW-CHANGE or NEW-VIEW, not in ascending order, each once. */
+    /** The votes of a certificate, or the entries of a VIEW-CHANGE or NEW-VIEW, are not strictly ascending. */
     NOT_ASCENDING,
-    /** A vote in a certificate is for something else than the certificate. */
+    /** A vote does not match the certificate that contains it. */
     VOTE_MISMATCH,
     /** The checkpoint at 0 is not {@link io.pbft.protocol.message.CheckpointCertificate#GENESIS}. */
     BAD_GENESIS,
-    /** Fields of a request contradict each other or lie outside their range. */
+    /** The fields of a request are inconsistent or out of range. */
     BAD_REQUEST,
     /** The time or the size of a batch is out of range. */
     BAD_BATCH,
-    /** One request stands twice in a batch. */
+    /** A batch contains the same request twice. */
     DUPLICATE_REQUEST,
-    /** A batch, or a result, does not have the digest that goes with it. */
+    /** A batch or a result does not match its digest. */
     DIGEST_MISMATCH,
-    /** A reply's leaf does not lead to the root that its replica signed. */
+    /** The Merkle path of a reply does not lead to the signed root. */
     BAD_PATH,
-    /** A reply is for another client. */
+    /** A reply is addressed to a different client. */
     WRONG_CLIENT,
-    /** A field of an unsigned message lies outside its range. */
+    /** A field of an unsigned message is out of range. */
     BAD_FIELD,
-    /** What it says belongs to another era than the one that this node is in: no mistake, since not all change at once. */
+    /** The message belongs to a different era. This is normal, because nodes change eras at different times. */
     OTHER_ERA
 }

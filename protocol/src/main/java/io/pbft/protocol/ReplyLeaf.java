@@ -3,10 +3,11 @@ package io.pbft.protocol;
 import io.pbft.crypto.Digest;
 
 /**
- * What a replica says of one operation: a leaf of the tree whose root it signs. Equal on all correct replicas.
+ * The reply to one operation, as a leaf of the Merkle tree whose root a replica signs. All correct replicas produce the
+ * same leaf.
  *
- * @param seq the sequence number at which it was executed
- * @param timeMillis the agreed time at which it was executed
+ * @param seq the sequence number at which the operation was executed
+ * @param timeMillis the agreed time at which the operation was executed
  * @param operation the digest of the operation's bytes
  * @param result the digest of the result's bytes
  */

@@ -3,9 +3,10 @@ package io.pbft.protocol;
 import io.pbft.crypto.Digest;
 
 /**
- * One signature for many replies: the root of the Merkle tree (RFC 9162) over {@code leaves} {@link ReplyLeaf}s.
+ * The root of a Merkle tree (RFC 9162) over {@code leaves} {@link ReplyLeaf}s. Signing the root authenticates many
+ * replies with one signature.
  *
- * @param view the replica's view, so that clients know whom to ask next
+ * @param view the replica's current view, from which clients derive the primary for their next request
  */
 public record ReplyRoot(long view, Digest root, int leaves, int replica) implements Statement {
     @Override

@@ -7,14 +7,14 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * What a client may ask for, as administrators granted it. A service that is built with this library is told them with each
- * operation; the key-value service keeps to them itself.
+ * The permissions that administrators granted to a client. A custom service receives them with each operation. The
+ * built-in key-value service enforces them itself.
  *
- * @param readOnly whether it may change nothing
- * @param prefixes it may use keys that begin with one of these; none: all keys
+ * @param readOnly whether the client is limited to reads
+ * @param prefixes the key prefixes that the client may access; an empty list allows all keys
  */
 public record Rights(boolean readOnly, List<Bytes> prefixes) {
-    /** Everything. */
+    /** Unrestricted access. */
     public static final Rights ALL = new Rights(false, List.of());
 
     static final int PREFIXES_MAX = 64;
@@ -33,18 +33,23 @@ public record Rights(boolean readOnly, List<Bytes> prefixes) {
         }
     }
 
-    /** Whether all keys that begin with {@code start} are among those that it may use. */
+    /** Returns whether the client may access every key that starts with {@code start}. */
     public boolean cover(Bytes start) {
         return prefixes.isEmpty() || prefixes.stream().anyMatch(start::startsWith);
     }
 
+    /** Internal: encodes these permissions in the wire format. */
     public void put(WireWriter out) {
         out.bool(readOnly);
         out.u32(prefixes.size());
         prefixes.forEach(out::bytes);
     }
 
-    /** @throws IllegalArgumentException when they are none */
+    /**
+     * Internal: decodes permissions from the wire format.
+     *
+     * @throws IllegalArgumentException if the decoded permissions are invalid
+     */
     public static Rights read(WireReader in) {
         boolean readOnly = in.bool("readOnly");
         int count = in.count("prefixes", PREFIXES_MAX, Integer.BYTES + 1);

@@ -14,11 +14,11 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Signs one node's own statements: a replica's or a client's. What it signs is verified by construction, since a node
- * trusts itself. Thread-safe when its {@link Signer} is.
+ * Signs the statements of one replica or client. A node trusts itself, so the results are {@link Verified} by
+ * construction. Thread-safe if the {@link Signer} is.
  *
- * <p>It throws {@link IllegalArgumentException} when it is asked to sign for somebody else, or a proposal whose
- * digest is not its batch's: that is a broken invariant of the node itself.
+ * <p>Methods throw {@link IllegalArgumentException} if the statement names a different signer, or if a proposal's
+ * digest does not match its batch. Both indicate a bug in the local node.
  */
 public final class Sealer {
     private final Digest clusterId;
@@ -26,7 +26,7 @@ public final class Sealer {
     private final NodeId self;
     private final Signer signer;
 
-    /** In the first era of a cluster, or as a client. */
+    /** Creates a sealer for a client, or for a replica in era 0. */
     public Sealer(Digest clusterId, NodeId self, Signer signer) {
         this(clusterId, clusterId, self, signer);
     }
@@ -38,7 +38,7 @@ public final class Sealer {
         this.signer = signer;
     }
 
-    /** The same node in this era of its cluster. */
+    /** Returns a sealer for the same node in the given era. */
     public Sealer in(Era era) {
         return era.number() == 0 ? this : new Sealer(clusterId, era.id(), self, signer);
     }
@@ -47,17 +47,17 @@ public final class Sealer {
         return self;
     }
 
-    /** The same replica with the number under which it asks before it is a member: {@link Learners}. */
+    /** Returns a sealer for the client ID that this replica uses before it becomes a member; see {@link Learners}. */
     public Sealer asLearner() {
         return new Sealer(clusterId, NodeId.client(Learners.client(self.index())), signer);
     }
 
-    /** The same node as a member of another cluster: no replica and no client of this one believes what it signs. */
+    /** Returns a sealer for the same node in a different cluster. Its signatures are invalid in this cluster. */
     public Sealer inCluster(Digest otherId) {
         return new Sealer(otherId, self, signer);
     }
 
-    /** Another node of the same cluster, by a key that whoever asks has. */
+    /** Returns a sealer for a different node of the same cluster, whose key the caller supplies. */
     public Sealer of(NodeId other, Signer otherSigner) {
         return new Sealer(clusterId, other, otherSigner);
     }
@@ -66,7 +66,7 @@ public final class Sealer {
         return new Verified<>(self, sign(statement));
     }
 
-    /** Signs a PRE-PREPARE and puts its batch beside it. */
+    /** Signs a PRE-PREPARE and attaches its batch. */
     public Verified<Proposal> propose(PrePrepare header, Batch batch) {
         if (!header.digest().equals(batch.digest())) {
             throw new IllegalArgumentException(header + " for a batch with digest " + batch.digest());
@@ -74,7 +74,7 @@ public final class Sealer {
         return new Verified<>(self, new Proposal(sign(header), batch));
     }
 
-    /** Signs each PRE-PREPARE of O and then the NEW-VIEW that holds them (OSDI'99, section 4.4). */
+    /** Signs each PRE-PREPARE of O and then the NEW-VIEW that contains them (OSDI'99, section 4.4). */
     public Verified<Signed<NewView>> newView(
             long view, List<Signed<ViewChange>> viewChanges, List<PrePrepare> proposals, int replica) {
         List<Signed<PrePrepare>> signed = new ArrayList<>(proposals.size());

@@ -8,27 +8,27 @@ import java.util.Arrays;
 import java.util.concurrent.atomic.LongAdder;
 
 /**
- * Which signatures have been found valid. Certificates repeat votes that arrived one by one, and batches repeat requests: most
- * signatures of a VIEW-CHANGE have been seen before.
+ * Caches valid signatures. Certificates repeat votes that arrived individually and batches repeat requests, so most
+ * signatures in a VIEW-CHANGE, for example, have already been verified.
  *
- * <p>The key is all that validity depends on: the signer's public key, type, statement and the signature itself, compared
- * whole. So knowing one valid signature never makes another pass, nor the same one under another key of its signer. Failures
- * are not remembered: their number has no bound, and an attacker would push the valid ones out.
+ * <p>The cache key contains all inputs that validity depends on: the signer's public key, the type, the statement
+ * digest and the signature. Keys are compared in full, so an entry never validates a different signature, or the same
+ * signature under a different public key. Failures are not cached, because an attacker could produce enough of them to
+ * evict the valid entries.
  *
- * <p>A key belongs to one of many small sets; where its set is full, the least recently used of it is forgotten. A set is an
- * array, written over and over: entries that were objects would each live just long enough to burden the collector most.
+ * <p>The cache is set-associative with LRU eviction in each set. A set is a reused array, because entry objects would
+ * live just long enough to be expensive for the garbage collector.
  *
- * <p>Thread-safe: each set is its own lock, since a read marks an entry as used too.
+ * <p>Thread-safe. Each set has its own lock, which lookups also acquire because they update the LRU order.
  */
 final class SignatureCache {
-    /** The most that one set holds. */
     private static final int SET_ENTRIES_MAX = 8;
 
     private final Entries[] sets;
     private final LongAdder hits = new LongAdder();
     private final LongAdder misses = new LongAdder();
 
-    /** @param entriesMax 0: remembers nothing */
+    /** Creates a cache. An {@code entriesMax} of 0 disables caching. */
     SignatureCache(int entriesMax) {
         if (entriesMax < 0) {
             throw new IllegalArgumentException("a cache has at least 0 entries, not " + entriesMax);
@@ -39,7 +39,7 @@ final class SignatureCache {
         }
     }
 
-    /** Whether {@link #add} has had the same, and it was not forgotten since. */
+    /** Returns whether the key was added and has not been evicted. */
     boolean has(Key key) {
         boolean known = set(key).has(key);
         (known ? hits : misses).increment();
@@ -70,7 +70,6 @@ final class SignatureCache {
         return sets[Math.floorMod(key.hash, sets.length)];
     }
 
-    /** One valid signature. */
     static final class Key {
         private static final int BYTES = PublicKey.SIZE + 1 + Digest.SIZE + Signature.SIZE;
 
@@ -86,15 +85,15 @@ final class SignatureCache {
         }
     }
 
-    /** The keys of one set, one after the other. */
+    /** One set, with its keys packed into a single array. */
     private static final class Entries {
         private final int entriesMax;
 
-        /** Grows to its full size at the first key: most caches stay almost empty. */
+        /** Allocated on the first insertion, because most caches stay almost empty. */
         @GuardedBy("this")
         private byte[] keys = {};
 
-        /** For each key when it was last used, by {@link #uses}. */
+        /** The value of {@link #uses} at the last access to each key. */
         @GuardedBy("this")
         private final long[] lastUse;
 

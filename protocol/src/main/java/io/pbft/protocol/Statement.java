@@ -7,12 +7,12 @@ import io.pbft.protocol.message.Vote;
 import io.pbft.protocol.message.client.Request;
 
 /**
- * What somebody signs. The signature covers the cluster, the type and every field (see {@link io.pbft.protocol.codec.SigningPayload}), so that
- * no statement can pass for another type's, another cluster's, or another signer's.
+ * The signed content of a message. The signature covers the cluster, the type and every field (see {@link
+ * io.pbft.protocol.codec.SigningPayload}), so it cannot be reused for a different type, cluster or signer.
  */
 public sealed interface Statement permits Request, Vote, Checkpoint, ViewChange, NewView, ReplyRoot {
     MessageType type();
 
-    /** Whose statement this is: the signature is checked with this node's key. */
+    /** Returns the node whose key verifies the signature. */
     NodeId signer();
 }

@@ -25,14 +25,12 @@ import java.util.List;
 import java.util.function.IntPredicate;
 
 /**
- * What must hold of a statement whoever signed it: who may say it, of which view and sequence number, and that
- * certificates are whole. Looks at no signature and hashes nothing, so a {@link Verifier} asks here before it spends
- * anything. Throws {@link Refused}. Thread-safe.
+ * Validates the structure of statements: the permitted signer, the view and sequence number, and the completeness of
+ * certificates. It verifies no signatures, so a {@link Verifier} calls it before the expensive checks. Methods throw
+ * {@link Refused}. Thread-safe.
  */
 final class StatementValidator {
-    /**
-     * Ends a check with its one reason; becomes a {@link Verdict.Rejected} at the verifier's edge. Has no stack trace.
-     */
+    /** Aborts a check, without a stack trace. The verifier converts it to a {@link Verdict.Rejected}. */
     static final class Refused extends RuntimeException {
         @Serial
         private static final long serialVersionUID = 1L;
@@ -49,11 +47,11 @@ final class StatementValidator {
         }
     }
 
-    /** Whether batches say by which keys their requests are signed. */
+    /** Whether batches list the keys that signed their requests. */
     enum Keys {
         NEVER,
         ALWAYS,
-        /** Some do, and whether they had to, execution knows. */
+        /** Batches may list keys. Only execution can determine whether they were required to. */
         PERHAPS
     }
 
@@ -64,9 +62,7 @@ final class StatementValidator {
     private final Era era;
     private final Members members;
 
-    /**
-     * @param clients whether there is a client of this number
-     */
+    /** Creates a validator. The predicate {@code clients} tests whether a client ID exists. */
     StatementValidator(VerifierContext context, IntPredicate clients, Keys keys) {
         this.keys = keys;
         this.context = context;
@@ -76,7 +72,6 @@ final class StatementValidator {
         this.members = era.members();
     }
 
-    /** Whether there is such a node. */
     boolean has(NodeId node) {
         return node.isReplica() ? context.hasReplica(node.index()) : clients.test(node.index());
     }
@@ -112,7 +107,7 @@ final class StatementValidator {
                     FOLLOW,
                     EVENTS -> throw new IllegalStateException(statement.type() + " is no statement");
         }
-        // Behind the rest: one of another era may rightly be by a replica that is no member here.
+        // Check the signer last, because a statement from a different era may legitimately come from a non-member.
         if (!has(statement.signer())) {
             throw new Refused(Rejection.UNKNOWN_SIGNER, statement.type() + " by " + statement.signer());
         }
@@ -135,7 +130,7 @@ final class StatementValidator {
         within("bytes of the operations", operations.bytes(), 0, Limits.REQUEST_BYTES_MAX);
     }
 
-    /** A request outlives the era in which it was made, and with it the members that its client knew. */
+    /** A request can outlive its era, so it may name a replier that is no longer a member. */
     private long replierMax() {
         return (keys == Keys.NEVER ? quorum.replicas() : Limits.REPLICAS_MAX) - 1L;
     }
@@ -146,7 +141,7 @@ final class StatementValidator {
         }
     }
 
-    /** What can be said of a batch without hashing it; the digest, duplicates and signatures are left. */
+    /** Runs the batch checks that need no hashing. The caller checks the digest, duplicates and signatures. */
     void batch(Batch batch) {
         List<Signed<Request>> requests = batch.requests();
         boolean isNull = requests.isEmpty();
@@ -174,7 +169,7 @@ final class StatementValidator {
         }
     }
 
-    /** Only a primary knows what a backup holds, so nobody passes an outline on. */
+    /** An outline must come directly from the primary, because only the primary tracks the requests a backup has. */
     void outline(NodeId from, Outline outline) {
         PrePrepare prePrepare = outline.prePrepare().statement();
         statement(prePrepare);
@@ -200,7 +195,7 @@ final class StatementValidator {
         }
     }
 
-    /** @param later how far behind the first view of the era it has to be at least */
+    /** Checks that {@code view} is in this era and at least {@code later} views after the era's first view. */
     private void view(Statement statement, long view, int later) {
         if (view >= 0) {
             inEra(statement, Era.of(view));
@@ -245,7 +240,7 @@ final class StatementValidator {
         if (!has(statement.signer())) {
             throw new Refused(Rejection.UNKNOWN_SIGNER, "CHECKPOINT by " + statement.signer());
         }
-        // Where there may be one depends on the window, which the core knows.
+        // The core checks the sequence number further, because the valid ones depend on its window.
         if (statement.seq() <= era.base().seq()) {
             throw new Refused(Rejection.BAD_SEQ, "CHECKPOINT at " + statement.seq());
         }
@@ -297,7 +292,7 @@ final class StatementValidator {
     void stable(CheckpointCertificate certificate) {
         if (certificate.seq() == era.base().seq()) {
             if (!certificate.equals(era.base())) {
-                // The proof by which the era before has ended: it is still told to whoever has not gone on.
+                // This may be the proof that ended the previous era, which is still sent to lagging replicas.
                 certificate.proof().stream().map(Signed::statement).limit(1).forEach(vote -> inEra(vote, vote.era()));
                 throw new Refused(
                         Rejection.BAD_GENESIS,
@@ -323,7 +318,7 @@ final class StatementValidator {
         }
     }
 
-    /** That a link leads from this era to the next; the signatures are left. */
+    /** Checks that a link leads from this era to the next. The caller verifies the signatures. */
     void link(Link link) {
         Plan plan = link.plan().plan();
         if (plan.era() != era.number() + 1) {
@@ -403,8 +398,7 @@ final class StatementValidator {
         proposals(newView);
     }
 
-    // Whether O is the right one is decided where it is computed from V; here: that it is a gapless list of this
-    // view's.
+    // Checks only that O has no gaps and belongs to this view. The core recomputes O from V and compares.
     private void proposals(NewView newView) {
         List<Signed<PrePrepare>> proposals = newView.proposals();
         int window = context.parameters().window();

@@ -1,9 +1,9 @@
 package io.pbft.protocol;
 
-/** What a {@link Verifier} says of a message: a verified one, or one reason why not. */
+/** The result of a {@link Verifier} check: either the verified message or the reason for its rejection. */
 public sealed interface Verdict {
     record Accepted(Verified<?> message) implements Verdict {}
 
-    /** @param detail for a person who reads a log: what was expected and what was found */
+    /** A rejection. The {@code detail} gives the expected and actual values for logging. */
     record Rejected(Rejection reason, String detail) implements Verdict {}
 }

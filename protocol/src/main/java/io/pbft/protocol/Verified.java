@@ -6,9 +6,9 @@ import io.pbft.protocol.message.Signed;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A message that has been checked whole: its bounds, every signature in it, every certificate, recursively. The core
- * of a replica accepts nothing else. Only the {@link Verifier} makes one from what a peer sent, and only the {@link
- * Sealer} one from what this replica has just signed itself. Immutable.
+ * A message whose bounds, signatures and nested certificates have all been checked. The replica core accepts only this
+ * type. Only the {@link Verifier} creates instances for received messages, and only the {@link Sealer} for messages
+ * that this node signed. Immutable.
  */
 public final class Verified<M extends Message> {
     private final NodeId from;
@@ -25,12 +25,12 @@ public final class Verified<M extends Message> {
         this.key = key;
     }
 
-    /** Of a REQUEST the key that it was verified with, where the replicated state says which key a client has: it may change. */
+    /** Returns the key that verified a REQUEST if client keys are replicated state and can change, or else null. */
     public @Nullable PublicKey key() {
         return key;
     }
 
-    /** The node at the other end of the connection; oneself for one's own statements. Not always who signed it. */
+    /** Returns the connection's peer, or this node for its own statements. The signer may be a different node. */
     public NodeId from() {
         return from;
     }
@@ -43,12 +43,12 @@ public final class Verified<M extends Message> {
         return message.type();
     }
 
-    /** The message, known to be a {@code kind}: a cast that fails loudly. */
+    /** Casts the message to {@code kind}, and throws if it has a different type. */
     public <T extends Message> T message(Class<T> kind) {
         return kind.cast(message);
     }
 
-    /** The message, known to be a signed statement of {@code kind}. */
+    /** Casts the message to a signed statement of {@code kind}. */
     public <S extends Statement> Signed<S> signed(Class<S> kind) {
         return ((Signed<?>) message).as(kind);
     }

@@ -46,16 +46,16 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decides whether a message is to be believed as far as it goes: that its sender may send it, that its fields make
- * sense together, that every certificate in it is whole and every signature in it, however deep, is its signer's.
- * What it accepts becomes a {@link Verified}; there is no other way to get one of what a peer sent.
+ * Validates and authenticates received messages. It checks that the sender may send the message, that the fields are
+ * consistent, that every certificate is complete and that every signature at any depth is valid. This is the only way
+ * to obtain a {@link Verified} for a received message.
  *
- * <p>It holds no protocol state: whether a valid message is of use now is for the core.
+ * <p>The verifier has no protocol state. The core decides whether a valid message is currently useful.
  *
- * <p>The order of the checks bounds what a hostile peer can make a replica spend: first the sender's kind and
- * everything that {@link StatementValidator} can see without hashing, over the whole message; then the outermost signature, so
- * that whoever makes us check a thousand nested ones has signed for it; then digests, and last the nested signatures.
- * Signatures that were found valid before are not checked again while the cache remembers them.
+ * <p>The order of the checks bounds the work that a hostile peer can cause. First come the sender's kind and the
+ * structural checks of {@link StatementValidator} over the whole message. Next is the outermost signature, so that a
+ * peer must sign for the nested signatures it makes a replica check. Digests and nested signatures come last.
+ * Signatures that are still in the cache are not verified again.
  *
  * <p>Thread-safe.
  */
@@ -68,13 +68,13 @@ public final class Verifier {
     private final SignatureCache cache;
 
     /**
-     * Who the clients are.
+     * The client keys that are accepted in each context.
      *
-     * @param taken whose requests are taken from themselves
-     * @param ordered whose requests may stand in a batch, or be passed on
-     * @param unnamed whose requests may stand in a batch that names no keys
-     * @param inState whether the replicated state says it, so that batches name the keys
-     * @param known whether what is in a batch was verified before: see {@link #ofOwnJournal}
+     * @param taken the keys for requests received directly from a client
+     * @param ordered the keys for requests in a batch or forwarded by a replica
+     * @param unnamed the keys for requests in a batch that lists no keys
+     * @param inState whether clients are part of the replicated state, in which case batches list the keys
+     * @param known whether the requests in a batch were verified earlier; see {@link #ofOwnJournal}
      */
     private record Clients(
             ClientKeys taken, ClientKeys ordered, Optional<ClientKeys> unnamed, boolean inState, boolean known) {
@@ -92,7 +92,11 @@ public final class Verifier {
         }
     }
 
-    /** @param cacheEntriesMax valid signatures that are remembered, at some 120 bytes each; 0: none */
+    /**
+     * Creates a verifier.
+     *
+     * @param cacheEntriesMax the number of valid signatures to cache, at about 120 bytes each; 0 disables the cache
+     */
     public Verifier(VerifierContext context, SignatureScheme scheme, int cacheEntriesMax) {
         this(context, ClientKeys.listed(context.clients()), scheme, new SignatureCache(cacheEntriesMax));
     }
@@ -114,19 +118,19 @@ public final class Verifier {
     }
 
     /**
-     * The same for another node of the same cluster in this process: what one of them has found valid, all remember.
-     * One signature under a tree of replies is for all clients with a leaf in it.
+     * Returns a verifier for a different node of the same cluster in this process. The two share their signature cache,
+     * which helps because one signed reply tree serves every client that has a leaf in it.
      */
     public Verifier withSelf(NodeId self) {
         return new Verifier(context.withSelf(self), clients, scheme, cache);
     }
 
     /**
-     * The same with other clients than those of its context.
+     * Returns a verifier that accepts the given clients instead of those in its context.
      *
-     * @param fromThem whose requests are taken from themselves
-     * @param fromOthers whose requests are taken in batches, and from replicas that pass them on: all of {@code fromThem}, and
-     *     whom other replicas may serve already, or still
+     * @param fromThem the clients whose requests are accepted directly
+     * @param fromOthers the clients whose requests are accepted in batches or when a replica forwards them. This
+     *     includes {@code fromThem} and any clients that other replicas may already, or still, serve
      */
     public Verifier withClients(ClientKeys fromThem, ClientKeys fromOthers) {
         return new Verifier(
@@ -137,19 +141,20 @@ public final class Verifier {
     }
 
     /**
-     * The same for a cluster whose clients are a part of the replicated state. Batches name the keys of their requests
-     * there, since replicas execute a change at different moments, and none may refuse what another accepts.
+     * Returns a verifier for a cluster whose clients are part of the replicated state. Batches then list the keys of
+     * their requests, because replicas execute a key change at different times and must still accept the same batches.
      *
-     * @param now whose requests are taken, as far as this replica has executed
+     * @param now the clients whose requests are accepted, as of this replica's last executed operation
      */
     public Verifier withClientsInState(ClientKeys now) {
         return withClientsInState(now, Optional.empty());
     }
 
     /**
-     * The same for a cluster whose clients have become a part of the state: batches from before that name no keys.
+     * Returns a verifier for a cluster that moved its clients into the replicated state while it was running. Batches
+     * from before that migration list no keys.
      *
-     * @param before who the clients were then, and the first administrators, one of whom asked that this may begin
+     * @param before the clients before the migration, and the initial administrators, one of whom requested it
      */
     public Verifier withClientsInState(ClientKeys now, ClientKeys before) {
         return withClientsInState(now, Optional.of(before));
@@ -160,9 +165,9 @@ public final class Verifier {
     }
 
     /**
-     * The same for what this node wrote down itself once it had verified it. Clients come and go meanwhile, so their
-     * signatures in a batch are left out: that the batch is the one that was verified then, its digest tells, which
-     * replicas signed.
+     * Returns a verifier for messages that this node verified earlier and wrote to its own journal. It skips the client
+     * signatures in batches, because the clients may have changed since then. The batch digest, which replicas signed,
+     * proves that the batch is unchanged.
      */
     public Verifier ofOwnJournal() {
         Clients known = new Clients(clients.taken(), clients.ordered(), clients.unnamed(), clients.inState(), true);
@@ -170,9 +175,9 @@ public final class Verifier {
     }
 
     /**
-     * Checks a message whole.
+     * Verifies a complete message.
      *
-     * @param from the node at the other end of the connection, as the connection proved it
+     * @param from the authenticated peer of the connection
      */
     public Verdict verify(NodeId from, Message message) {
         try {
@@ -186,7 +191,7 @@ public final class Verifier {
         }
     }
 
-    /** Whether a replica that is no member yet may say this: where the state says that it is to join. */
+    /** Returns whether the sender is a learner according to the replicated state and may send this message. */
     private boolean mayLearn(NodeId from, Message message) {
         return from.isReplica()
                 && clients.inState()
@@ -195,7 +200,7 @@ public final class Verifier {
                 && !clients.taken().of(Learners.client(from.index())).isEmpty();
     }
 
-    /** Checks a checkpoint's proof by itself; empty: it holds. */
+    /** Verifies a standalone checkpoint certificate. Returns empty if it is valid. */
     public Optional<Rejected> verify(CheckpointCertificate certificate) {
         return verdict(() -> {
             rules.stable(certificate);
@@ -203,7 +208,7 @@ public final class Verifier {
         });
     }
 
-    /** Checks a prepared certificate by itself; empty: it holds. */
+    /** Verifies a standalone prepared certificate. Returns empty if it is valid. */
     public Optional<Rejected> verify(PreparedCertificate certificate) {
         return verdict(() -> {
             rules.prepared(certificate);
@@ -211,7 +216,7 @@ public final class Verifier {
         });
     }
 
-    /** Checks a commit certificate by itself; empty: it holds. */
+    /** Verifies a standalone commit certificate. Returns empty if it is valid. */
     public Optional<Rejected> verify(CommitCertificate certificate) {
         return verdict(() -> {
             rules.committed(certificate);
@@ -219,22 +224,22 @@ public final class Verifier {
         });
     }
 
-    /** Whether a statement is its signer's, whatever it says: all that evidence against the signer needs. */
+    /** Verifies only the signature of a statement, which is sufficient for evidence against its signer. */
     public boolean isSigned(Signed<?> signed) {
         return rules.has(signed.statement().signer()) && signatureHolds(signed);
     }
 
-    /** Signatures that the cache spared. */
+    /** Returns the number of signature checks that the cache avoided. */
     public long cacheHits() {
         return cache.hits();
     }
 
-    /** Signatures that were not in the cache and were checked. */
+    /** Returns the number of signatures that were not cached and had to be verified. */
     public long cacheMisses() {
         return cache.misses();
     }
 
-    /** Valid signatures that are remembered now. */
+    /** Returns the number of cached signatures. */
     public int cacheSize() {
         return cache.size();
     }
@@ -248,14 +253,14 @@ public final class Verifier {
         }
     }
 
-    /** Returns the key that a REQUEST is signed with. */
+    /** Checks a message. Returns the signing key for a request, and null for other messages. */
     private @Nullable PublicKey check(NodeId from, Message message) {
         switch (message.type()) {
             case REQUEST -> {
                 return checkRequest(from, ((Signed<?>) message).as(Request.class));
             }
             case PRE_PREPARE, PREPARE, COMMIT, CHECKPOINT, VIEW_CHANGE, NEW_VIEW, REPLY_ROOT -> {
-                // Replicas pass each other's statements on: who signed is what counts, not who sent.
+                // Replicas forward each other's statements, so the sender need not be the signer.
                 sentBy(Kind.REPLICA, from, message);
                 Signed<?> signed = (Signed<?>) message;
                 rules.statement(signed.statement());
@@ -349,7 +354,7 @@ public final class Verifier {
         }
     }
 
-    // A replica may forward a client's request; a client sends its own alone.
+    // A replica may forward any client's request, but a client may send only its own.
     private PublicKey checkRequest(NodeId from, Signed<Request> signed) {
         NodeId client = signed.statement().signer();
         if (from.isClient() && !from.equals(client)) {
@@ -377,7 +382,7 @@ public final class Verifier {
         requests(proposal.batch());
     }
 
-    /** The rest is checked when it is a proposal again. */
+    /** The batch is verified after the receiver has reassembled the proposal. */
     private void checkOutline(NodeId from, Outline outline) {
         rules.outline(from, outline);
         signature(outline.prePrepare());
@@ -416,7 +421,7 @@ public final class Verifier {
         resultMatches(reply.digest(), reply.result());
     }
 
-    /** A reply counts for the replica whose signature is on its root, whoever sent it (rule: signed replies). */
+    /** A reply counts for the replica that signed its root, regardless of the sender (rule: signed replies). */
     private void checkReply(NodeId from, Reply reply) {
         sentBy(Kind.REPLICA, from, reply);
         ReplyRoot root = reply.root().statement();
@@ -454,7 +459,7 @@ public final class Verifier {
 
     // Signatures
 
-    /** That no request stands twice, and that each is its client's. */
+    /** Checks that the batch has no duplicate requests and that each request is signed by its client. */
     private void requests(Batch batch) {
         List<Signed<Request>> requests = batch.requests();
         if (requests.size() > 1) {
@@ -487,20 +492,20 @@ public final class Verifier {
         }
     }
 
-    /** What an administrator asks for is whole, and signed by whom it names; whether that suffices, execution says. */
+    /** Checks that admin operations are well-formed and validly signed. Execution checks their authorization. */
     private void adminOperations(Request request) {
         if (request.client() < Administrators.FIRST_ID) {
             return;
         }
         for (Bytes operation : request.operations()) {
             if (operation.isEmpty()) {
-                // With it every client asks whether its session is taken. It does nothing.
+                // An empty operation is a no-op that any client uses to check whether its session is accepted.
                 continue;
             }
             try {
                 AdminOperation asked = AdminOperation.decode(operation);
                 if (Learners.has(request.client()) && !(asked instanceof AdminOperation.Ready)) {
-                    // Before its signatures are looked at, of which it could make up any number.
+                    // Reject before verifying signatures, because a learner could attach arbitrary ones.
                     throw new Refused(
                             Rejection.BAD_REQUEST, "of a replica that is to join: it may only say that it is ready");
                 }
@@ -529,7 +534,7 @@ public final class Verifier {
         return !(asked instanceof AdminOperation.Serve serve) || serve.change().isSigned(context.clusterId(), scheme);
     }
 
-    /** The signature of a statement, and then those of the statements in it. */
+    /** Verifies the signature of a statement and then the signatures nested in it. */
     private void signaturesWithin(Signed<?> signed) {
         signature(signed);
         if (signed.statement() instanceof ViewChange change) {
@@ -592,7 +597,7 @@ public final class Verifier {
         return Optional.empty();
     }
 
-    /** A key that came in a batch is looked at as one in a configuration is: no two replicas may differ over a signature. */
+    /** Validates a key from a batch like a configured key, so that all replicas agree on a signature's validity. */
     private boolean isKey(PublicKey key) {
         if (!clients.inState()) {
             return true;

@@ -6,12 +6,12 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * What a {@link Verifier} knows of the world.
+ * The cluster information that a {@link Verifier} needs.
  *
- * @param replicas their keys, in the order of {@link Era#members}
- * @param clients their keys, by their number
- * @param self who verifies: a client takes only replies to itself; empty: replies to anybody, as one who checks
- *     receipts does
+ * @param replicas the replicas' keys, in the order of {@link Era#members}
+ * @param clients the clients' keys, indexed by client ID
+ * @param self the verifying node. A client accepts only replies addressed to itself. If empty, replies to any client
+ *     are accepted, for example to check receipts
  */
 public record VerifierContext(
         Digest clusterId,
@@ -30,7 +30,7 @@ public record VerifierContext(
         }
     }
 
-    /** Of a cluster whose members have not changed since it began. */
+    /** Creates a context for era 0. */
     public VerifierContext(
             Digest clusterId,
             Quorum quorum,
@@ -64,7 +64,7 @@ public record VerifierContext(
         return era.members().has(replica);
     }
 
-    /** The key of a replica that is a member. */
+    /** Returns the key of a replica, which must be a member. */
     PublicKey replica(int replica) {
         return replicas.get(era.members().rank(replica));
     }

@@ -53,26 +53,28 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The canonical encoding of everything that travels, is signed, or is kept (docs/reference/wire-format.md has it byte by byte).
+ * The canonical encoding of all data that is sent, signed or stored. docs/reference/wire-format.md specifies it.
  *
- * <p>Canonical: one value has one encoding, and one encoding is of one value. Integers have fixed widths, lists that
- * stand for sets are ordered, flags are 0 or 1, nothing is optional without a flag and nothing may follow the end. So
- * {@code decode(encode(m))} equals m, and {@code encode(decode(b))} is b for every b that {@code decode} accepts: a
- * digest or a signature over an encoding is one over the value, and nobody can make a second frame that means the same.
+ * <p>Each value has exactly one encoding, and each encoding denotes exactly one value. Integers have fixed widths,
+ * lists that represent sets are sorted, flags are 0 or 1, every optional field has a flag, and trailing bytes are
+ * rejected. So {@code decode(encode(m))} equals m, and {@code encode(decode(b))} equals b for every b that {@code
+ * decode} accepts. A digest or signature of an encoding therefore identifies the value, and an attacker cannot
+ * construct a second frame with the same meaning.
  *
- * <p>Decoding checks form alone: ranges, limits, order. What a message claims is for the {@link io.pbft.protocol.Verifier}. Thread-safe.
+ * <p>Decoding checks only ranges, limits and ordering. The {@link io.pbft.protocol.Verifier} checks the content.
+ * Thread-safe.
  */
 public final class Codec {
     /** client, epoch, number, seq, time, operation, outcome, result. */
     private static final int LEAF_BYTES = Integer.BYTES + 4 * Long.BYTES + 2 * Digest.SIZE + 1;
 
-    /** A leaf, no result, the index and no path. */
+    /** The size of a reply item without a result and with an empty path. */
     private static final int ITEM_BYTES_MIN = LEAF_BYTES + 1 + Integer.BYTES + Integer.BYTES;
 
-    /** Before the batch in a proposal's frame. */
+    /** The offset of the batch in a proposal's frame. */
     private static final int PROPOSAL_HEAD_BYTES = 1 + StatementCodec.SIGNED_VOTE_BYTES;
 
-    /** Added to the number of requests in a batch that names their keys. */
+    /** Added to the request count of a batch that lists the requests' keys. */
     private static final int KEYS_NAMED = 1 << 30;
 
     /** Added to the first flag of a READ-REQUEST or FOLLOW that names an era. */
@@ -97,19 +99,19 @@ public final class Codec {
     private Codec() {}
 
     /**
-     * The frame of a message: its type's code, then its fields.
+     * Encodes a message as a frame, which is the type code followed by the fields.
      *
-     * @throws IllegalArgumentException when it does not fit in a frame, or a number does not fit in its field
+     * @throws IllegalArgumentException if the message does not fit in a frame, or a number does not fit in its field
      */
     public static byte[] encode(Message message) {
         return encoded(message).toByteArray();
     }
 
     /**
-     * Gives {@code sink} what {@link #encode(Message)} makes, in one piece or several, in memory that is used again: it
-     * must have taken the bytes of each when it returns, and not encode anything itself.
+     * Passes the bytes of {@link #encode(Message)} to {@code sink} in one or more buffers. The buffers are reused, so
+     * the sink must consume each one before it returns and must not encode anything itself.
      *
-     * @throws IllegalArgumentException as above
+     * @throws IllegalArgumentException if the message does not fit in a frame, or a number does not fit in its field
      */
     public static void encode(Message message, Consumer<ByteBuffer> sink) {
         if (message instanceof Decision decision) {
@@ -126,7 +128,7 @@ public final class Codec {
         sink.accept(encoded(message).written());
     }
 
-    /** Where it stands in the frame of its proposal; null where that is not in memory. */
+    /** Returns the batch's encoding as a view of its proposal's frame, or null if that frame is not in memory. */
     private static @Nullable Bytes encodingAtHand(Batch batch) {
         Bytes frame = batch.frame();
         return frame == null ? null : frame.view(PROPOSAL_HEAD_BYTES, frame.size());
@@ -144,8 +146,8 @@ public final class Codec {
     }
 
     /**
-     * What {@link #encode(Message)} makes, for several who need it. Proposals carry what clients write: one that came in a frame
-     * has that frame, and one's own is encoded once as long as somebody still uses the encoding.
+     * Returns the bytes of {@link #encode(Message)} in a shareable form. Proposals carry client data and can be large,
+     * so a received proposal reuses its frame, and a local one is not encoded again while its encoding is still in use.
      */
     public static Bytes frame(Message message) {
         if (!(message instanceof Proposal proposal)) {
@@ -155,7 +157,7 @@ public final class Codec {
         head.raw(MessageType.PROPOSAL.code());
         StatementCodec.putSigned(head, proposal.prePrepare());
         Bytes known = proposal.batch().frame();
-        // The same batch may have been proposed in another view, too.
+        // The cached frame may belong to a proposal of the same batch in a different view.
         if (known != null && known.startsWith(head.toBytes())) {
             return known;
         }
@@ -164,25 +166,29 @@ public final class Codec {
         return made;
     }
 
-    /** @throws MalformedMessage when {@code frame} is not the encoding of a message */
+    /**
+     * Decodes a frame.
+     *
+     * @throws MalformedMessage if {@code frame} is not a valid encoding
+     */
     public static Message decode(byte[] frame) {
         return decode(frame, 0, frame.length);
     }
 
     /**
-     * Decodes the bytes of {@code frame} from {@code from} to before {@code to}.
+     * Decodes the bytes of {@code frame} from index {@code from}, inclusive, to {@code to}, exclusive.
      *
-     * @throws MalformedMessage when they are not the encoding of a message
+     * @throws MalformedMessage if they are not a valid encoding
      */
     public static Message decode(byte[] frame, int from, int to) {
         return decode(new WireReader(frame, from, to));
     }
 
     /**
-     * The requests of the message share the memory of {@code frame}: whoever keeps one of many alone keeps its
-     * {@link Request#compact}.
+     * Decodes a frame without copying its requests. To retain one request without the whole frame, use {@link
+     * Request#compact}.
      *
-     * @throws MalformedMessage when {@code frame} is not the encoding of a message
+     * @throws MalformedMessage if {@code frame} is not a valid encoding
      */
     public static Message decode(Bytes frame) {
         return decode(new WireReader(frame));
@@ -206,7 +212,7 @@ public final class Codec {
         return message;
     }
 
-    // What the journal keeps besides messages
+    // Journal contents other than messages
 
     public static byte[] encode(Batch batch) {
         WireWriter out = WireWriter.scratch();
@@ -242,17 +248,17 @@ public final class Codec {
 
     // Digests and sizes
 
-    /** The digest that a PRE-PREPARE names: see {@link Batch#digest}. */
+    /** Returns the digest by which a PRE-PREPARE names the batch; see {@link Batch#digest}. */
     public static Digest digest(Batch batch) {
         return batch.digest();
     }
 
-    /** The SHA-256 of a statement's encoding, without type and signature: what goes into its {@link SigningPayload}. */
+    /** Returns the SHA-256 of a statement's encoding without type and signature, for its {@link SigningPayload}. */
     public static Digest digest(Statement statement) {
         return statement instanceof Request request ? request.digest() : computeDigest(statement);
     }
 
-    /** What {@link Batch#digest} remembers. */
+    /** Computes the digest that {@link Batch#digest} caches. */
     public static Digest computeDigest(Batch batch) {
         Bytes encoding = encodingAtHand(batch);
         if (encoding != null) {
@@ -273,25 +279,25 @@ public final class Codec {
         return out.digest();
     }
 
-    /** The encoding of a leaf, whose {@code MerkleTree.leafHash} goes into the tree that a {@link ReplyRoot} signs. */
+    /** Encodes a leaf. Its {@code MerkleTree.leafHash} goes into the tree that a {@link ReplyRoot} signs. */
     public static byte[] leafBytes(ReplyLeaf leaf) {
         WireWriter out = WireWriter.scratch();
         putLeaf(out, leaf);
         return out.toByteArray();
     }
 
-    /** How many bytes a signed request takes in a batch. */
+    /** Returns the encoded size of a signed request in a batch. */
     public static int size(Signed<Request> request) {
         Operations operations = request.statement().packed();
         return StatementCodec.SIGNED_REQUEST_BYTES_MIN + operations.size() * Integer.BYTES + operations.bytes();
     }
 
-    /** How many bytes the largest NEW-VIEW can have in a cluster of this size with this window. */
+    /** Returns the maximum size of a NEW-VIEW for this cluster size and window. */
     public static long newViewBytesMax(Quorum quorum, int window) {
         return StatementCodec.newViewBytesMax(quorum, window);
     }
 
-    // The messages
+    // Messages
 
     private static void put(WireWriter out, Message message) {
         switch (message.type()) {
@@ -407,7 +413,7 @@ public final class Codec {
                 nonce, flags % ERA_NAMED == 1, full, in.bytes("operation", Limits.OPERATION_BYTES_MAX), era);
     }
 
-    /** The era that follows where {@code flags} says so; otherwise the first. */
+    /** Reads the era if {@code flags} indicates that one follows, and otherwise returns 0. */
     static long era(WireReader in, int flags) {
         long era = flags >= ERA_NAMED ? in.i64("era") : 0;
         if (flags >= ERA_NAMED && era == 0) {
@@ -528,7 +534,7 @@ public final class Codec {
         return new Reply(root, items);
     }
 
-    /** @param before the path of the item before: neighbours have most of their digests in common */
+    /** Reads an item. Adjacent paths mostly match, so it reuses digests from the previous path, {@code before}. */
     private static Item item(WireReader in, List<Digest> before) {
         ReplyLeaf leaf = leaf(in);
         Optional<Bytes> result = result(in);
@@ -582,7 +588,7 @@ public final class Codec {
         putResult(out, reply.result());
     }
 
-    // Where a replica stands, and its state
+    // Status and state transfer
 
     private static void putStatus(WireWriter out, Status status) {
         out.i64(status.view());

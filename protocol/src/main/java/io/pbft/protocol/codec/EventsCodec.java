@@ -15,7 +15,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 
-/** The part of {@link Codec} for those who follow events. */
+/** Encodes the event subscription messages for {@link Codec}. */
 final class EventsCodec {
     private static final int PLACE_BYTES = Long.BYTES + Integer.BYTES;
     private static final int MARK_BYTES = PLACE_BYTES + Digest.SIZE;

@@ -7,17 +7,17 @@ import java.util.List;
 import java.util.RandomAccess;
 
 /**
- * The operations of one request in one piece, as they stand in its encoding. A log holds hundreds of thousands of operations
- * for a second or two: as objects of their own they were most of what a collector had to look at. Immutable and thread-safe.
+ * The operations of one request, packed in their wire encoding. The log retains hundreds of thousands of operations for
+ * a second or two, and separate objects for them would dominate garbage collection. Immutable and thread-safe.
  */
 public final class Operations extends AbstractList<Bytes> implements RandomAccess {
-    /** For each operation a u32 length and its bytes. */
+    /** A u32 length followed by the bytes, for each operation. */
     private final Bytes encoding;
 
-    /** Where each operation ends in there. */
+    /** The end offset of each operation in the encoding. */
     private final int[] ends;
 
-    /** Takes {@code ends} over: the caller never writes to it again. */
+    /** Takes ownership of {@code ends}, which the caller must not modify afterwards. */
     Operations(Bytes encoding, int[] ends) {
         this.encoding = encoding;
         this.ends = ends;
@@ -44,18 +44,18 @@ public final class Operations extends AbstractList<Bytes> implements RandomAcces
         return new Operations(Bytes.wrap(encoding), ends);
     }
 
-    /** The same, in memory of their own unless they are most of what they are a part of. */
+    /** Returns the operations in their own buffer, unless they already occupy most of their backing buffer. */
     public Operations compact() {
         return new Operations(encoding.compact(), ends);
     }
 
-    /** Operation {@code index}, which keeps no others in memory. */
+    /** Returns an operation in a form that does not keep the other operations in memory. */
     @Override
     public Bytes get(int index) {
         return view(index).compact();
     }
 
-    /** The same, which keeps all of the request in memory. */
+    /** Returns an operation as a view, which keeps the whole request in memory. */
     public Bytes view(int index) {
         return encoding.view(start(index), ends[index]);
     }
@@ -65,17 +65,17 @@ public final class Operations extends AbstractList<Bytes> implements RandomAcces
         return ends.length;
     }
 
-    /** The bytes of operation {@code index}, its length left out. */
+    /** Returns the size of an operation, excluding its length prefix. */
     public int bytes(int index) {
         return ends[index] - start(index);
     }
 
-    /** The bytes of all operations, their lengths left out. */
+    /** Returns the total size of all operations, excluding their length prefixes. */
     public int bytes() {
         return encoding.size() - ends.length * Integer.BYTES;
     }
 
-    /** All as they stand in a request's encoding, after their count. */
+    /** Returns the part of the request's encoding that follows the operation count. */
     Bytes encoding() {
         return encoding;
     }

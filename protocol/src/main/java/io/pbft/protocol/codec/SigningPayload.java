@@ -6,20 +6,20 @@ import io.pbft.protocol.Statement;
 import java.nio.charset.StandardCharsets;
 
 /**
- * The bytes that a signature covers: 72 of them, whatever the statement.
+ * The 72 bytes that a signature covers. Each field prevents a signature from being reused in a different context.
  *
  * <pre>
- *   "pbft.v1"   7 bytes of ASCII: no signature of another protocol is one of this one's
- *   type        1 byte, {@link MessageType#code}: none of a PREPARE is one of a COMMIT
- *   cluster    32 bytes, the cluster's id: none of another cluster's. What members say to each other after the cluster's first
- *              era is signed under {@link io.pbft.protocol.Era#id} instead: none of another era's
- *   statement  32 bytes, SHA-256 of the statement's canonical encoding, its signer's number in it
+ * "pbft.v1"   7 bytes of ASCII, which separate this protocol from others
+ * type        1 byte, {@link MessageType#code}, so that a PREPARE cannot be used as a COMMIT
+ * cluster    32 bytes, the cluster ID. After era 0, statements between replicas
+ *            use {@link io.pbft.protocol.Era#id} instead
+ * statement  32 bytes, the SHA-256 of the statement's canonical encoding, which includes the signer's ID
  * </pre>
  */
 public final class SigningPayload {
     private static final byte[] DOMAIN = "pbft.v1".getBytes(StandardCharsets.US_ASCII);
 
-    /** In bytes. */
+    /** The payload size in bytes. */
     public static final int SIZE = DOMAIN.length + 1 + 2 * Digest.SIZE;
 
     private SigningPayload() {}
@@ -28,7 +28,7 @@ public final class SigningPayload {
         return of(clusterId, statement.type(), Codec.digest(statement));
     }
 
-    /** @param statement the statement's {@link Codec#digest(Statement)} */
+    /** Builds the payload for a statement whose {@link Codec#digest(Statement)} is {@code statement}. */
     public static byte[] of(Digest clusterId, MessageType type, Digest statement) {
         byte[] payload = new byte[SIZE];
         System.arraycopy(DOMAIN, 0, payload, 0, DOMAIN.length);

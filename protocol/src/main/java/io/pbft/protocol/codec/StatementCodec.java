@@ -29,9 +29,8 @@ import java.util.function.Function;
 import java.util.function.ToIntFunction;
 
 /**
- * Statements, and the certificates that are made of them, byte by byte: each {@code put} beside its {@code get}. A
- * statement has no type byte here: its place says what it is. A signed statement is the statement and then the 64
- * bytes of its signature.
+ * Encodes and decodes statements and certificates. A statement has no type byte here, because its position determines
+ * its type. A signed statement is the statement followed by its 64-byte signature.
  */
 final class StatementCodec {
     /** view, seq, digest, replica. */
@@ -39,7 +38,7 @@ final class StatementCodec {
 
     static final int SIGNED_VOTE_BYTES = VOTE_BYTES + Signature.SIZE;
 
-    /** Added to the replica of a CHECKPOINT that names an era, or a border. */
+    /** Added to the replica ID of a CHECKPOINT that names an era or an era boundary. */
     private static final int ERA_NAMED = 0x80;
 
     /** seq, state, replica, signature. */
@@ -113,7 +112,7 @@ final class StatementCodec {
         return in.u8("replica", Limits.REPLICAS_MAX - 1);
     }
 
-    /** Signed statements in ascending order of their replica, each once: so one set has one encoding. */
+    /** Reads signed statements in strictly ascending replica order, so that each set has only one encoding. */
     private static <S extends Statement> List<Signed<S>> ascending(
             WireReader in,
             String field,
@@ -142,7 +141,7 @@ final class StatementCodec {
         out.raw(request.packed().encoding());
     }
 
-    /** All that stands before its operations. */
+    /** Writes the fields that precede the operations. */
     static void putRequestHead(WireWriter out, Request request) {
         out.u32(request.client());
         out.i64(request.epoch());
@@ -339,9 +338,7 @@ final class StatementCodec {
         return signed(in, new NewView(view, viewChanges, proposals, replica(in)));
     }
 
-    /**
-     * The bytes of the largest NEW-VIEW, type byte and signature included, that a cluster with this window can need.
-     */
+    /** Returns the maximum size of a NEW-VIEW for this cluster and window, including type byte and signature. */
     static long newViewBytesMax(Quorum quorum, int window) {
         long prepared = PREPARED_CERTIFICATE_BYTES_MIN + (long) quorum.prepares() * SIGNED_VOTE_BYTES;
         long viewChange =

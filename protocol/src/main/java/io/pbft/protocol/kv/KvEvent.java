@@ -8,22 +8,26 @@ import io.pbft.protocol.Place;
 import java.util.Optional;
 
 /**
- * A key of the key-value service got a value, or lost it.
+ * An event that reports a write or a deletion in the key-value service.
  *
  * @param timeMillis the agreed time of the operation
- * @param client whose operation it was
- * @param value empty: the key was deleted
+ * @param client the ID of the client that submitted the operation
+ * @param value the new value, or empty if the key was deleted
  */
 public record KvEvent(Place place, long timeMillis, int client, Bytes key, Optional<Bytes> value) {
     private static final Bytes DELETED = Bytes.EMPTY;
     private static final Bytes SET = Bytes.wrap(new byte[] {1});
 
-    /** What the state machine emits for it. */
+    /** Encodes the event body that the state machine emits. */
     public static Bytes body(Optional<Bytes> value) {
         return value.map(SET::concat).orElse(DELETED);
     }
 
-    /** @throws MalformedMessage when the key-value service did not emit it */
+    /**
+     * Decodes an emitted event.
+     *
+     * @throws MalformedMessage if the body is not in the format of the key-value service
+     */
     public static KvEvent of(Emitted event) {
         Bytes body = event.body();
         if (!body.isEmpty() && !body.startsWith(SET)) {

@@ -9,20 +9,21 @@ import io.pbft.protocol.wire.WireWriter;
 import java.util.Optional;
 
 /**
- * An operation of the key-value service. Keys are any 1 to {@link Limits#KEY_BYTES_MAX} bytes, values any 0 to
- * {@link #VALUE_BYTES_MAX}; whoever makes one with others gets an {@link IllegalArgumentException} that says which.
+ * An operation of the key-value service. A key is 1 to {@link Limits#KEY_BYTES_MAX} arbitrary bytes, and a value is 0
+ * to {@link #VALUE_BYTES_MAX}. For other sizes, the constructors throw an {@link IllegalArgumentException} that names
+ * the field.
  *
- * <p>Encoded as a code byte and the fields in their order: keys and values as a u32 length and the bytes, numbers as
- * big-endian i64 and u32, what is optional after a flag of 0 or 1. The encoding is canonical.
+ * <p>The encoding is canonical: a code byte followed by the fields in order. Keys and values have a u32 length prefix,
+ * numbers are big-endian i64 or u32, and optional fields follow a flag of 0 or 1.
  */
 public sealed interface KvOperation {
-    /** In bytes: with the longest key beside it, a value fits in one operation and in one entry of a scan's result. */
+    /** The maximum value size, chosen so that a value and the longest key fit in one operation or scan result. */
     int VALUE_BYTES_MAX = 248 << 10;
 
-    /** Entries that one scan returns at most. */
+    /** The maximum number of entries that one scan returns. */
     int SCAN_ENTRIES_MAX = 1_000;
 
-    /** Sets {@code key} to {@code value}; answered by {@link KvResult.Done}. */
+    /** Sets {@code key} to {@code value} and returns {@link KvResult.Done}. */
     record Put(Bytes key, Bytes value) implements KvOperation {
         public Put {
             checkKey(key);
@@ -30,14 +31,14 @@ public sealed interface KvOperation {
         }
     }
 
-    /** Answered by {@link KvResult.Value}. Changes nothing: may be sent as a read. */
+    /** Reads {@code key} and returns {@link KvResult.Value}. It is read-only and may be sent as a read. */
     record Get(Bytes key) implements KvOperation {
         public Get {
             checkKey(key);
         }
     }
 
-    /** Answered by {@link KvResult.Deleted}. */
+    /** Deletes {@code key} and returns {@link KvResult.Deleted}. */
     record Delete(Bytes key) implements KvOperation {
         public Delete {
             checkKey(key);
@@ -45,9 +46,10 @@ public sealed interface KvOperation {
     }
 
     /**
-     * Sets {@code key} to {@code value} if it now has the value {@code expected}; answered by {@link KvResult.Swapped}.
+     * Sets {@code key} to {@code value} if its current value is {@code expected}, and returns {@link KvResult.Swapped}.
      *
-     * @param expected empty: if there is no such key. Together with {@code value} it must fit in one operation
+     * @param expected the expected value, or empty to require that the key is absent. The key and both values must fit
+     *     in one operation
      */
     record CompareAndSet(Bytes key, Optional<Bytes> expected, Bytes value) implements KvOperation {
         public CompareAndSet {
@@ -68,9 +70,9 @@ public sealed interface KvOperation {
     }
 
     /**
-     * Adds {@code by} to the number at {@code key}, a missing key counting as 0; answered by
-     * {@link KvResult.Incremented}. The number is kept as decimal digits in ASCII, so that get and put read and write
-     * it too. Fails when the value is no such number or the sum leaves the range of an i64.
+     * Adds {@code by} to the number at {@code key} and returns {@link KvResult.Incremented}. A missing key counts as 0.
+     * The number is stored as ASCII decimal digits, so get and put can also access it. The operation fails if the value
+     * is not such a number or the sum overflows an i64.
      */
     record Increment(Bytes key, long by) implements KvOperation {
         public Increment {
@@ -79,10 +81,10 @@ public sealed interface KvOperation {
     }
 
     /**
-     * The entries whose keys begin with {@code prefix}, ascending; answered by {@link KvResult.Entries}. Changes
-     * nothing: may be sent as a read.
+     * Lists the entries whose keys start with {@code prefix} in ascending order, and returns {@link KvResult.Entries}.
+     * It is read-only and may be sent as a read.
      *
-     * @param after only keys above this one: the last key of the part before; empty: from the first on
+     * @param after the exclusive lower bound, usually the last key of the previous page; empty for the first page
      * @param limit 1 to {@link #SCAN_ENTRIES_MAX}
      */
     record Scan(Bytes prefix, Optional<Bytes> after, int limit) implements KvOperation {
@@ -98,12 +100,12 @@ public sealed interface KvOperation {
         }
     }
 
-    /** Whether it leaves the state as it is, so that it may be sent as a read. */
+    /** Returns whether the operation is read-only and may be sent as a read. */
     default boolean isRead() {
         return this instanceof Get || this instanceof Scan;
     }
 
-    /** What all keys begin with that it looks at or changes. */
+    /** Returns a prefix of all keys that the operation reads or writes. */
     default Bytes covers() {
         if (this instanceof Put put) {
             return put.key();
@@ -149,15 +151,19 @@ public sealed interface KvOperation {
         return out.toBytes();
     }
 
-    /** @throws MalformedMessage when {@code encoding} is not the encoding of an operation */
+    /**
+     * Decodes an operation.
+     *
+     * @throws MalformedMessage if {@code encoding} is invalid
+     */
     static KvOperation decode(Bytes encoding) {
         return decoded(new WireReader(encoding));
     }
 
     /**
-     * The same, whose keys and values are a {@link Bytes#view} of {@code encoding}.
+     * Decodes an operation without copying. Its keys and values are each a {@link Bytes#view} of {@code encoding}.
      *
-     * @throws MalformedMessage when {@code encoding} is not the encoding of an operation
+     * @throws MalformedMessage if {@code encoding} is invalid
      */
     static KvOperation view(Bytes encoding) {
         return decoded(WireReader.ofViews(encoding));

@@ -11,33 +11,32 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * The result of a {@link KvOperation} that was executed; one that failed has a text for its result instead. Encoded
- * like the operations: a code byte, then the fields. Canonical.
+ * The result of a successful {@link KvOperation}. A failed operation returns an error text instead. The encoding is
+ * canonical: a code byte followed by the fields.
  */
 public sealed interface KvResult {
-    /** The put was done. */
+    /** The result of a put. */
     record Done() implements KvResult {}
 
-    /** The value of a get, or empty where there is none. */
+    /** The result of a get. The value is empty if the key is absent. */
     record Value(Optional<Bytes> value) implements KvResult {}
 
-    /** Whether there was something to delete. */
+    /** The result of a delete, which reports whether the key existed. */
     record Deleted(boolean existed) implements KvResult {}
 
-    /** Whether a compare-and-set found what it expected, and so was done. */
+    /** The result of a compare-and-set, which reports whether the value matched and was replaced. */
     record Swapped(boolean done) implements KvResult {}
 
-    /** The number after an increment. */
+    /** The value after an increment. */
     record Incremented(long value) implements KvResult {}
 
     /**
-     * What a scan found, ascending.
+     * The result of a scan, in ascending key order.
      *
-     * @param more whether the scan stopped at its limit, or because a result's bytes were used up, with more entries
-     *     to come
+     * @param more whether entries remain because the scan reached its limit or the maximum result size
      */
     record Entries(List<Entry> entries, boolean more) implements KvResult {
-        /** What an encoding takes besides its entries. */
+        /** The encoded size without the entries. */
         public static final int HEADER_BYTES = 1 + 1 + Integer.BYTES;
 
         public Entries {
@@ -47,7 +46,7 @@ public sealed interface KvResult {
 
     /** A key and its value. */
     record Entry(Bytes key, Bytes value) {
-        /** The bytes that this entry takes in an encoding, of {@link Limits#RESULT_BYTES_MAX} for the whole. */
+        /** Returns the encoded size of this entry, which counts towards {@link Limits#RESULT_BYTES_MAX}. */
         public int encodedBytes() {
             return 2 * Integer.BYTES + key.size() + value.size();
         }
@@ -81,7 +80,11 @@ public sealed interface KvResult {
         return out.toBytes();
     }
 
-    /** @throws MalformedMessage when {@code encoding} is not the encoding of a result */
+    /**
+     * Decodes a result.
+     *
+     * @throws MalformedMessage if {@code encoding} is invalid
+     */
     static KvResult decode(Bytes encoding) {
         WireReader in = new WireReader(encoding);
         KvResult result = decode(in);

@@ -8,7 +8,7 @@ import io.pbft.protocol.wire.WireWriter;
 import java.util.Optional;
 import java.util.function.Supplier;
 
-/** What operations and results encode alike. */
+/** Encoding helpers shared by operations and results. */
 final class KvWire {
     private KvWire() {}
 
@@ -21,7 +21,7 @@ final class KvWire {
         return in.bool(field + " present") ? Optional.of(in.bytes(field, max)) : Optional.empty();
     }
 
-    /** Turns what a record refuses at its construction into a {@link MalformedMessage} with the same text. */
+    /** Converts a constructor's validation error into a {@link MalformedMessage} with the same text. */
     static <T> T valid(Supplier<T> decoding) {
         try {
             return decoding.get();

@@ -1,5 +1,5 @@
 /**
- * The operations and results of the built-in key-value service, and their encodings: what its client puts into an
- * operation's bytes and its state machine takes out of them.
+ * The operations, results and events of the built-in key-value service, with the encodings that its client and its
+ * state machine share.
  */
 package io.pbft.protocol.kv;

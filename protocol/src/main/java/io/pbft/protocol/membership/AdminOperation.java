@@ -8,55 +8,59 @@ import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
 
 /**
- * What administrators ask for. The replicated state that it is about is the protocol's own: the core answers, and no
- * application sees it.
+ * An administrative operation. Most of them act on the protocol's own replicated state, so the core executes them and
+ * the application never sees them.
  */
 public sealed interface AdminOperation {
-    /** Makes a change; answered by {@link AdminResult.Made}. */
+    /** Applies a registration change and returns {@link AdminResult.Made}. */
     record Make(Change.Approved change) implements AdminOperation {}
 
     /**
-     * Asks who is registered; answered by {@link AdminResult.Page}.
+     * Lists the current registrations as an {@link AdminResult.Page}.
      *
-     * @param from the lowest number that is asked for
+     * @param from the lowest client ID to return
      */
     record Registered(int from) implements AdminOperation {}
 
     /**
-     * Asks who was registered then; answered by {@link AdminResult.Page}, which is empty where there never was such a number.
+     * Lists the registrations of a given configuration as an {@link AdminResult.Page}. The page is empty if that
+     * configuration does not exist.
      *
-     * @param number of a configuration
-     * @param from the lowest number of a node that is asked for
+     * @param number the configuration number
+     * @param from the lowest client ID to return
      */
     record RegisteredAt(long number, int from) implements AdminOperation {}
 
-    /** Asks for the change that made the configuration with this number; answered by {@link AdminResult.Proof}. */
+    /** Returns the change that created configuration {@code number} as an {@link AdminResult.Proof}. */
     record Proof(long number) implements AdminOperation {}
 
-    /** Lets this plan follow after the era in force; answered by {@link AdminResult.Made}. */
+    /** Schedules this plan to follow the current era, and returns {@link AdminResult.Made}. */
     record Adopt(Plan.Approved plan) implements AdminOperation {}
 
     /**
-     * The same, but only once each replica that is new in the plan has said {@link Ready}. It takes the place of another one that
-     * waits. A plan that changes nothing ends the waiting.
+     * Like {@link Adopt}, but waits until every new replica in the plan has sent {@link Ready}. It replaces any plan
+     * that is already waiting. A plan that changes nothing cancels the wait.
      */
     record Await(Plan.Approved plan) implements AdminOperation {}
 
-    /** A replica that is to join has the state: said by itself alone ({@link Learners}); answered by {@link AdminResult.Made}. */
+    /**
+     * Reports that a learner has copied the state, and returns {@link AdminResult.Made}. Only the learner itself may
+     * send it; see {@link Learners}.
+     */
     record Ready() implements AdminOperation {}
 
-    /** Asks which era is in force; answered by {@link AdminResult.Standing}. */
+    /** Returns the current era as an {@link AdminResult.Standing}. */
     record Standing() implements AdminOperation {}
 
     /**
-     * Lets the registrations hold soon, in a cluster that ran without; answered by {@link AdminResult.Made} with the sequence
-     * number after which they do. Where they hold already it does nothing.
+     * Schedules the activation of registrations in a cluster that has run without them. Returns {@link
+     * AdminResult.Made} with the sequence number after which they apply. Has no effect if they are already active.
      */
     record Begin() implements AdminOperation {}
 
     /**
-     * Activates another version of the application's state machine, which executes this itself; answered by {@link
-     * AdminResult.Made} with the version in force. Where the version asked for is 0, that is all it does.
+     * Activates a different version of the application's state machine, which executes this operation itself. Returns
+     * {@link AdminResult.Made} with the active version. A target version of 0 only queries the active version.
      */
     record Serve(ServiceChange.Approved change) implements AdminOperation {}
 
@@ -113,7 +117,11 @@ public sealed interface AdminOperation {
         return out.toBytes();
     }
 
-    /** @throws MalformedMessage when it is none */
+    /**
+     * Decodes an operation.
+     *
+     * @throws MalformedMessage if {@code encoding} is invalid
+     */
     static AdminOperation decode(Bytes encoding) {
         WireReader in = new WireReader(encoding);
         try {

@@ -12,24 +12,24 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 
-/** What the replicas answer to an {@link AdminOperation}. */
+/** The result of an {@link AdminOperation}. */
 public sealed interface AdminResult {
-    /** What became of a change, with the byte that stands for it. */
+    /** The outcome of a change, with its wire code. */
     enum Verdict {
         DONE(0),
-        /** What it was made against has changed since. */
+        /** The state that the change was based on has been modified since. */
         OUTDATED(1),
-        /** Its time is over. */
+        /** The change has expired. */
         TOO_LATE(2),
-        /** Fewer administrators have signed it than are needed. */
+        /** Too few administrators signed the change. */
         NOT_APPROVED(3),
-        /** Another node has this key. */
+        /** A different node already uses this key. */
         KEY_IN_USE(4),
-        /** There is no room for another client, or an administrator would go. */
+        /** The change would exceed the client limit or remove an administrator. */
         NOT_POSSIBLE(5),
-        /** Another plan has been adopted, and does not hold yet. */
+        /** A different plan has been adopted and is not yet active. */
         BORDER_AHEAD(6),
-        /** Of the members that it wants, fewer than a quorum are members with the same key now. */
+        /** Fewer than a quorum of the planned members are current members with the same key. */
         TOO_FEW_STAY(7);
 
         private final int code;
@@ -48,19 +48,25 @@ public sealed interface AdminResult {
         }
     }
 
-    /** @param number of the configuration that it made; of the one in force where it made none */
+    /**
+     * The result of a change.
+     *
+     * @param number the number of the new configuration, or of the current one if nothing changed
+     */
     record Made(Verdict verdict, long number) implements AdminResult {}
 
     /**
-     * @param number of the configuration in force, or of the one that was asked for
-     * @param needed how many administrators sign a change
-     * @param registered in ascending order of their numbers
-     * @param more whether others follow
+     * A page of registrations.
+     *
+     * @param number the number of the current or requested configuration
+     * @param needed the number of administrators that must sign a change
+     * @param registered the registrations, in ascending ID order
+     * @param more whether further pages follow
      */
     record Page(long number, int needed, List<Registration> registered, boolean more) implements AdminResult {
         public static final int REGISTRATIONS_MAX = 1_024;
 
-        /** Of the registrations, at most. */
+        /** The maximum total size of the registrations in a page. */
         public static final int BYTES = 128 << 10;
 
         public Page {
@@ -68,19 +74,19 @@ public sealed interface AdminResult {
         }
     }
 
-    /** @param change nothing where no change made a configuration of this number */
+    /** The signed change that created a configuration, or empty if no change created one with that number. */
     record Proof(Optional<Change.Approved> change) implements AdminResult {}
 
-    /** Answers {@link AdminOperation.Proof} where it was a plan that made that configuration. */
+    /** The result of {@link AdminOperation.Proof} if a plan created the configuration. */
     record PlanProof(Plan.Approved plan) implements AdminResult {}
 
     /**
-     * The era in force: see {@link io.pbft.protocol.Era}.
+     * The current era; see {@link io.pbft.protocol.Era}.
      *
-     * @param plan what it runs by; nothing in the era that the cluster began with
-     * @param border the last sequence number of the era, once another plan is to follow; 0: none is
-     * @param awaited a plan that follows once its new replicas have the state
-     * @param ready those of them that have it
+     * @param plan the plan that created the era; empty in era 0
+     * @param border the last sequence number of the era if a next plan has been adopted, and otherwise 0
+     * @param awaited a plan that is waiting for its new replicas to copy the state
+     * @param ready the new replicas that have copied the state
      */
     record Standing(
             long number,
@@ -152,7 +158,11 @@ public sealed interface AdminResult {
         return out.toBytes();
     }
 
-    /** @throws MalformedMessage when it is none */
+    /**
+     * Decodes a result.
+     *
+     * @throws MalformedMessage if {@code encoding} is invalid
+     */
     static AdminResult decode(Bytes encoding) {
         WireReader in = new WireReader(encoding);
         try {

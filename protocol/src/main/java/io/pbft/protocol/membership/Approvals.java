@@ -13,11 +13,11 @@ import io.pbft.protocol.wire.WireWriter;
 import java.util.ArrayList;
 import java.util.List;
 
-/** The signatures of administrators under what they approve of: a {@link Change} or a {@link Plan}. */
+/** Creates, verifies and encodes administrators' signatures, for example on a {@link Change} or a {@link Plan}. */
 final class Approvals {
     private Approvals() {}
 
-    /** What they sign. */
+    /** Returns the bytes that administrators sign. */
     static byte[] payload(byte[] domain, Digest clusterId, Digest content) {
         byte[] payload = new byte[domain.length + 2 * Digest.SIZE];
         System.arraycopy(domain, 0, payload, 0, domain.length);
@@ -35,7 +35,7 @@ final class Approvals {
         return approvals;
     }
 
-    /** Whether there are some, each is that of the key beside it, and all keys are different ones in ascending order. */
+    /** Returns whether the list is non-empty, its keys are strictly ascending and every signature is valid. */
     static boolean hold(byte[] payload, List<Approval> approvals, SignatureScheme scheme) {
         Bytes previous = Bytes.EMPTY;
         for (Approval approval : approvals) {

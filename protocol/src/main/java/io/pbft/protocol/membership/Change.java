@@ -11,42 +11,40 @@ import java.nio.charset.StandardCharsets;
 import java.util.List;
 
 /**
- * One change of who is registered, as administrators sign it. It names what it replaces: where that has changed since,
- * it does nothing, so that an old copy is useless.
+ * A change to one registration, in the form that administrators sign. It names the registration that it replaces and
+ * has no effect if that one has changed since, which prevents replays.
  *
- * @param next what is to be there; its {@link Registration#number} is that of what was there, 0 where there was nothing
- * @param validUntilMillis the agreed time after which it does nothing, in milliseconds since 1970
+ * @param next the new registration. Its {@link Registration#number} is that of the replaced registration, or 0 if there
+ *     is none
+ * @param validUntilMillis the agreed time at which the change expires, in milliseconds since 1970
  */
 public record Change(Registration next, long validUntilMillis) {
     private static final byte[] DOMAIN = "pbft.change.v1".getBytes(StandardCharsets.US_ASCII);
 
-    /**
-     * An administrator's signature under a change. Who it is, the key tells; whether that is an administrator, execution
-     * asks the state.
-     */
+    /** A signature on a change. Execution checks the replicated state for whether the key is an administrator's. */
     public record Approval(PublicKey by, Signature signature) {}
 
-    /** A change and who approved it. */
+    /** A change with its approvals. */
     public record Approved(Change change, List<Approval> approvals) {
         public Approved {
             approvals = List.copyOf(approvals);
         }
 
-        /** Whether each signature is that of the key beside it, and all keys are different ones in ascending order. */
+        /** Returns whether the signatures are valid and strictly ordered by key, and the new key is valid. */
         public boolean isSigned(Digest clusterId, SignatureScheme scheme) {
             return Approvals.hold(change.payload(clusterId), approvals, scheme)
                     && change.next().hasValidKey(scheme);
         }
     }
 
-    /** The bytes that an administrator signs. */
+    /** Returns the bytes that an administrator signs. */
     byte[] payload(Digest clusterId) {
         WireWriter content = new WireWriter();
         put(content);
         return Approvals.payload(DOMAIN, clusterId, Digest.of(content.toBytes()));
     }
 
-    /** This change, signed by these administrators. */
+    /** Signs this change with the given administrators' keys. */
     public Approved approve(Digest clusterId, List<Signer> signers) {
         return new Approved(this, Approvals.sign(payload(clusterId), signers));
     }

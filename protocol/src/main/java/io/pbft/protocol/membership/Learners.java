@@ -7,33 +7,33 @@ import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.client.Request;
 
 /**
- * Replicas that are to join and have no vote yet. Each copies the state first, and then says so in a request of its own: {@link
- * AdminOperation.Ready}. It signs that with its replica's key, as a client with a number that belongs to it. Stateless.
+ * The client IDs and permitted messages of learners. A learner is a joining replica that does not vote yet. It copies
+ * the state and then sends {@link AdminOperation.Ready}, signed with its replica key under a reserved client ID.
  */
 public final class Learners {
-    /** The replica with number I, as long as it is none, asks as client {@code FIRST_ID + I}. */
+    /** Until it becomes a member, replica I sends requests as client {@code FIRST_ID + I}. */
     public static final int FIRST_ID = Administrators.LAST_ID + 1;
 
     public static final int LAST_ID = FIRST_ID + Limits.REPLICAS_MAX - 1;
 
     private Learners() {}
 
-    /** The client as which {@code replica} asks. */
+    /** Returns the client ID of a learner. */
     public static int client(int replica) {
         return FIRST_ID + replica;
     }
 
-    /** Whether this is the number of a learner, and of no client or administrator. */
+    /** Returns whether the client ID is reserved for a learner. */
     public static boolean has(int client) {
         return client >= FIRST_ID && client <= LAST_ID;
     }
 
-    /** The replica that asks as {@code client}. */
+    /** Returns the replica ID of the learner with this client ID. */
     public static int replica(int client) {
         return client - FIRST_ID;
     }
 
-    /** What it may send before it is a member: questions for the state, and its own request. */
+    /** Returns whether a learner may send the message: a status, a state fetch or its own request. */
     public static boolean maySend(int replica, Message message) {
         return switch (message.type()) {
             case STATUS, STATE_FETCH -> true;

@@ -7,12 +7,15 @@ import java.util.List;
 import java.util.stream.IntStream;
 
 /**
- * The replicas that vote, by their numbers, in ascending order. A number belongs to one replica for as long as it is a
- * member, so there are gaps where others have left. What counts votes asks {@link #quorum}; what keeps something for each
- * member by its number needs {@link #end} places.
+ * The IDs of the voting replicas, in ascending order. A replica keeps its ID while it is a member, so removals leave
+ * gaps. Use {@link #quorum} to count votes, and {@link #end} to size an array that is indexed by ID.
  */
 public record Members(List<Integer> ids) {
-    /** @throws IllegalArgumentException when they are not one or more different numbers in ascending order */
+    /**
+     * Validates the IDs.
+     *
+     * @throws IllegalArgumentException if they are empty, out of range or not strictly ascending
+     */
     public Members {
         ids = List.copyOf(ids);
         int previous = -1;
@@ -28,7 +31,7 @@ public record Members(List<Integer> ids) {
         }
     }
 
-    /** Those that a cluster begins with: 0 to before {@code count}. */
+    /** Returns the initial members of a cluster, with IDs 0 to {@code count - 1}. */
     public static Members first(int count) {
         return new Members(IntStream.range(0, count).boxed().toList());
     }
@@ -41,21 +44,21 @@ public record Members(List<Integer> ids) {
         return rank(replica) >= 0;
     }
 
-    /** The place of a member among all, from 0 on; negative: it is none. */
+    /** Returns the index of a replica in {@link #ids}, or a negative value if it is not a member. */
     public int rank(int replica) {
-        // The numbers of a cluster that never changed are their places.
+        // In a cluster that was never reconfigured, each ID equals its index.
         if (replica >= 0 && replica < ids.size() && ids.get(replica) == replica) {
             return replica;
         }
         return ids.indexOf(replica);
     }
 
-    /** The primary of {@code view}: they take turns (TOCS'02, section 2.3). */
+    /** Returns the primary of {@code view}, chosen round-robin (TOCS'02, section 2.3). */
     public int primary(long view) {
         return ids.get((int) (Era.within(view) % ids.size()));
     }
 
-    /** One more than the highest number. */
+    /** Returns the highest ID plus one. */
     public int end() {
         return ids.get(ids.size() - 1) + 1;
     }

@@ -6,7 +6,7 @@ import java.lang.reflect.RecordComponent;
 import java.util.Arrays;
 import java.util.List;
 
-/** {@link ProtocolParameters} as a list of numbers, in the order in which the record names them. */
+/** Converts {@link ProtocolParameters} to and from an array, in the order of the record's components. */
 public final class ParameterValues {
     private static final RecordComponent[] FIELDS = ProtocolParameters.class.getRecordComponents();
 
@@ -28,7 +28,11 @@ public final class ParameterValues {
         return values;
     }
 
-    /** @throws IllegalArgumentException when one is out of range: its message begins with the field and a colon */
+    /**
+     * Creates parameters from an array.
+     *
+     * @throws IllegalArgumentException if a value is out of range; the message starts with the field name and a colon
+     */
     public static ProtocolParameters parameters(int[] values) {
         Class<?>[] types = new Class<?>[FIELDS.length];
         Arrays.fill(types, int.class);

@@ -20,29 +20,33 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * What the next {@link Era} is to run by, as administrators sign it: all of it, not what changes. It names the era that
- * it makes, so that it can be made once only, and a copy that somebody kept is worth nothing.
+ * The complete configuration of the next {@link Era}, in the form that administrators sign. A plan names the era that
+ * it creates, so it can be applied only once and cannot be replayed.
  *
- * @param replicas the members, in ascending order of their numbers
- * @param leader the member that is primary at first
- * @param validUntilMillis the agreed time after which it does nothing, in milliseconds since 1970
+ * @param replicas the members, in ascending ID order
+ * @param leader the ID of the first primary
+ * @param validUntilMillis the agreed time at which the plan expires, in milliseconds since 1970
  */
 public record Plan(
         long era, List<ReplicaInfo> replicas, ProtocolParameters parameters, int leader, long validUntilMillis) {
     private static final byte[] DOMAIN = "pbft.plan.v1".getBytes(StandardCharsets.US_ASCII);
 
-    /** Signed under this, a plan waits for who is new in it: nobody can make it take effect earlier. */
+    /** The signing domain of a plan that waits for its new replicas, so that it cannot be applied earlier. */
     private static final byte[] WAITING = "pbft.plan.waiting.v1".getBytes(StandardCharsets.US_ASCII);
 
     private static final int HOST_BYTES_MAX = 255;
 
     /**
-     * Parameters that every plan holds. Others came later, and stand behind them up to the last that differs from what
-     * is meant where it is left out: so a plan from before has the same digest in every build.
+     * The number of parameters that every plan encodes. Newer parameters follow only up to the last one that differs
+     * from its default, so an old plan has the same digest in every build.
      */
     private static final int PARAMETERS_FIRST = 16;
 
-    /** @throws IllegalArgumentException when there can be no such era */
+    /**
+     * Validates the plan.
+     *
+     * @throws IllegalArgumentException if it does not describe a valid era
+     */
     public Plan {
         replicas = List.copyOf(replicas);
         if (era < 1 || era > Era.NUMBER_MAX) {
@@ -59,21 +63,21 @@ public record Plan(
         }
     }
 
-    /** A plan and who approved it. */
+    /** A plan with its approvals. */
     public record Approved(Plan plan, List<Change.Approval> approvals) {
         public Approved {
             approvals = List.copyOf(approvals);
         }
 
         /**
-         * Whether each signature is that of the key beside it, and the replicas' keys are such as can be trusted: for whoever
-         * learns that the plan took effect.
+         * Returns whether the signatures and the replicas' keys are valid, for either an immediate or a waiting plan.
+         * Use it to verify a plan that has already taken effect.
          */
         public boolean isSigned(Digest clusterId, SignatureScheme scheme) {
             return isSigned(clusterId, scheme, false) || isSigned(clusterId, scheme, true);
         }
 
-        /** The same of a plan that is to take effect, at once or once all who are new in it have the state. */
+        /** Verifies a plan that is to take effect immediately or, if {@code waits}, once its learners are ready. */
         public boolean isSigned(Digest clusterId, SignatureScheme scheme, boolean waits) {
             return Approvals.hold(plan.payload(clusterId, waits), approvals, scheme)
                     && plan.replicas().stream().allMatch(replica -> Registration.isValid(replica.publicKey(), scheme));
@@ -90,7 +94,11 @@ public record Plan(
             Approvals.put(out, approvals);
         }
 
-        /** @throws MalformedMessage when it is none */
+        /**
+         * Decodes an approved plan.
+         *
+         * @throws MalformedMessage if {@code encoding} is invalid
+         */
         public static Approved decode(Bytes encoding) {
             WireReader in = new WireReader(encoding);
             Approved approved = read(in);
@@ -111,7 +119,7 @@ public record Plan(
         return new Members(replicas.stream().map(ReplicaInfo::id).toList());
     }
 
-    /** What replicas name it by in their CHECKPOINTs. */
+    /** Returns the digest by which CHECKPOINTs name this plan. */
     public Digest digest() {
         WireWriter out = new WireWriter();
         put(out);
@@ -122,12 +130,12 @@ public record Plan(
         return Approvals.payload(waits ? WAITING : DOMAIN, clusterId, digest());
     }
 
-    /** This plan, signed by these administrators: for {@link AdminOperation.Adopt}. */
+    /** Signs this plan with the given administrators' keys, for {@link AdminOperation.Adopt}. */
     public Approved approve(Digest clusterId, List<Signer> signers) {
         return new Approved(this, Approvals.sign(payload(clusterId, false), signers));
     }
 
-    /** The same for {@link AdminOperation.Await}. */
+    /** Signs this plan with the given administrators' keys, for {@link AdminOperation.Await}. */
     public Approved approveWaiting(Digest clusterId, List<Signer> signers) {
         return new Approved(this, Approvals.sign(payload(clusterId, true), signers));
     }

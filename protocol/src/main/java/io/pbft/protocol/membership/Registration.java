@@ -9,12 +9,12 @@ import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
 
 /**
- * A client, or an administrator, as the replicated state knows it.
+ * The record of a client or an administrator in the replicated state.
  *
- * @param id a client's number, or {@link Administrators#FIRST_ID} and more
- * @param key what it signs and connects with; of one that was revoked, what it had last
- * @param active whether it is served; the number of one that was revoked is not used again
- * @param number the configuration's number since which this is so; a change names it, and so cannot be made twice
+ * @param id the client ID; administrators start at {@link Administrators#FIRST_ID}
+ * @param key the key for signing and authentication, or the last key of a revoked client
+ * @param active false if the client was revoked. The ID of a revoked client is never reused
+ * @param number the configuration in which this record last changed. A change names it, which prevents replays
  */
 public record Registration(int id, PublicKey key, String name, Rights rights, boolean active, long number) {
     public static final int NAME_BYTES_MAX = 128;
@@ -29,7 +29,7 @@ public record Registration(int id, PublicKey key, String name, Rights rights, bo
         return id >= Administrators.FIRST_ID;
     }
 
-    /** The key as the scheme wants it: what is registered is checked before, as nothing is verified with any other. */
+    /** Returns whether the scheme accepts the key. Signature verification requires this, so registration checks it. */
     boolean hasValidKey(SignatureScheme scheme) {
         return isValid(key, scheme);
     }
@@ -51,7 +51,11 @@ public record Registration(int id, PublicKey key, String name, Rights rights, bo
         out.i64(number);
     }
 
-    /** @throws IllegalArgumentException when it is none */
+    /**
+     * Decodes a registration.
+     *
+     * @throws IllegalArgumentException if a decoded value is invalid
+     */
     public static Registration read(WireReader in) {
         int id = in.u32("id", Administrators.LAST_ID);
         PublicKey key = key(in);

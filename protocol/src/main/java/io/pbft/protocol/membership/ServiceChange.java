@@ -11,23 +11,23 @@ import java.nio.charset.StandardCharsets;
 import java.util.List;
 
 /**
- * Another version of the application's state machine, as administrators sign it. It names the version that it replaces: where
- * that is not in force any more it does nothing, so that an old copy is useless.
+ * A switch to a different version of the application's state machine, in the form that administrators sign. It names
+ * the version that it replaces and has no effect if that version is no longer active, which prevents replays.
  *
  * @param service the name of the service
- * @param validUntilMillis the agreed time after which it does nothing, in milliseconds since 1970
+ * @param validUntilMillis the agreed time at which the change expires, in milliseconds since 1970
  */
 public record ServiceChange(String service, int from, int to, long validUntilMillis) {
     private static final byte[] DOMAIN = "pbft.service.v1".getBytes(StandardCharsets.US_ASCII);
     private static final int NAME_BYTES_MAX = 128;
 
-    /** A change and who approved it. */
+    /** A change with its approvals. */
     public record Approved(ServiceChange change, List<Change.Approval> approvals) {
         public Approved {
             approvals = List.copyOf(approvals);
         }
 
-        /** Whether each signature is that of the key beside it, and all keys are different ones in ascending order. */
+        /** Returns whether the signatures are valid and strictly ordered by key. */
         public boolean isSigned(Digest clusterId, SignatureScheme scheme) {
             return Approvals.hold(change.payload(clusterId), approvals, scheme);
         }
@@ -50,7 +50,7 @@ public record ServiceChange(String service, int from, int to, long validUntilMil
         return Approvals.payload(DOMAIN, clusterId, Digest.of(content.toBytes()));
     }
 
-    /** This change, signed by these administrators. */
+    /** Signs this change with the given administrators' keys. */
     public Approved approve(Digest clusterId, List<Signer> signers) {
         return new Approved(this, Approvals.sign(payload(clusterId), signers));
     }

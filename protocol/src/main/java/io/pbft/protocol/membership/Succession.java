@@ -8,15 +8,15 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * How an administrator came to its key: whoever knows who the administrators were before can tell that these have agreed.
+ * Proves an administrator's key change. A node that knows the previous administrators can verify their approval.
  *
- * @param number of the configuration that the change made
+ * @param number the number of the configuration that the change created
  */
 public record Succession(long number, Change.Approved change) {
-    /** Bytes of an encoding at least. */
+    /** A lower bound on the encoded size. */
     public static final int BYTES_MIN = Long.BYTES + PublicKey.SIZE;
 
-    /** Which administrator got another key, counted from 0. */
+    /** Returns the index of the administrator whose key changed. */
     int place() {
         return change.change().next().id() - Administrators.FIRST_ID;
     }
@@ -25,7 +25,7 @@ public record Succession(long number, Change.Approved change) {
         return change.change().next().key();
     }
 
-    /** Whether it can be about one of these. */
+    /** Returns whether the change could apply to one of these administrators. */
     boolean isOf(Administrators administrators) {
         Registration next = change.change().next();
         return place() >= 0
@@ -35,8 +35,10 @@ public record Succession(long number, Change.Approved change) {
     }
 
     /**
-     * The administrators after it, where those before approved and signed it. {@link #number} is not signed, and a false one
-     * could hide what follows. So these are said to be known up to the number that was signed: that of the registration before.
+     * Returns the administrators after this change, assuming that {@code before} approved it.
+     *
+     * <p>{@link #number} is not signed, and a forged value could hide later changes. The result's configuration number
+     * is therefore based on the signed number, which is that of the replaced registration.
      */
     Administrators after(Administrators before) {
         List<PublicKey> keys = new ArrayList<>(before.keys());

@@ -11,14 +11,15 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 
 /**
- * Leads from the administrators that somebody knows to later ones, by the {@link Succession}s that one replica shows.
+ * Derives later administrators from the known ones by following the {@link Succession}s that one replica sent.
  *
- * <p>Those who are known may be further on than their number says. Then the first that are shown led to them, and may be signed
- * with keys that nobody remembers. Which ones these are no single key tells, since an administrator may return to an earlier one.
- * So all are gone through in order, and what those of then did not approve is passed over. Wherever the keys shown last are the
- * known ones, for every administrator that was shown, those who are known are in force, whatever was passed over before.
+ * <p>The known administrators may be newer than their configuration number suggests. The first successions then lead up
+ * to them and may be signed with keys that are no longer known. A single key does not identify those successions,
+ * because an administrator may return to an earlier key. This class therefore processes all successions in order and
+ * skips any that the current administrators did not approve. Whenever the latest key received for every administrator
+ * equals the known key, the known administrators are current again, regardless of any skipped successions.
  *
- * <p>NOT thread-safe.
+ * <p>Not thread-safe.
  */
 public final class Successors {
     private final Digest clusterId;
@@ -27,10 +28,10 @@ public final class Successors {
     private Administrators known;
     private Administrators now;
 
-    /** For each place the number that was signed with the change shown last. */
+    /** The signed configuration number of the latest change, by administrator index. */
     private final TreeMap<Integer, Long> numbers = new TreeMap<>();
 
-    /** Places of administrators whose key, as it was shown last, is not the known one. */
+    /** The indexes of the administrators whose latest key differs from the known key. */
     private final TreeSet<Integer> others = new TreeSet<>();
 
     public Successors(ClusterConfig known, List<Succession> shown, SignatureScheme scheme) {
@@ -49,13 +50,13 @@ public final class Successors {
         return now;
     }
 
-    /** Those of now are proven to have been in force: what follows is judged by them alone. */
+    /** Marks the current administrators as proven, so that later successions are checked only against them. */
     public void trustThose() {
         known = now;
         others.clear();
     }
 
-    /** Goes on to those who approve, or to the last. */
+    /** Advances until the current administrators match the approvals, or until no successions remain. */
     public void seek(List<Change.Approval> approvals) {
         boolean more = true;
         while (more && !now.approve(approvals)) {
@@ -63,13 +64,13 @@ public final class Successors {
         }
     }
 
-    /** Goes on to the next ones; false where nothing that is shown leads there. */
+    /** Advances to the next administrators. Returns false if no remaining succession leads to any. */
     private boolean advance() {
         while (!shown.isEmpty()) {
             Succession one = shown.remove();
             boolean approved = now.approve(one.change().approvals());
             if (!one.isOf(known) || !isLater(one) || (approved && !one.change().isSigned(clusterId, scheme))) {
-                // An honest replica shows none like this, nor one twice. Whoever does so has one signature verified.
+                // A correct replica sends no invalid or repeated succession. Stop here to bound the wasted work.
                 shown.clear();
                 return false;
             }
@@ -91,7 +92,7 @@ public final class Successors {
         return false;
     }
 
-    /** Whether the numbers of this administrator's changes rise, as they do in the order in which they were made. */
+    /** Returns whether the numbers of this administrator's changes increase, as they do in chronological order. */
     private boolean isLater(Succession one) {
         long number = one.change().change().next().number();
         Long before = numbers.put(one.place(), number);

@@ -13,38 +13,42 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What one sequence number orders: requests, and the time that the primary proposes for them. Its digest is the SHA-256
- * of its canonical encoding, client signatures included. Where the clients are a part of the replicated state, it also says
- * by which key each request is signed: so whoever verifies it needs not know them.
+ * The requests that one sequence number orders, with the time that the primary proposes for them. The digest is the
+ * SHA-256 of the canonical encoding, including the client signatures. If clients are part of the replicated state, the
+ * batch also lists the key of each request, so that it can be verified without that state.
  *
- * <p>A value like the records beside it. It is not a record because it keeps its digest once it was computed: hashing
- * is expensive, and everybody who handles a batch needs it. Immutable and thread-safe.
+ * <p>This is a value class. It is not a record because it caches its digest, which is expensive and needed often.
+ * Immutable and thread-safe.
  */
 public final class Batch {
-    /**
-     * The null request, which fills gaps at a view change: it executes as nothing but counts (OSDI'99, section 4.4).
-     */
+    /** The null request, a no-op that fills a sequence number gap in a view change (OSDI'99, section 4.4). */
     public static final Batch NULL = new Batch(0, List.of());
 
     private final long timeMillis;
     private final List<Signed<Request>> requests;
     private final List<PublicKey> keys;
 
-    /** Computed at the first call of {@link #digest}: threads that race compute the same, and a Digest is immutable. */
+    /** Computed lazily. The race is benign, because all threads compute the same immutable value. */
     private @Nullable Digest digest;
 
-    /** Gives the frame of a proposal of this batch, while that is in memory; null: of none. Threads may race here, too. */
+    /** Supplies the frame of a proposal of this batch while it is in memory, or is null. Races are benign. */
     private @Nullable Supplier<@Nullable Bytes> frame;
 
     /**
-     * @param timeMillis the agreed time, in milliseconds since 1970; 0 in the null batch, which leaves the agreed
-     *     time alone
+     * Creates a batch that lists no keys.
+     *
+     * @param timeMillis the agreed time in milliseconds since 1970; 0 in the null batch, which does not advance the
+     *     time
      */
     public Batch(long timeMillis, List<Signed<Request>> requests) {
         this(timeMillis, requests, List.of());
     }
 
-    /** @param keys for each request the one that it is signed with, or none at all */
+    /**
+     * Creates a batch.
+     *
+     * @param keys the signing key of each request, or an empty list
+     */
     public Batch(long timeMillis, List<Signed<Request>> requests, List<PublicKey> keys) {
         if (!keys.isEmpty() && keys.size() != requests.size()) {
             throw new IllegalArgumentException(keys.size() + " keys for " + requests.size() + " requests");
@@ -54,7 +58,7 @@ public final class Batch {
         this.keys = List.copyOf(keys);
     }
 
-    /** Another batch in which each client has the key that it has in this one, where keys are named. */
+    /** Returns a batch with a different time and requests. If this batch lists keys, each client retains its key. */
     public Batch with(long otherTimeMillis, List<Signed<Request>> others) {
         if (keys.isEmpty()) {
             return new Batch(otherTimeMillis, others);
@@ -77,12 +81,12 @@ public final class Batch {
         return requests;
     }
 
-    /** For each request the key that it is signed with; empty where {@code cluster.json} says who the clients are. */
+    /** Returns the signing key of each request, or an empty list if {@code cluster.json} defines the clients. */
     public List<PublicKey> keys() {
         return keys;
     }
 
-    /** The number of its operations, over all requests. */
+    /** Returns the number of operations across all requests. */
     public int operations() {
         int operations = 0;
         for (Signed<Request> request : requests) {
@@ -91,7 +95,7 @@ public final class Batch {
         return operations;
     }
 
-    /** The SHA-256 of {@link Codec#encode(Batch)}. */
+    /** Returns the SHA-256 of {@link Codec#encode(Batch)}. */
     public Digest digest() {
         Digest known = digest;
         if (known == null) {
@@ -101,18 +105,18 @@ public final class Batch {
         return known;
     }
 
-    /** The frame of a proposal of this batch; null where none is at hand. */
+    /** Returns the frame of a proposal of this batch, or null if none is in memory. */
     public @Nullable Bytes frame() {
         Supplier<@Nullable Bytes> known = frame;
         return known == null ? null : known.get();
     }
 
-    /** Its requests share the memory of that frame, so that it costs nothing to keep it. */
+    /** Retains the frame that this batch was decoded from. This is free, because the requests share its memory. */
     public void cameIn(Bytes proposal) {
         frame = () -> proposal;
     }
 
-    /** Its requests do not share the memory of that frame: it is kept as long as somebody else uses it. */
+    /** Retains a locally encoded frame by weak reference, because the requests do not share its memory. */
     public void madeFrame(Bytes proposal) {
         frame = new WeakReference<>(proposal)::get;
     }

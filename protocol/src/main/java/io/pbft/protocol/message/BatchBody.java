@@ -2,7 +2,7 @@ package io.pbft.protocol.message;
 
 import io.pbft.protocol.MessageType;
 
-/** A batch that was asked for: its digest is its proof. */
+/** The response to a {@link BatchFetch}. The batch's digest authenticates it. */
 public record BatchBody(Batch batch) implements Message {
     @Override
     public MessageType type() {

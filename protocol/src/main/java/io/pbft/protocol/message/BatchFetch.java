@@ -4,7 +4,7 @@ import io.pbft.crypto.Digest;
 import io.pbft.protocol.MessageType;
 import java.util.List;
 
-/** Asks for batches by their digests: at most {@link io.pbft.protocol.Limits#FETCH_BATCHES_MAX}. */
+/** Requests up to {@link io.pbft.protocol.Limits#FETCH_BATCHES_MAX} batches by digest. */
 public record BatchFetch(List<Digest> digests) implements Message {
     public BatchFetch {
         digests = List.copyOf(digests);

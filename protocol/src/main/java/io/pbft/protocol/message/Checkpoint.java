@@ -7,22 +7,22 @@ import io.pbft.protocol.Statement;
 import java.util.Optional;
 
 /**
- * A replica's state after executing everything up to {@code seq} has this digest (TOCS'02, section 2.3.4, CHECKPOINT).
- * The digest covers the application's state, the client table and the agreed time.
+ * Announces the digest of a replica's state after it executed all batches up to {@code seq} (TOCS'02, section 2.3.4,
+ * CHECKPOINT). The digest covers the application state, the client table and the agreed time.
  *
- * @param era the number of the era in which it is said
- * @param border where that era ends, once that is a part of the state
+ * @param era the number of the current era
+ * @param border the boundary of that era, once the replicated state contains one
  */
 public record Checkpoint(long seq, Digest state, int replica, long era, Optional<Border> border) implements Statement {
-    /** The last sequence number of an era, and the {@link io.pbft.protocol.membership.Plan#digest} of what follows. */
+    /** The last sequence number of an era, and the {@link io.pbft.protocol.membership.Plan#digest} of the next. */
     public record Border(long seq, Digest plan) {}
 
-    /** In the era with which a cluster begins, while no other follows. */
+    /** Creates a checkpoint in era 0 without an era boundary. */
     public Checkpoint(long seq, Digest state, int replica) {
         this(seq, state, replica, 0, Optional.empty());
     }
 
-    /** Whether both say the same of one sequence number. */
+    /** Returns whether both checkpoints have the same sequence number, state and era boundary. */
     public boolean agrees(Checkpoint other) {
         return seq == other.seq && state.equals(other.state) && border.equals(other.border);
     }

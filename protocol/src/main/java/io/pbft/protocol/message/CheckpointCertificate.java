@@ -5,9 +5,8 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Proof of a checkpoint: a quorum of equal CHECKPOINTs of different replicas, in ascending order of their replica, makes it
- * stable (TOCS'02, section 2.3.4). The checkpoint where everyone begins has no proof and needs none: {@link #GENESIS}, or
- * {@link io.pbft.protocol.Era#base}.
+ * Proves that a checkpoint is stable, with matching CHECKPOINTs from a quorum in ascending replica order (TOCS'02,
+ * section 2.3.4). The initial checkpoint, {@link #GENESIS} or {@link io.pbft.protocol.Era#base}, needs no proof.
  */
 public record CheckpointCertificate(long seq, Digest state, List<Signed<Checkpoint>> proof) {
     public static final CheckpointCertificate GENESIS = new CheckpointCertificate(0, Digest.ZERO, List.of());
@@ -16,12 +15,12 @@ public record CheckpointCertificate(long seq, Digest state, List<Signed<Checkpoi
         proof = List.copyOf(proof);
     }
 
-    /** Where the era ends, if the state at this checkpoint says it. */
+    /** Returns the era boundary, if the state at this checkpoint contains one. */
     public Optional<Checkpoint.Border> border() {
         return proof.isEmpty() ? Optional.empty() : proof.get(0).statement().border();
     }
 
-    /** Whether it is the last of its era. */
+    /** Returns whether this is the last checkpoint of its era. */
     public boolean isBorder() {
         return border().filter(border -> border.seq() == seq).isPresent();
     }

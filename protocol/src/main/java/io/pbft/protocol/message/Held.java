@@ -3,7 +3,10 @@ package io.pbft.protocol.message;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.MessageType;
 
-/** A backup tells the primary that the request with this {@link io.pbft.protocol.message.client.Request#digest} was {@link io.pbft.protocol.message.client.Spread} to it. */
+/**
+ * Notifies the primary that a backup received the request with this {@link
+ * io.pbft.protocol.message.client.Request#digest} in a {@link io.pbft.protocol.message.client.Spread}.
+ */
 public record Held(Digest request) implements Message {
     @Override
     public MessageType type() {

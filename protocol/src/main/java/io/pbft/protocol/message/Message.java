@@ -12,8 +12,8 @@ import io.pbft.protocol.message.client.ReplyFetch;
 import io.pbft.protocol.message.client.Spread;
 
 /**
- * What travels in one frame: a signed statement, or a record that nobody signs and that is believed only as far as its
- * contents prove themselves and as the connection proves its sender.
+ * The content of one frame: a signed statement or an unsigned record. An unsigned record is authenticated only by the
+ * proofs that it contains and by the connection that delivered it.
  */
 public sealed interface Message
         permits Signed,

@@ -6,13 +6,12 @@ import io.pbft.protocol.Statement;
 import java.util.List;
 
 /**
- * The primary of {@code view} shows that a quorum wants it, and what must be proposed again (OSDI'99, section 4.4,
- * NEW-VIEW).
+ * Starts {@code view}. The new primary proves that a quorum requested the view and lists the batches that must be
+ * proposed again (OSDI'99, section 4.4, NEW-VIEW).
  *
- * @param viewChanges V: a quorum of VIEW-CHANGEs of different replicas for {@code view}, in ascending order of their
- *     replica
- * @param proposals O: a PRE-PREPARE in {@code view} for each sequence number between min-s and max-s, ascending,
- *     without gaps. Every replica computes it anew from V and compares
+ * @param viewChanges V, the VIEW-CHANGEs of a quorum for {@code view}, in ascending replica order
+ * @param proposals O, a PRE-PREPARE in {@code view} for each sequence number between min-s and max-s, in ascending
+ *     order without gaps. Every replica recomputes O from V and compares
  */
 public record NewView(long view, List<Signed<ViewChange>> viewChanges, List<Signed<PrePrepare>> proposals, int replica)
         implements Statement {

@@ -8,10 +8,11 @@ import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
 
 /**
- * Stands for a large request that a backup would pass on to the primary, which mostly has it already.
+ * Identifies a large request. A backup sends it instead of forwarding the request, which the primary usually has.
  *
- * @param first the number of its first operation, and {@code operations} how many it has
- * @param wanted whether this is the primary's answer: it lacks the request
+ * @param first the number of the request's first operation
+ * @param operations the number of operations in the request
+ * @param wanted true if this is the primary's response that it needs the request
  */
 public record Notice(int client, long epoch, long first, int operations, boolean wanted) implements Message {
     public static Notice of(Request request) {

@@ -12,19 +12,19 @@ import java.util.Set;
 import java.util.function.Function;
 
 /**
- * A {@link Proposal} without the operations of those requests that its receiver has {@link Held}. It is a shorter way to write
- * that proposal and no more: nothing in it but the PRE-PREPARE is believed before the proposal is whole again, and verified.
+ * A compact form of a {@link Proposal} that omits the operations of requests that the receiver reported as {@link
+ * Held}. Only the PRE-PREPARE is trusted until the receiver has reassembled and verified the proposal.
  *
- * @param rest the batch, in which those requests have no operations. They keep their signatures: a client can make many for one
- *     request, and the batch's digest covers the one that the primary got
- * @param leftOut the digests of those requests, in their order
+ * @param rest the batch, with no operations in the omitted requests. These retain their signatures, because a client
+ *     can create many signatures for one request and the batch digest covers the signature that the primary received
+ * @param leftOut the digests of the omitted requests, in batch order
  */
 public record Outline(Signed<PrePrepare> prePrepare, Batch rest, List<Digest> leftOut) implements Message {
     public Outline {
         leftOut = List.copyOf(leftOut);
     }
 
-    /** For a backup that holds the requests with these digests. */
+    /** Creates the outline for a backup that has the requests with these digests. */
     public static Outline of(Proposal proposal, Set<Digest> held) {
         Batch batch = proposal.batch();
         List<Signed<Request>> rest = new ArrayList<>();
@@ -42,7 +42,7 @@ public record Outline(Signed<PrePrepare> prePrepare, Batch rest, List<Digest> le
         return new Outline(proposal.prePrepare(), new Batch(batch.timeMillis(), rest, batch.keys()), leftOut);
     }
 
-    /** How many requests have no operations: as many as are left out, or the verifier refuses it. */
+    /** Returns the number of requests without operations. The verifier requires one digest for each. */
     public long gaps() {
         return rest.requests().stream().filter(Outline::isGap).count();
     }
@@ -51,7 +51,10 @@ public record Outline(Signed<PrePrepare> prePrepare, Batch rest, List<Digest> le
         return request.statement().operations().isEmpty();
     }
 
-    /** The proposal that this stands for, NOT verified; empty where {@code held} lacks a request, or no batch is so large. */
+    /**
+     * Reassembles the proposal, which the caller must still verify. Returns empty if {@code held} lacks a request or
+     * the batch would be too large.
+     */
     public Optional<Proposal> complete(Function<Digest, Optional<Request>> held) {
         List<Signed<Request>> requests = new ArrayList<>();
         Iterator<Digest> digests = leftOut.iterator();

@@ -5,8 +5,8 @@ import io.pbft.protocol.MessageType;
 import io.pbft.protocol.NodeId;
 
 /**
- * The primary assigns a sequence number to a batch, by the batch's digest (TOCS'02, section 2.3.2, PRE-PREPARE). The
- * batch itself travels beside it, in a {@link Proposal}.
+ * The primary's assignment of a sequence number to a batch digest (TOCS'02, section 2.3.2, PRE-PREPARE). A {@link
+ * Proposal} carries it together with the batch.
  */
 public record PrePrepare(long view, long seq, Digest digest, int replica) implements Vote {
     @Override

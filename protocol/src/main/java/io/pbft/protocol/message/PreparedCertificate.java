@@ -4,8 +4,8 @@ import io.pbft.crypto.Digest;
 import java.util.List;
 
 /**
- * Proof that a batch prepared: the primary's PRE-PREPARE and {@link io.pbft.protocol.Quorum#prepares} matching PREPAREs of different
- * backups (TOCS'02, section 2.3.2). Prepares stand in ascending order of their replica.
+ * Proves that a batch prepared, with the primary's PRE-PREPARE and {@link io.pbft.protocol.Quorum#prepares} matching
+ * PREPAREs from distinct backups in ascending replica order (TOCS'02, section 2.3.2).
  */
 public record PreparedCertificate(Signed<PrePrepare> prePrepare, List<Signed<Prepare>> prepares) {
     public PreparedCertificate {

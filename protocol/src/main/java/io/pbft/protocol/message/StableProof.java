@@ -2,7 +2,7 @@ package io.pbft.protocol.message;
 
 import io.pbft.protocol.MessageType;
 
-/** A stable checkpoint with its proof: tells a replica that is behind the window that it must transfer state. */
+/** The certificate of a stable checkpoint. It notifies a lagging replica that it needs a state transfer. */
 public record StableProof(CheckpointCertificate certificate) implements Message {
     @Override
     public MessageType type() {

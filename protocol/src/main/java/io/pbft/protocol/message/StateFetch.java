@@ -5,9 +5,10 @@ import io.pbft.protocol.MessageType;
 import java.util.List;
 
 /**
- * Asks for nodes of the state tree of the checkpoint at {@code seq}, by their paths from the root.
+ * Requests state tree nodes of the checkpoint at {@code seq}, by their paths from the root.
  *
- * @param paths at most {@link io.pbft.protocol.Limits#STATE_NODES_MAX}, each of at most {@link io.pbft.protocol.Limits#STATE_PATH_BYTES_MAX} bytes
+ * @param paths at most {@link io.pbft.protocol.Limits#STATE_NODES_MAX} paths, each of at most {@link
+ *     io.pbft.protocol.Limits#STATE_PATH_BYTES_MAX} bytes
  */
 public record StateFetch(long seq, List<Bytes> paths) implements Message {
     public StateFetch {

@@ -5,13 +5,13 @@ import io.pbft.protocol.MessageType;
 import java.util.List;
 
 /**
- * Nodes of the state tree of the checkpoint at {@code seq}: each is checked against the digest that its parent gives
- * for it, up to the certified root.
+ * State tree nodes of the checkpoint at {@code seq}. The receiver checks each node against the digest in its parent, up
+ * to the certified root.
  *
- * @param available false: this replica does not hold that checkpoint (any more), and there are no nodes
+ * @param available false if the sender does not have that checkpoint, in which case {@code nodes} is empty
  */
 public record StateNodes(long seq, boolean available, List<Node> nodes) implements Message {
-    /** A node's path and its content, whose digest its parent holds. */
+    /** A node's path and content. The parent node contains the digest of the content. */
     public record Node(Bytes path, Bytes content) {}
 
     public StateNodes {

@@ -3,28 +3,28 @@ package io.pbft.protocol.message;
 import io.pbft.protocol.MessageType;
 
 /**
- * Where a replica stands: sent from time to time to all, so that each sends what the others lack (TOCS'02, section
- * 5.2).
+ * A replica's progress. Replicas broadcast it periodically, so that peers can retransmit missing messages (TOCS'02,
+ * section 5.2).
  *
- * @param view its view; the one it wants while {@code changingView}
- * @param changingView whether it waits for that view's NEW-VIEW
- * @param lastExecuted the highest sequence number up to which it has executed everything
- * @param stable its low watermark
- * @param answer whether this answers another status: answers are not answered
- * @param awaited the sequence number that a stable checkpoint must reach, or that must be executed, before it votes again; 0
- *     where it waits for none, or 2^62 and the milliseconds that its clock says: a replica of version 1 takes that for a
- *     checkpoint out of reach, and does nothing for it. The same holds for 2^61, which makes this a complaint
+ * @param view the current view, or the target view if {@code changingView}
+ * @param changingView whether the replica is waiting for the NEW-VIEW of that view
+ * @param lastExecuted the sequence number up to which the replica has executed all batches
+ * @param stable the low watermark
+ * @param answer whether this is a response to a status, which must not trigger a further response
+ * @param awaited the sequence number that must be executed or covered by a stable checkpoint before the replica votes
+ *     again. If it awaits none, the value is 0, or 2^62 plus its clock in milliseconds. The value 2^61 marks a
+ *     complaint. A version 1 replica treats both large values as an unreachable checkpoint and ignores them
  */
 public record Status(long view, boolean changingView, long lastExecuted, long stable, boolean answer, long awaited)
         implements Message {
     private static final long COMPLAINT = 1L << 61;
 
-    /** Of one that waits for no checkpoint. */
+    /** Creates the status of a replica that awaits no checkpoint. */
     public Status(long view, boolean changingView, long lastExecuted, long stable, boolean answer) {
         this(view, changingView, lastExecuted, stable, answer, 0);
     }
 
-    /** The same, to say that its sender finds the primary of {@code view} slow. */
+    /** Returns a copy that reports the primary of {@code view} as slow. */
     public Status asComplaint() {
         return new Status(view, changingView, lastExecuted, stable, answer, COMPLAINT);
     }

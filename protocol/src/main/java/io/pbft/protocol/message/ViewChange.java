@@ -6,12 +6,12 @@ import io.pbft.protocol.Statement;
 import java.util.List;
 
 /**
- * A replica leaves for {@code view} and shows what it knows (OSDI'99, section 4.4, VIEW-CHANGE).
+ * Requests a change to {@code view} and reports the sender's log (OSDI'99, section 4.4, VIEW-CHANGE).
  *
- * @param view the view it wants, above every view it voted in
- * @param stable its last stable checkpoint with the proof
- * @param prepared for each sequence number above it, within the window, that prepared here: the certificate of the
- *     highest view; in ascending order of sequence number, each once, each of a view below {@code view}
+ * @param view the target view, which is higher than every view that the replica voted in
+ * @param stable the certificate of the replica's last stable checkpoint
+ * @param prepared the highest-view certificate for each sequence number in the window that prepared at this replica, in
+ *     strictly ascending sequence order. Each has a view below {@code view}
  */
 public record ViewChange(long view, CheckpointCertificate stable, List<PreparedCertificate> prepared, int replica)
         implements Statement {

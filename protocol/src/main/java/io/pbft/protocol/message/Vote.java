@@ -3,10 +3,7 @@ package io.pbft.protocol.message;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.Statement;
 
-/**
- * What one replica says of one sequence number in one view: it names a digest, and never two for the same (type,
- * view, seq).
- */
+/** A replica's vote for a digest. A correct replica never signs two digests for the same type, view and seq. */
 public sealed interface Vote extends Statement permits PrePrepare, Prepare, Commit {
     long view();
 

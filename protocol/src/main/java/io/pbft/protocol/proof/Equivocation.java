@@ -17,17 +17,21 @@ import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
 
 /**
- * Proof that a replica is faulty: two statements that it signed and that no correct replica signs both. Anybody who
- * has the cluster's configuration can check it; nobody can make one up about a replica whose key is its own.
+ * Proves that a replica is faulty, with two conflicting statements that it signed. The proof can be verified with only
+ * the cluster configuration, and cannot be forged without the replica's private key.
  *
- * <p>As a file: the eight ASCII bytes {@code pbft-eqv}, a version byte 1, and the two frames, each after its u32
- * length.
+ * <p>The file format is the eight ASCII bytes {@code pbft-eqv}, the version byte 1, and the two frames, each with a u32
+ * length prefix.
  */
 public record Equivocation(Signed<?> first, Signed<?> second) {
     private static final Bytes MAGIC = Bytes.utf8("pbft-eqv");
     private static final int VERSION = 1;
 
-    /** @throws IllegalArgumentException when the two do not conflict */
+    /**
+     * Creates the proof.
+     *
+     * @throws IllegalArgumentException if the statements do not conflict
+     */
     public Equivocation {
         if (!conflicts(first.statement(), second.statement())) {
             throw new IllegalArgumentException("no conflict between " + first.type() + " and " + second.type() + " of "
@@ -36,9 +40,9 @@ public record Equivocation(Signed<?> first, Signed<?> second) {
     }
 
     /**
-     * Whether one signer said both and must not have: two digests for one (type, view, seq), two states for one
-     * checkpoint, two VIEW-CHANGEs for one view, two NEW-VIEWs of one view. A statement never conflicts with itself,
-     * however often signed.
+     * Returns whether two statements have the same signer and conflict. Conflicts are two digests for one type, view
+     * and sequence number, two states for one checkpoint, and two different VIEW-CHANGEs or NEW-VIEWs for one view.
+     * Equal statements never conflict, even if their signatures differ.
      */
     public static boolean conflicts(Statement a, Statement b) {
         if (a.type() != b.type() || !a.signer().equals(b.signer())) {
@@ -82,12 +86,12 @@ public record Equivocation(Signed<?> first, Signed<?> second) {
         return a.seq() == b.seq() && !a.agrees(b);
     }
 
-    /** Who is faulty. */
+    /** Returns the signer of both statements. */
     public NodeId accused() {
         return first.statement().signer();
     }
 
-    /** Whether both signatures are the accused's: the conflict is there by construction. */
+    /** Verifies both signatures. The constructor has already checked the conflict. */
     public boolean verify(Verifier verifier) {
         return verifier.isSigned(first) && verifier.isSigned(second);
     }
@@ -105,7 +109,11 @@ public record Equivocation(Signed<?> first, Signed<?> second) {
         return out.toBytes();
     }
 
-    /** @throws io.pbft.protocol.MalformedMessage when {@code file} is not the encoding of two statements that conflict */
+    /**
+     * Decodes an evidence file.
+     *
+     * @throws io.pbft.protocol.wire.MalformedMessage if {@code file} does not encode two conflicting statements
+     */
     public static Equivocation decode(Bytes file) {
         WireReader in = new WireReader(file);
         for (int i = 0; i < MAGIC.size(); i++) {
@@ -136,7 +144,7 @@ public record Equivocation(Signed<?> first, Signed<?> second) {
         throw in.malformed(Reason.UNKNOWN_TYPE, field, "a signed statement", message.type());
     }
 
-    /** Whether {@code file} begins like one, whatever follows. */
+    /** Returns whether {@code file} starts with the magic bytes of this format. */
     public static boolean isOne(Bytes file) {
         return file.startsWith(MAGIC);
     }

@@ -23,15 +23,14 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * How whoever knows a cluster by an old {@code cluster.json} learns of its replicas of today, from a single one that it still
- * knows: that one sends the {@link Link}s, and each is proven by the configuration before it. Two frames beside the protocol's
- * messages carry question and answer. Stateless and thread-safe.
+ * Lets a node with an outdated {@code cluster.json} learn the current configuration from any one replica that it can
+ * still reach. The replica sends a chain of {@link Link}s, and the node verifies each against the preceding
+ * configuration. The exchange uses two frames outside the protocol's message types. Stateless and thread-safe.
  *
  * <pre>
- *   question   66, era i64, configuration i64      up to which the asker knows the cluster
- *   answer     67, list of bytes, list of succession
- *              the links behind that era, in order, each as the frame of a {@link Link}; the {@link Succession}s behind that
- *              configuration, in order
+ * question   66, era i64, configuration i64        the latest era and configuration that the sender knows
+ * answer     67, list of bytes, list of succession the frames of the later {@link Link}s, in order, and
+ *                                                  the later {@link Succession}s, in order
  * </pre>
  */
 public final class EraProofChain {
@@ -40,8 +39,8 @@ public final class EraProofChain {
     private static final int QUESTION_BYTES = 1 + 2 * Long.BYTES;
 
     /**
-     * Of all links in an answer, unless the first is longer, and as much again of successions. For more there is another
-     * question.
+     * The size limit for the links in a response, and separately for its successions. The first link may exceed it. The
+     * node sends a further request for the remainder.
      */
     public static final int BYTES_MAX = 1 << 20;
 
@@ -49,21 +48,21 @@ public final class EraProofChain {
 
     private EraProofChain() {}
 
-    /** Up to where somebody knows a cluster. */
+    /** The latest era and configuration number that a node knows. */
     public record Known(long era, long configuration) {}
 
     /**
-     * How far an answer leads.
+     * The result of following one response.
      *
-     * @param proven the newest configuration that it proves; what was known where it proves none
-     * @param next what the one that gave it is to be asked from next. That may be {@code proven} with later administrators: those
-     *     before did not sign the first link that is not proven, and more successions than fit into an answer may lead to those
-     *     who did. It is no more than a place in what this one shows: what a liar leaves out it hides from its own answers alone
+     * @param proven the newest proven configuration, or the known one if the response proves none
+     * @param next the starting point for the next request to the same replica. This may be {@code proven} with later
+     *     administrators, because the first unproven link may need more successions than fit in one response. It is
+     *     only a cursor for this replica, so a Byzantine replica's omissions affect only its own responses
      */
     public record Reached(ClusterConfig proven, ClusterConfig next) {
         /**
-         * Whether there is something to ask for behind {@code known}. The numbers that this goes by are signed, so nobody can
-         * make it go on without an end.
+         * Returns whether {@code next} is newer than {@code known}, so that a further request is useful. The compared
+         * numbers are signed, so a Byzantine replica cannot prolong the exchange indefinitely.
          */
         public boolean isBehind(ClusterConfig known) {
             long era = next.era().number();
@@ -74,7 +73,7 @@ public final class EraProofChain {
         }
     }
 
-    /** What somebody who knows less is shown. */
+    /** The links and successions that a replica sends to an outdated node. */
     public record Answer(List<Link> links, List<Succession> successions) {
         public static final Answer NONE = new Answer(List.of(), List.of());
 
@@ -96,7 +95,7 @@ public final class EraProofChain {
                 .array());
     }
 
-    /** What is known to who asks; empty where {@code frame} is no question. */
+    /** Decodes a request, or returns empty if {@code frame} is not one. */
     public static Optional<Known> readQuestion(Bytes frame) {
         if (frame.size() != QUESTION_BYTES || frame.get(0) != QUESTION) {
             return Optional.empty();
@@ -106,10 +105,10 @@ public final class EraProofChain {
     }
 
     /**
-     * What follows after {@code known}; empty where that is nothing.
+     * Encodes the response for a node that knows {@code known}, or returns empty if that node is up to date.
      *
-     * @param links in ascending order; only as many are taken as fit
-     * @param successions likewise
+     * @param links the links in ascending order, of which the response includes as many as fit
+     * @param successions the successions in ascending order, of which the response includes as many as fit
      */
     public static Optional<Bytes> answer(Known known, Iterable<Link> links, List<Succession> successions) {
         WireWriter later = new WireWriter();
@@ -154,7 +153,11 @@ public final class EraProofChain {
         return !frame.isEmpty() && frame.get(0) == ANSWER;
     }
 
-    /** @throws MalformedMessage when it is no answer */
+    /**
+     * Decodes a response.
+     *
+     * @throws MalformedMessage if {@code frame} is invalid
+     */
     public static Answer readAnswer(Bytes frame) {
         WireReader in = new WireReader(frame);
         in.u8("code", ANSWER);
@@ -180,14 +183,16 @@ public final class EraProofChain {
     }
 
     /**
-     * The newest configuration that {@code shown} proves. A link has to be signed by a quorum of the replicas before it, and by
-     * as many administrators as are needed: old replicas' keys alone, which may be known to others by now, name no new ones. Who
-     * the administrators are is known from the start, and from the successions, each signed by enough of those before.
+     * Finds the newest configuration that {@code shown} proves. Each link must be signed by a quorum of the preceding
+     * replicas and by the required number of administrators. The keys of former replicas may have leaked, so they are
+     * not sufficient. The administrators are derived from the known ones through the successions, each of which their
+     * predecessors must have approved.
      *
-     * <p>A succession counts only together with a link that needs it. An administrator may have got another key after it signed a
-     * plan whose era has not begun, or whose link is in the next answer: whoever forgot the key before could not follow there.
+     * <p>A succession is applied only together with a link that needs it. An administrator may change keys after
+     * signing a plan whose era has not started or whose link is in the next response, and that link can only be
+     * verified with the earlier key.
      *
-     * @param known what is trusted already, or what the same one was asked from: {@link Reached#next}
+     * @param known the trusted configuration, or {@link Reached#next} from the same replica's previous response
      */
     public static Reached follow(ClusterConfig known, Answer shown, SignatureScheme scheme) {
         Successors administrators = new Successors(known, shown.successions(), scheme);
@@ -209,7 +214,7 @@ public final class EraProofChain {
                 reached = new Reached(next, next);
             }
         } catch (ConfigException e) {
-            // Where some changes are left out, two nodes can seem to have one key. That proves nothing.
+            // If the response omits changes, two nodes can appear to share a key. Return the part that is proven.
             return reached;
         }
         return reached;

@@ -14,19 +14,20 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * The events that a client asked for, in links: one for each batch that has any. The digest of a link covers it and all links
- * before, so two replicas that have the same digest at one place left nothing out before it, added nothing, and moved nothing.
+ * A hash chain over the events that a client requested, with one link for each batch that has any. The digest of a link
+ * covers all earlier links. If two replicas report the same digest at a position, they therefore agree on all events up
+ * to it and on their order.
  *
  * <pre>
- *   digest of link k = SHA-256(digest of link k - 1 | link k)          the first one follows on 32 zero bytes
- *   link             = seq (8) | time (8) | count (4) | events
- *   event            = index (4) | client (4) | key and body, each behind its length (4)
+ * digest of link k = SHA-256(digest of link k - 1 | link k)          32 zero bytes precede the first link
+ * link             = seq (8) | time (8) | count (4) | events
+ * event            = index (4) | client (4) | key and body, each with a length prefix (4)
  * </pre>
  *
- * <p>NOT thread-safe.
+ * <p>Not thread-safe.
  */
 public final class EventChain {
-    /** What a link takes besides its events. */
+    /** The encoded size of a link without its events. */
     public static final int LINK_BYTES = 2 * Long.BYTES + Integer.BYTES;
 
     private static final int EVENT_BYTES = 4 * Integer.BYTES;
@@ -36,20 +37,20 @@ public final class EventChain {
     private final WireWriter content = new WireWriter();
     private Digest last = Digest.ZERO;
 
-    /** A link as somebody received it. */
+    /** A decoded link with its digest. */
     public record Link(List<Emitted> events, Digest digest) {
-        /** That of its last event. */
+        /** Returns the position of the last event. */
         public Place place() {
             return events.get(events.size() - 1).place();
         }
     }
 
-    /** @param full whether the events themselves are wanted, or their digests alone */
+    /** Creates an empty chain, which records the events if {@code full} is true and otherwise only digests. */
     public EventChain(boolean full) {
         this.full = full;
     }
 
-    /** @param events of one batch, at least one, in order */
+    /** Appends a link with the events of one batch, which must be non-empty and in order. */
     public void add(List<Emitted> events) {
         WireWriter link = WireWriter.scratch();
         link.digest(last);
@@ -65,15 +66,15 @@ public final class EventChain {
         return marks;
     }
 
-    /** What {@link #links} takes. */
+    /** Returns the encoded chain, which {@link #links} decodes. */
     public Bytes content() {
         return content.toBytes();
     }
 
     /**
-     * The links of a chain, with their digests computed anew.
+     * Decodes a chain and recomputes its digests.
      *
-     * @throws io.pbft.protocol.MalformedMessage when it is none
+     * @throws io.pbft.protocol.wire.MalformedMessage if {@code content} is invalid
      */
     public static List<Link> links(Bytes content) {
         WireReader in = new WireReader(content);
@@ -100,12 +101,12 @@ public final class EventChain {
         return links;
     }
 
-    /** What an event takes in a link. */
+    /** Returns the encoded size of an event. */
     public static int bytes(Emitted event) {
         return EVENT_BYTES + event.key().size() + event.body().size();
     }
 
-    /** What the events of one batch take. */
+    /** Returns the encoded size of a link with these events. */
     public static long bytes(List<Emitted> events) {
         long bytes = LINK_BYTES;
         for (Emitted event : events) {
@@ -122,14 +123,14 @@ public final class EventChain {
         }
     }
 
-    /** The beginning of a link, before its events. */
+    /** Writes the header of a link. */
     public static void putHead(WireWriter out, long seq, long timeMillis, int events) {
         out.i64(seq);
         out.i64(timeMillis);
         out.u32(events);
     }
 
-    /** One event of a link. */
+    /** Writes one event of a link. */
     public static void putEvent(WireWriter out, int index, int client, Bytes key, Bytes body) {
         out.u32(index);
         out.u32(client);
@@ -137,7 +138,11 @@ public final class EventChain {
         out.bytes(body);
     }
 
-    /** @throws io.pbft.protocol.MalformedMessage when it is not what {@link #put} wrote */
+    /**
+     * Reads a link that {@link #put} wrote.
+     *
+     * @throws io.pbft.protocol.wire.MalformedMessage if the encoding is invalid
+     */
     public static List<Emitted> get(WireReader in) {
         long seq = in.i64("seq");
         long timeMillis = in.i64("timeMillis");

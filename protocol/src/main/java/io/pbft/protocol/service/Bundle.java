@@ -9,23 +9,28 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Several operations as one, of which all are executed or none: as bytes, for replicas whose state machine stands behind the
- * layer {@code Bundles}. Operations for services with different names may go together.
+ * Encodes several operations as one atomic operation. The replicas' state machine must be wrapped in the {@code
+ * Bundles} layer. A bundle may combine operations for different named services.
  *
  * <pre>
- *   0xFE, count, then for each operation its length and its bytes; results likewise, without the first byte
+ * operations   0xFE, count, then the length and bytes of each operation
+ * results      the same without the first byte
  * </pre>
  */
 public final class Bundle {
-    /** No text in UTF-8, no JSON and no message of Protocol Buffers begins with it. */
+    /** No UTF-8 text, JSON document or Protocol Buffers message starts with this byte. */
     private static final byte MARK = (byte) 0xFE;
 
-    /** Operations in one. */
+    /** The maximum number of operations in a bundle. */
     public static final int OPERATIONS_MAX = 1_024;
 
     private Bundle() {}
 
-    /** @throws IllegalArgumentException when there are none, or more than {@link #OPERATIONS_MAX} */
+    /**
+     * Encodes a bundle.
+     *
+     * @throws IllegalArgumentException if there are no operations or more than {@link #OPERATIONS_MAX}
+     */
     public static Bytes of(List<Bytes> operations) {
         if (operations.isEmpty() || operations.size() > OPERATIONS_MAX) {
             throw new IllegalArgumentException(
@@ -41,7 +46,11 @@ public final class Bundle {
         return !operation.isEmpty() && operation.get(0) == MARK;
     }
 
-    /** @throws IllegalArgumentException when it is no bundle */
+    /**
+     * Decodes the operations of a bundle.
+     *
+     * @throws IllegalArgumentException if {@code bundle} is malformed
+     */
     public static List<Bytes> operations(Bytes bundle) {
         if (!is(bundle)) {
             throw new IllegalArgumentException("this is no bundle");
@@ -49,14 +58,18 @@ public final class Bundle {
         return read(bundle.slice(1, bundle.size()), Limits.OPERATION_BYTES_MAX);
     }
 
-    /** What a bundle is answered with: the results in the order of the operations. */
+    /** Encodes the results of a bundle, in the order of its operations. */
     public static Bytes ofResults(List<Bytes> results) {
         WireWriter out = new WireWriter();
         put(results, out);
         return out.toBytes();
     }
 
-    /** @throws IllegalArgumentException when it is no answer to a bundle */
+    /**
+     * Decodes the results of a bundle.
+     *
+     * @throws IllegalArgumentException if {@code answer} is malformed
+     */
     public static List<Bytes> results(Bytes answer) {
         return read(answer, Limits.RESULT_BYTES_MAX);
     }

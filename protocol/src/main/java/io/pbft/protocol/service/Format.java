@@ -3,29 +3,33 @@ package io.pbft.protocol.service;
 import io.pbft.crypto.Bytes;
 
 /**
- * How values of one type become bytes and come back. Results have to be equal on all replicas, to the byte: equal values always
- * give equal bytes, whatever the machine, its locale and the run.
+ * Converts values of one type to and from bytes. Results must be byte-identical on all replicas, so equal values must
+ * produce equal bytes on every machine, in every locale and in every run.
  *
- * <p>Implementations are thread-safe.
+ * <p>Implementations must be thread-safe.
  */
 public interface Format<T> {
     Bytes encode(T value);
 
-    /** @throws IllegalArgumentException when the bytes are no such value: anybody with a client's key can send any bytes */
+    /**
+     * Decodes a value. The input is untrusted, because an authenticated client can send arbitrary bytes.
+     *
+     * @throws IllegalArgumentException if the bytes are not a valid encoding
+     */
     T decode(Bytes bytes);
 
-    /** Turns a value into bytes, or back; whatever it throws means that there is no such value. */
+    /** An encoding or decoding function. Any exception means that the input is invalid. */
     @FunctionalInterface
     interface Step<A, B> {
         B apply(A from) throws Exception;
     }
 
-    /** Bytes as they are. */
+    /** Returns the format that leaves bytes unchanged. */
     static Format<Bytes> bytes() {
         return new SteppedFormat<>("bytes", bytes -> bytes, bytes -> bytes);
     }
 
-    /** Text, in UTF-8. */
+    /** Returns the format for UTF-8 text. */
     static Format<String> text() {
         return new SteppedFormat<>("text", Bytes::utf8, Bytes::toUtf8);
     }
@@ -73,8 +77,9 @@ public interface Format<T> {
     }
 
     /**
-     * What has methods of its own for it, as generated classes of Protocol Buffers do: {@code Format.of(Order.class,
-     * Order::toByteArray, Order::parseFrom)}. Fields that are maps have to be written in order.
+     * Returns a format that uses a type's own serialization methods. For example, for Protocol Buffers: {@code
+     * Format.of(Order.class, Order::toByteArray, Order::parseFrom)}. Map fields must be written in a deterministic
+     * order.
      */
     static <T> Format<T> of(Class<T> type, Step<T, byte[]> encode, Step<byte[], T> decode) {
         return new SteppedFormat<>(

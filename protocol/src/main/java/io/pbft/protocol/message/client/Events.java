@@ -9,24 +9,24 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * A replica's answer to a {@link Follow}: believed only as this one replica's, which the connection proves.
+ * One replica's response to a {@link Follow}. It is unsigned, so only the connection authenticates it.
  *
- * @param upTo with {@link Standing#KEPT}, the events asked for are those of {@code marks}, from where the question began up to
- *     here; with {@link Standing#GONE}, everything behind this place is still there
- * @param marks where each link of the {@link io.pbft.protocol.proof.EventChain} ends, with its digest
- * @param content the chain, where it was asked for
+ * @param upTo for {@link Standing#KEPT}, the position up to which {@code marks} covers the requested events. For {@link
+ *     Standing#GONE}, the position after which all events are still retained
+ * @param marks the end position and digest of each link of the {@link io.pbft.protocol.proof.EventChain}
+ * @param content the encoded chain, if the client requested it
  */
 public record Events(long id, long nonce, Standing standing, Place upTo, List<Mark> marks, Optional<Bytes> content)
         implements Message {
-    /** What a replica can say of the events asked for. */
+    /** The availability of the requested events. */
     public enum Standing {
-        /** It has them. */
+        /** The replica has the events. */
         KEPT(1),
-        /** Some of them have left the log. */
+        /** Some of the events have been discarded. */
         GONE(2),
-        /** This cluster keeps no events. */
+        /** The cluster does not retain events. */
         NONE(3),
-        /** The client may not read them. */
+        /** The client is not permitted to read the events. */
         REFUSED(4);
 
         private final byte code;
@@ -40,14 +40,14 @@ public record Events(long id, long nonce, Standing standing, Place upTo, List<Ma
         }
     }
 
-    /** The end of a link, and the digest of everything up to it. */
+    /** The end position of a link, and the digest of the chain up to that position. */
     public record Mark(Place place, Digest digest) {}
 
     public Events {
         marks = List.copyOf(marks);
     }
 
-    /** Without any. */
+    /** Creates a response without events. */
     public Events(Follow question, Standing standing, Place upTo) {
         this(question.id(), question.nonce(), standing, upTo, List.of(), Optional.empty());
     }

@@ -6,18 +6,18 @@ import io.pbft.protocol.Place;
 import io.pbft.protocol.message.Message;
 
 /**
- * A client asks one replica for events. The replica answers, with {@link Events}, as soon as it has some, or has executed
- * {@code until}; a later question with the same {@code id} takes the place of this one.
+ * A client's request for events from one replica. The replica responds with {@link Events} as soon as it has matching
+ * events or has executed {@code until}. A later request with the same {@code id} replaces this one.
  *
- * @param id tells apart what one client follows; the answer carries it, as it does the nonce
- * @param prefix with which the keys of events begin
- * @param below a key that they come before; empty: none
- * @param after only events behind this place; {@link Place#NOW}: none at all, the question is how far the replica is
- * @param until the sequence number from which on it answers even without events
- * @param upToDate whether it answers only after it has executed everything that it had sent COMMIT for when the question
+ * @param id identifies the subscription within the client. The response echoes it and the nonce
+ * @param prefix the key prefix of the requested events
+ * @param below the exclusive upper bound on keys, or empty for no bound
+ * @param after the position after which events are requested; {@link Place#NOW} requests only the replica's position
+ * @param until the sequence number at which the replica responds even if it has no events
+ * @param upToDate whether the replica first executes every batch for which it had sent a COMMIT when the request
  *     arrived, as in a {@link ReadRequest}
- * @param full whether to send the events, or only their digests
- * @param era as in a {@link ReadRequest}
+ * @param full whether to send the events or only their digests
+ * @param era see {@link ReadRequest}
  */
 public record Follow(
         long id,
@@ -30,13 +30,13 @@ public record Follow(
         boolean full,
         long era)
         implements Message {
-    /** Of a client that knows the cluster as it began. */
+    /** Creates a request for era 0. */
     public Follow(
             long id, long nonce, Bytes prefix, Bytes below, Place after, long until, boolean upToDate, boolean full) {
         this(id, nonce, prefix, below, after, until, upToDate, full, 0);
     }
 
-    /** Whether an event with this key is asked for. */
+    /** Returns whether an event with this key matches the request. */
     public boolean wants(Bytes key) {
         return key.startsWith(prefix) && (below.isEmpty() || key.compareTo(below) < 0);
     }

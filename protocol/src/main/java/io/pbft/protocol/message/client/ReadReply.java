@@ -8,10 +8,10 @@ import io.pbft.protocol.message.Message;
 import java.util.Optional;
 
 /**
- * A replica's answer to a {@link ReadRequest}: believed only as this one replica's, which the connection proves.
+ * One replica's response to a {@link ReadRequest}. It is unsigned, so only the connection authenticates it.
  *
  * @param seq the last sequence number executed before the query ran
- * @param timeMillis the agreed time of the state that it reflects
+ * @param timeMillis the agreed time of the queried state
  * @param outcome {@link Outcome#EXECUTED} or {@link Outcome#FAILED}
  * @param digest the digest of the result
  */

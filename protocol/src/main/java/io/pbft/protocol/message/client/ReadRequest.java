@@ -5,17 +5,16 @@ import io.pbft.protocol.MessageType;
 import io.pbft.protocol.message.Message;
 
 /**
- * A client asks one replica for the result of a query on its committed state, outside of the order. The client is the
- * connection's.
+ * An unordered query on one replica's committed state. The connection identifies the client.
  *
- * @param nonce chosen by the client, never twice on a connection: the reply carries it
- * @param upToDate whether the replica answers only after it has executed everything that it had sent COMMIT for when
- *     the query arrived, which fast reads need to be linearizable
- * @param full whether to send the result in full, or only its digest
- * @param era the number of the era whose members the client counts: it takes answers of these alone for a quorum
+ * @param nonce a value that the client never repeats on a connection and that the reply echoes
+ * @param upToDate whether the replica first executes every batch for which it had sent a COMMIT when the query arrived.
+ *     Fast reads need this to be linearizable
+ * @param full whether to send the result or only its digest
+ * @param era the era that the client knows. Only replies from members of that era count towards its quorum
  */
 public record ReadRequest(long nonce, boolean upToDate, boolean full, Bytes operation, long era) implements Message {
-    /** Of a client that knows the cluster as it began. */
+    /** Creates a request for era 0. */
     public ReadRequest(long nonce, boolean upToDate, boolean full, Bytes operation) {
         this(nonce, upToDate, full, operation, 0);
     }

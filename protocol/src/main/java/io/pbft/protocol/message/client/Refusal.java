@@ -3,9 +3,9 @@ package io.pbft.protocol.message.client;
 import io.pbft.protocol.MessageType;
 import io.pbft.protocol.message.Message;
 
-/** A replica does not take a request now. A hint that nobody signs: only f + 1 replicas' hints say something. */
+/** An unsigned hint that a replica cannot accept a request now. It is reliable only if f + 1 replicas send it. */
 public record Refusal(long epoch, long number, Reason reason) implements Message {
-    /** Why, with the byte that stands for it on the wire. */
+    /** The reason, with its wire code. */
     public enum Reason {
         OVERLOADED(1),
         SESSION_EXPIRED(2);

@@ -11,15 +11,15 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Results of one client's operations out of one signed tree (TOCS'02, section 2.3.1, REPLY).
+ * The results of one client's operations from one signed reply tree (TOCS'02, section 2.3.1, REPLY).
  *
  * @param items the client's leaves, in ascending order of {@code index}
  */
 public record Reply(Signed<ReplyRoot> root, List<Item> items) implements Message {
     /**
-     * One leaf with its place.
+     * One leaf with its inclusion proof.
      *
-     * @param result the result in full, or empty: then the leaf's digest stands for it
+     * @param result the full result, or empty if only the digest in the leaf is sent
      * @param path the inclusion path of leaf {@code index} (RFC 9162, section 2.1.3)
      */
     public record Item(ReplyLeaf leaf, Optional<Bytes> result, int index, List<Digest> path) {

@@ -11,9 +11,10 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Operations of one client under one signature (TOCS'02, section 2.3.1, REQUEST; many operations share it here).
- * Operation i has the number {@code first + i}; each is ordered once and executed once. A value like the records
- * beside it; not a record because it keeps its digest once somebody has asked for it. Immutable and thread-safe.
+ * One or more operations of a client under a single signature (TOCS'02, section 2.3.1, REQUEST, extended to several
+ * operations). Operation i has the number {@code first + i} and is ordered and executed once.
+ *
+ * <p>This is a value class. It is not a record because it caches its digest. Immutable and thread-safe.
  */
 public final class Request implements Statement {
     private final int client;
@@ -23,19 +24,22 @@ public final class Request implements Statement {
     private final int replier;
     private final Operations operations;
 
-    /** Computed at the first call of {@link #digest}: threads that race compute the same, and a Digest is immutable. */
+    /** Computed lazily. The race is benign, because all threads compute the same immutable value. */
     private @Nullable Digest digest;
 
     /**
-     * @param client who asks
-     * @param epoch the session: a number that a client never uses for two sessions. Its upper 44 bits are the
-     *     milliseconds since 1970 at which the session began, its lower 20 are random
-     * @param lowest the lowest number of this session whose result the client still waits for: replicas forget what is
-     *     below; at least 1
+     * Creates a request.
+     *
+     * @param client the client ID
+     * @param epoch the session ID, which a client never reuses. The upper 44 bits are the session's start time in
+     *     milliseconds since 1970, and the lower 20 bits are random
+     * @param lowest the lowest operation number in this session whose result the client still needs, at least 1.
+     *     Replicas discard earlier results
      * @param first the number of the first operation, at least {@code lowest}
-     * @param replier the replica that sends results in full while the others send their digests, or -1: all in full
-     * @param operations 1 to {@link io.pbft.protocol.Limits#REQUEST_OPERATIONS_MAX}, each of at most {@link io.pbft.protocol.Limits#OPERATION_BYTES_MAX}
-     *     bytes, together at most {@link io.pbft.protocol.Limits#REQUEST_BYTES_MAX}
+     * @param replier the replica that sends full results while its peers send digests, or -1 for full results from all
+     * @param operations 1 to {@link io.pbft.protocol.Limits#REQUEST_OPERATIONS_MAX} operations, each of at most {@link
+     *     io.pbft.protocol.Limits#OPERATION_BYTES_MAX} bytes and in total at most {@link
+     *     io.pbft.protocol.Limits#REQUEST_BYTES_MAX}
      */
     public Request(int client, long epoch, long lowest, long first, int replier, List<Bytes> operations) {
         this.client = client;
@@ -46,7 +50,7 @@ public final class Request implements Statement {
         this.operations = Operations.copyOf(operations);
     }
 
-    /** The same request, which keeps nothing else of the frame in memory that it came in. */
+    /** Returns an equal request that does not keep the rest of its frame in memory. */
     public Request compact() {
         return new Request(client, epoch, lowest, first, replier, operations.compact());
     }
@@ -71,32 +75,32 @@ public final class Request implements Statement {
         return replier;
     }
 
-    /** They are kept in one piece: each is copied out when it is asked for. */
+    /** Returns the operations. They are stored packed, so accessing an element copies it. */
     public List<Bytes> operations() {
         return operations;
     }
 
-    /** Operation {@code index} where it stands, for what does not outlive the request: see {@link Bytes#view}. */
+    /** Returns a {@link Bytes#view} of an operation, for uses that do not outlive the request. */
     public Bytes operation(int index) {
         return operations.view(index);
     }
 
-    /** The bytes of all operations together. */
+    /** Returns the total size of the operations. */
     public int operationBytes() {
         return operations.bytes();
     }
 
-    /** The same, for the neighbours that need not copy them. */
+    /** Returns the packed operations, for protocol code that avoids copying them. */
     public Operations packed() {
         return operations;
     }
 
-    /** The number of the last operation. */
+    /** Returns the number of the last operation. */
     public long last() {
         return first + operations.size() - 1;
     }
 
-    /** The SHA-256 of its canonical encoding, without type and signature: what its signature covers, and its name. */
+    /** Returns the SHA-256 of the encoding without type and signature. It is signed and identifies the request. */
     public Digest digest() {
         Digest known = digest;
         if (known == null) {

@@ -5,8 +5,9 @@ import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.Signed;
 
 /**
- * A request that its client sends to all replicas, so that the primary need not (TOCS'02, section 5.1.5). The primary orders it;
- * a backup holds it, says {@link io.pbft.protocol.message.Held}, and does not wait for it.
+ * A request that the client broadcasts to all replicas, so that the primary need not send it (TOCS'02, section 5.1.5).
+ * The primary orders it. A backup stores it and sends {@link io.pbft.protocol.message.Held}, but does not wait for its
+ * execution.
  */
 public record Spread(Signed<Request> request) implements Message {
     @Override
