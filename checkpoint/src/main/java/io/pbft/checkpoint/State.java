@@ -3,28 +3,30 @@ package io.pbft.checkpoint;
 import io.pbft.crypto.Bytes;
 
 /**
- * The replicated state as an operation may change it. It is kept, digested, made durable at checkpoints and transferred on
- * the application's behalf. A change is seen by the next read. Valid only during the call that it was handed to; not
- * thread-safe.
+ * The writable replicated state that an operation receives. The replica stores and hashes the state, persists it at
+ * checkpoints and transfers it to peers. Reads see earlier writes immediately. An instance is valid only during the
+ * call that received it, and is not thread-safe.
  *
- * <p>Keys have 1 to {@link io.pbft.protocol.Limits#KEY_BYTES_MAX} bytes, values 0 to
- * {@link io.pbft.protocol.Limits#VALUE_BYTES_MAX}; a longer one is refused with an {@link IllegalArgumentException}, the same
- * on every replica.
+ * <p>Keys have 1 to {@link io.pbft.protocol.Limits#KEY_BYTES_MAX} bytes and values 0 to {@link
+ * io.pbft.protocol.Limits#VALUE_BYTES_MAX}. Other sizes cause the same {@link IllegalArgumentException} on every
+ * replica.
  */
 public interface State extends StateView {
     void put(Bytes key, Bytes value);
 
-    /** Whether there was something to delete. */
+    /** Deletes a key and returns whether it existed. */
     boolean delete(Bytes key);
 
     /**
-     * Tells those who follow the service that something happened: each of them gets this once, in the order of the operations,
-     * with its {@link io.pbft.protocol.Place}. What an operation emits is undone with it. Does nothing where the cluster keeps no
-     * events. The operations of one batch emit at most {@link io.pbft.protocol.Limits#EMITTED_BYTES_MAX} bytes together; beyond
-     * that this throws an {@link IllegalStateException}, on all replicas.
+     * Emits an event. Each subscriber receives it once, in operation order, with its {@link io.pbft.protocol.Place}. If
+     * the operation is rolled back, so are its events. Has no effect if the cluster retains no events.
      *
-     * @param key what it is about, 0 to {@link io.pbft.protocol.Limits#KEY_BYTES_MAX} bytes: followers choose by its beginning
-     * @param body what happened, 0 to {@link io.pbft.protocol.Limits#VALUE_BYTES_MAX} bytes
+     * <p>The operations of one batch may emit at most {@link io.pbft.protocol.Limits#EMITTED_BYTES_MAX} bytes in total.
+     * Beyond that, this method throws an {@link IllegalStateException} on all replicas.
+     *
+     * @param key the subject of the event, 0 to {@link io.pbft.protocol.Limits#KEY_BYTES_MAX} bytes. Subscribers filter
+     *     by key prefix
+     * @param body the content of the event, 0 to {@link io.pbft.protocol.Limits#VALUE_BYTES_MAX} bytes
      */
     default void emit(Bytes key, Bytes body) {}
 }

@@ -5,17 +5,17 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * The replicated state as a query may see it: ordered keys and values. Keys compare as unsigned bytes. Valid only during the
- * call that it was handed to; not thread-safe.
+ * A read-only view of the replicated state, which is a sorted map whose keys compare as unsigned bytes. An instance is
+ * valid only during the call that received it, and is not thread-safe.
  */
 public interface StateView {
     Optional<Bytes> get(Bytes key);
 
     /**
-     * The first entries whose keys are at least {@code from} and start with {@code prefix}, in ascending order of key.
+     * Returns the first entries whose keys are at least {@code from} and start with {@code prefix}, in ascending order.
      *
-     * @param from the first key of interest; empty: from the prefix on
-     * @param limit at most so many entries, 0 or more
+     * @param from the inclusive lower bound, or empty to start at the prefix
+     * @param limit the maximum number of entries, 0 or more
      */
     List<Entry> scan(Bytes prefix, Bytes from, int limit);
 

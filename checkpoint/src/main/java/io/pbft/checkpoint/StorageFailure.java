@@ -6,17 +6,17 @@ import java.nio.file.NoSuchFileException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A failure of the disk. The message says what was being done, on which file, what the system answered, and what to do.
- * The replica halts, since it sends nothing that may not be durable.
+ * Reports a storage failure. The message names the action, the file, the system's error and the remedy. The replica
+ * halts, because it must not send messages that depend on data that may not be durable.
  */
 public final class StorageFailure extends RuntimeException {
     private static final long serialVersionUID = 1L;
 
-    /** What of a replica's folder is damaged. They are repaired in different ways. */
+    /** The corrupt part of a data directory. Each part is recovered differently. */
     public enum Part {
-        /** What it promised: nobody else knows that, so it has to rejoin. */
+        /** The replica's own votes. Its peers cannot restore them, so the replica must rejoin. */
         JOURNAL,
-        /** The replicated state: the others have it too. */
+        /** The replicated state, which the replica can fetch from its peers. */
         STATE
     }
 
@@ -36,7 +36,7 @@ public final class StorageFailure extends RuntimeException {
         this.damaged = damaged;
     }
 
-    /** What is on the disk is not what was written, or is gone: no new try helps. */
+    /** Creates a failure for corrupt or missing data, which a retry cannot fix. */
     public static StorageFailure damaged(Part part, String message) {
         return new StorageFailure(message, part);
     }
@@ -45,7 +45,7 @@ public final class StorageFailure extends RuntimeException {
         return damaged == part;
     }
 
-    /** What the system answered, in words. */
+    /** Internal: describes an I/O error for use in a message. */
     public static String reason(IOException e) {
         if (e instanceof AccessDeniedException) {
             return "permission denied";

@@ -1,9 +1,10 @@
 /**
- * What a replica keeps: the journal of its promises, the replicated state with the Merkle tree over it, checkpoints, and
- * the transfer of state from one replica to another.
+ * The storage API that applications see: the replicated state ({@link io.pbft.checkpoint.State} and {@link
+ * io.pbft.checkpoint.StateView}) and {@link io.pbft.checkpoint.StorageFailure}.
  *
- * <p>{@link io.pbft.checkpoint.journal.Journal} and {@link io.pbft.checkpoint.store.StateStore} are the contracts; each has an
- * implementation on LMDB for servers and one in memory for simulations. {@code docs/explanation/storage.md} describes the tree byte by
- * byte.
+ * <p>The internal subpackages implement the journal, the Merkle tree, checkpoints and state transfer. Their contracts
+ * are {@link io.pbft.checkpoint.journal.Journal} and {@link io.pbft.checkpoint.store.StateStore}, each with an on-disk
+ * implementation for servers and an in-memory one for simulations. {@code docs/explanation/storage.md} describes the
+ * design.
  */
 package io.pbft.checkpoint;

@@ -1,29 +1,29 @@
 package io.pbft.protocol;
 
 /**
- * The bytes are not a canonical encoding. What a peer sent is data: the receiver counts the reason and drops the frame.
- * Carries no stack trace, so that throwing it costs a hostile peer's victim next to nothing.
+ * Reports bytes that are not a canonical encoding. Malformed input from a peer is expected, so the receiver counts the
+ * reason and drops the frame. The exception has no stack trace, which keeps hostile input cheap to reject.
  */
 public final class MalformedMessage extends RuntimeException {
     private static final long serialVersionUID = 1L;
 
-    /** Why: one reason for each message, so that they can be counted. */
+    /** The cause of the failure. Each failure has exactly one, so they can be counted. */
     public enum Reason {
-        /** A field, or what a count or a length announces, does not fit in what is left of the frame. */
+        /** A field, or the data that a count or length announces, extends beyond the end of the frame. */
         TRUNCATED,
-        /** Bytes after the end of the message. */
+        /** Bytes follow the end of the message. */
         TRAILING_BYTES,
-        /** The first byte is no {@link io.pbft.protocol.MessageType}'s code. */
+        /** The first byte is not the code of a {@link io.pbft.protocol.MessageType}. */
         UNKNOWN_TYPE,
-        /** A byte that stands for one of a few values stands for none of them. */
+        /** A code or flag has an undefined value. */
         UNKNOWN_CODE,
-        /** A number outside of its range. */
+        /** A number is out of range. */
         OUT_OF_RANGE,
-        /** A count above its limit. */
+        /** A count exceeds its limit. */
         TOO_MANY,
-        /** A length above its limit. */
+        /** A length exceeds its limit. */
         TOO_LONG,
-        /** A list that is ordered, and is not. */
+        /** A list is not in the required order. */
         OUT_OF_ORDER
     }
 

@@ -18,10 +18,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Records of the state that the disk has damaged. What can be had here is written anew at once; the others have the rest. The
- * tree above says what a record must be, so it does not matter who brings it.
+ * Tracks and repairs corrupt state records. A record is rewritten immediately if it can be recovered locally, and is
+ * otherwise fetched from peers. The tree contains its digest, so the sender need not be trusted.
  *
- * <p>For the writer's thread; {@link #lost} and {@link #repairs} for any.
+ * <p>Confined to the writer thread, except for {@link #lost} and {@link #repairs}.
  */
 final class DamagedRecords {
     private static final Logger LOG = LoggerFactory.getLogger(DamagedRecords.class);
@@ -32,15 +32,17 @@ final class DamagedRecords {
     private final Consumer<Runnable> grow;
     private final Runnable written;
 
-    /** Not put back yet. */
+    /** The records that are not repaired yet. */
     private final TreeSet<StateRepair.Place> damaged = new TreeSet<>();
 
     private volatile StateStore.Lost lost = StateStore.Lost.NOTHING;
     private volatile LmdbStateStore.Repairs repairs = new LmdbStateStore.Repairs(0, 0);
 
     /**
-     * @param grow enlarges the map while nobody reads
-     * @param written told when records were put back: what is read is to be read anew
+     * Creates the tracker.
+     *
+     * @param grow enlarges the map while no read transaction is open
+     * @param written called after a repair, so that readers can switch to a new transaction
      */
     DamagedRecords(LmdbEnvironment env, StateTables tables, Consumer<Runnable> grow, Runnable written) {
         this.env = env;
@@ -50,7 +52,7 @@ final class DamagedRecords {
         this.written = written;
     }
 
-    /** What the others have of it. */
+    /** Returns the records that must be fetched from peers. */
     StateStore.Lost lost() {
         return lost;
     }
@@ -73,14 +75,14 @@ final class DamagedRecords {
         }
     }
 
-    /** The state has changed: what is damaged may stand at another path now, or be gone. */
+    /** Locates the corrupt records again, because a state change may have moved or deleted them. */
     void placeAnew() {
         if (!damaged.isEmpty()) {
             rewrite();
         }
     }
 
-    /** Takes what another replica has sent; what does not belong here changes nothing. */
+    /** Repairs a record with a node from a peer. Ignores a node that does not match the tree. */
     void putBack(StateNodes.Node node) {
         boolean[] put = new boolean[1];
         env.write(txn -> put[0] = put(txn, node), grow);
@@ -121,7 +123,7 @@ final class DamagedRecords {
         repairs = new LmdbStateStore.Repairs(repairs.found(), repairs.repaired() + whole.size());
     }
 
-    /** What cannot be written before a node above it is whole waits for that one, which is damaged too. */
+    /** Rewrites a record. If an ancestor is also corrupt, returns that node, which must be repaired first. */
     private Optional<StateRepair.Wanted> rewrite(Txn<ByteBuffer> txn, StateRepair.Place place) {
         try {
             return repair.rewrite(txn, place);

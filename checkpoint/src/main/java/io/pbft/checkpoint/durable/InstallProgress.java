@@ -1,8 +1,8 @@
 package io.pbft.checkpoint.durable;
 
 /**
- * How far an install is: the thread that does it counts pieces, step by step, and any other may ask. A step counts as much as
- * any other, which is near enough for people who wait.
+ * Estimates the progress of an install. The installing thread counts the pieces of each step, and any thread may read
+ * the result. All steps have equal weight, which is accurate enough for display.
  */
 final class InstallProgress {
     /** See {@link StateReplacement}. */
@@ -14,12 +14,12 @@ final class InstallProgress {
 
     private volatile double part;
 
-    /** No install is under way. */
+    /** Resets the progress because no install is running. */
     void none() {
         enter(0, 1);
     }
 
-    /** @param number counted from 0 */
+    /** Starts a step. Steps are numbered from 0. */
     void enter(int number, long ofPieces) {
         step = number;
         pieces = Math.max(1, ofPieces);
@@ -32,7 +32,7 @@ final class InstallProgress {
         part = (step + Math.min(1, (double) done / pieces)) / STEPS;
     }
 
-    /** From 0 to 1. */
+    /** Returns the completed fraction, from 0 to 1. */
     double part() {
         return part;
     }

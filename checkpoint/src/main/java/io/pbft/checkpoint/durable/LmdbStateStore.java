@@ -49,39 +49,41 @@ import org.slf4j.LoggerFactory;
 /**
  * The {@link StateStore} on LMDB, for states larger than memory.
  *
- * <p><b>Reading and writing.</b> What operations write is gathered in memory ({@link Overlay}). A checkpoint takes the
- * changes since the one before and hands them to the writer's thread, which puts entries, nodes of the tree, sequence
- * number and root into one transaction. Execution goes on meanwhile, and several checkpoints may be on their way.
+ * <p><b>Reads and writes.</b> Operations write to an in-memory {@link Overlay}. A checkpoint passes the changes since
+ * the previous checkpoint to the writer thread, which commits the entries, tree nodes, sequence number and root in one
+ * transaction. Execution continues meanwhile, and several checkpoints may be in flight.
  *
- * <p><b>Earlier checkpoints.</b> With each checkpoint goes what it writes over ({@link UndoLog}): by that the
- * ones before are served to others, also after a restart, and gone back to in one transaction. {@link KeptCheckpoints}
- * says which. The file holds what these checkpoints changed, besides the state.
+ * <p><b>Earlier checkpoints.</b> Each checkpoint saves the records that it overwrites in the {@link UndoLog}. The store
+ * uses them to serve earlier checkpoints to peers, also after a restart, and to roll back in one transaction. {@link
+ * KeptCheckpoints} selects the checkpoints to retain. The file contains their changes in addition to the state.
  *
- * <p><b>Growing.</b> LMDB's map may be enlarged only while no read transaction is open. There is one, of the last
- * durable checkpoint, which is opened anew.
+ * <p><b>Growth.</b> LMDB's map may be enlarged only while no read transaction is open. The store has one long-lived
+ * read transaction, for the last durable checkpoint, which it closes and reopens for this purpose.
  *
- * <p><b>Repair.</b> {@link #scrub} looks for damage while the state is in use. Single records are put back: the tree
- * above says what they must be, so it does not matter who brings them. Damaged pages are not repaired in place.
+ * <p><b>Repair.</b> {@link #scrub} checks for corruption while the state is in use. Individual records are repaired and
+ * verified against the tree, so their source need not be trusted. Corrupt pages are not repaired in place.
  *
- * <p><b>Threads.</b> One thread calls it; callbacks go to the executor of the owner, which must bring them to that
- * thread. The lock guards the read transactions, which the writer's thread replaces.
+ * <p><b>Threads.</b> One thread calls the store. The owner's executor must run the callbacks on that thread. The lock
+ * guards the read transactions, which the writer thread replaces.
  */
 public final class LmdbStateStore implements StateStore {
     private static final Logger LOG = LoggerFactory.getLogger(LmdbStateStore.class);
 
     static final long MAP_BYTES = 64L << 30;
 
-    /** What one transaction of an install changes, about: LMDB holds so much in memory, outside of the Java heap. */
+    /** The approximate size of one install transaction, which LMDB buffers outside the Java heap. */
     static final long PART_BYTES = 32L << 20;
 
     /**
-     * The last durable checkpoint, as it is read.
+     * A read transaction on the last durable checkpoint.
      *
-     * @param step the one that made it
-     * @param held it and those before it that can be read too, in the order in which they were made
+     * @param step the undo log step that created the checkpoint
+     * @param held this checkpoint and the earlier readable ones, in creation order
      */
     private record Version(StateTables.Head head, Txn<ByteBuffer> txn, long step, List<UndoLog.Version> held) {
-        /** Of two with one number the certified one, or else the first, which others were told of. */
+        /**
+         * Finds a checkpoint. If two have this number, prefers the certified one and then the first, already announced.
+         */
         UndoLog.@Nullable Version at(long seq, StateTables.@Nullable Head certified) {
             UndoLog.Version first = null;
             for (UndoLog.Version version : held) {
@@ -102,7 +104,7 @@ public final class LmdbStateStore implements StateStore {
     private final Consumer<StorageFailure> onFailure;
 
     private final ReentrantLock lock = new ReentrantLock();
-    /** Guarded by the lock, as is every use of the transaction in it. Null only for a moment, and once closed. */
+    /** Guarded by the lock, as is every use of its transaction. Null only during replacement and after close. */
     private @Nullable Version current;
 
     private final LinkedBlockingQueue<Runnable> jobs = new LinkedBlockingQueue<>();
@@ -110,7 +112,7 @@ public final class LmdbStateStore implements StateStore {
     private volatile @Nullable StorageFailure failure;
     private volatile boolean stopping;
 
-    // The owner's thread.
+    // Confined to the owner's thread.
     private final StateTables tables;
     private final Overlay state = new Overlay(new LastVersion());
     private final KeptCheckpoints kept;
@@ -118,13 +120,13 @@ public final class LmdbStateStore implements StateStore {
     private int underWay;
     private @Nullable TreeInstall install;
 
-    /** The first checkpoint that was stable here since the store was opened; negative before. */
+    /** The first checkpoint that became stable since the store was opened, or negative if there is none yet. */
     private long firstStable = -1;
 
-    /** The last checkpoint that was certified. */
+    /** The last certified checkpoint. */
     private StateTables.@Nullable Head certified;
 
-    /** States that were put aside, while there is nothing but them here. */
+    /** Reads quarantined states during a transfer into an empty state. */
     private @Nullable QuarantineReader copies;
 
     private boolean closed;
@@ -132,19 +134,19 @@ public final class LmdbStateStore implements StateStore {
     /** See {@link #pauses}. */
     private volatile Runnable pause = () -> {};
 
-    /** Whether there may be states put aside that a later checkpoint supersedes. */
+    /** Whether quarantined states may remain that a later checkpoint will supersede. */
     private volatile boolean othersAside = true;
 
-    // The writer's thread.
+    // Confined to the writer thread.
     private final StateTables writerTables;
     private final DamagedRecords damaged;
     private final StagingArea staging;
     private final StateInstalls installs;
 
-    // The scrub's thread.
+    // Confined to the scrub thread.
     private final StateScrub scrub;
 
-    /** Held while the scrub has a read transaction open. Taken before {@link #lock}. */
+    /** Held while the scrub has a read transaction open. Acquired before {@link #lock}. */
     private final ReentrantLock scrubbing = new ReentrantLock();
 
     private LmdbStateStore(LmdbEnvironment env, PartSize part, Executor callbacks, Consumer<StorageFailure> onFailure) {
@@ -170,12 +172,12 @@ public final class LmdbStateStore implements StateStore {
     }
 
     /**
-     * Opens the state in a replica's folder, or begins an empty one.
+     * Opens the state in a replica's data directory, or creates an empty state.
      *
-     * @param folder the replica's folder: the state is in {@code state} below it
-     * @param callbacks brings completions, and the failure, to the thread that calls the store, in order
-     * @param onFailure told once, of a checkpoint that could not be written
-     * @throws StorageFailure when it cannot be opened, is in use, is damaged at its root, or is of another format
+     * @param folder the data directory, whose {@code state} subdirectory contains the state
+     * @param callbacks runs completions and the failure callback in order, on the thread that calls the store
+     * @param onFailure called once if a checkpoint cannot be written
+     * @throws StorageFailure if the state cannot be opened, is in use, is corrupt or has an unsupported format
      */
     public static LmdbStateStore open(Path folder, Executor callbacks, Consumer<StorageFailure> onFailure) {
         return open(folder, MAP_BYTES, new PartSize(PART_BYTES, () -> {}), callbacks, onFailure);
@@ -196,29 +198,29 @@ public final class LmdbStateStore implements StateStore {
     }
 
     /**
-     * Takes a state out of use, so that an empty one takes its place and everything is fetched anew. It is kept, beside
-     * what was put aside before, until a later checkpoint is stable here.
+     * Quarantines the state, so that the replica starts with an empty one and fetches everything again. The copy is
+     * retained alongside earlier copies until a later checkpoint is stable on this replica.
      *
-     * @throws StorageFailure when that cannot be done
+     * @throws StorageFailure if the state cannot be moved
      */
     public static void putAside(Path replica) {
         Folders.putAside(folder(replica), "the state", file -> file.endsWith(LmdbEnvironment.DATA_FILE), null);
     }
 
     /**
-     * What a state's folder holds.
+     * A summary of a state directory.
      *
-     * @param bytes of its file; 0 where there is none
-     * @param seq of the checkpoint that it stands at; -1 where there is none
-     * @param root of that checkpoint
-     * @param damages what is wrong, a sentence each
+     * @param bytes the size of the data file, or 0 if there is none
+     * @param seq the sequence number of the current checkpoint, or -1 if there is none
+     * @param root the root of that checkpoint
+     * @param damages a description of each problem found
      */
     public record Contents(long bytes, long seq, Digest root, long entries, List<String> damages) {}
 
     /**
-     * Looks at a state that no process has open, without changing anything.
+     * Checks a state that no process has open, without modifying it.
      *
-     * @throws StorageFailure when it is in use or cannot be read
+     * @throws StorageFailure if the state is in use or cannot be read
      */
     @SuppressWarnings("try")
     public static Contents inspect(Path replica) {
@@ -246,25 +248,24 @@ public final class LmdbStateStore implements StateStore {
         return replica.resolve("state");
     }
 
-    /** Records that were found damaged while the state was in use, and those of them that were put back. */
+    /** The number of corrupt records that were found while the state was in use, and the number repaired. */
     public record Repairs(long found, long repaired) {}
 
-    /** Any thread may ask. */
+    /** Returns the repair counters. Thread-safe. */
     public Repairs repairs() {
         return damaged.repairs();
     }
 
-    /** Bytes of the file. */
     long fileBytes() throws IOException {
         return Files.size(env.data());
     }
 
     /**
-     * Looks at the next few pages: what is damaged is written anew where it can be had here, and otherwise becomes one
-     * of {@link #lost}. One thread calls it, which need not be the owner's.
+     * Checks the next few pages. Corrupt records are repaired locally if possible, and are otherwise added to {@link
+     * #lost}. Only one thread may call this, which need not be the owner's thread.
      *
-     * @return whether that was the end: the next call begins anew
-     * @throws StorageFailure when the pages themselves are damaged, and nothing in them is to be trusted
+     * @return whether the pass is complete, in which case the next call starts a new pass
+     * @throws StorageFailure if the page structure is corrupt, so that its contents cannot be trusted
      */
     public boolean scrub() {
         List<StateRepair.Place> found;
@@ -316,7 +317,7 @@ public final class LmdbStateStore implements StateStore {
         }
     }
 
-    /** Makes the last durable checkpoint the one that is read. */
+    /** Switches reads to the last durable checkpoint. */
     private Version openVersion(StateTables view) {
         Txn<ByteBuffer> txn = env.read();
         try {
@@ -337,7 +338,7 @@ public final class LmdbStateStore implements StateStore {
         }
     }
 
-    /** A program that does not know what {@link UndoLog} are was here, or the disk has damaged the last of them. */
+    /** Clears a stale {@link UndoLog}, left by a version that does not maintain it or by a corrupt last step. */
     private void forgetWhatNothingLeadsTo(Version found) {
         if (found.held().size() == 1 && found.step() > 0) {
             LOG.info(
@@ -359,7 +360,7 @@ public final class LmdbStateStore implements StateStore {
         return Objects.requireNonNull(current);
     }
 
-    /** A small value that the disk has damaged stands in the tree once more: nobody waits for it. */
+    /** Serves a corrupt small value from its copy in the tree leaf, so that reads do not wait for the repair. */
     private StateTables.Spare spare(Version version) {
         return (place, damage) -> {
             LeafEntry entry = new StateRepair(tables)
@@ -370,7 +371,7 @@ public final class LmdbStateStore implements StateStore {
         };
     }
 
-    /** Reads from a version, while nobody may take it away. */
+    /** Reads from the current version under the lock, so that it cannot be replaced meanwhile. */
     private <T> T read(Function<Version, T> reading) {
         lock.lock();
         try {
@@ -382,7 +383,7 @@ public final class LmdbStateStore implements StateStore {
         }
     }
 
-    /** What operations see below their own writes. */
+    /** The durable state beneath the overlay. */
     private final class LastVersion implements Overlay.Durable {
         @Override
         public Optional<Bytes> get(Bytes place) {
@@ -484,7 +485,7 @@ public final class LmdbStateStore implements StateStore {
         });
     }
 
-    /** @param first checkpoints before it are not kept any more */
+    /** Writes a checkpoint and discards the checkpoints before {@code first}. */
     private Digest write(long seq, NavigableMap<Bytes, Optional<Bytes>> taken, long first) {
         Digest[] root = new Digest[1];
         env.write(
@@ -550,7 +551,7 @@ public final class LmdbStateStore implements StateStore {
         });
     }
 
-    /** What is damaged here the others have: it is put back, and not served before. */
+    /** Reads a node. A corrupt node is scheduled for repair and is not served until then. */
     private Optional<StateNodes.Node> node(Version version, Bytes path) {
         try {
             return Optional.ofNullable(tables.content(version.txn(), version.head(), path))
@@ -564,7 +565,7 @@ public final class LmdbStateStore implements StateStore {
         }
     }
 
-    /** Of a checkpoint before the last one: what is damaged of it is not put back, and goes with it. */
+    /** Reads a node of an earlier checkpoint. Corrupt nodes are not repaired, because the checkpoint will expire. */
     private Optional<StateNodes.Node> formerNode(Version last, UndoLog.Version version, Bytes path) {
         try {
             return Optional.ofNullable(tables.at(version, last.step()).content(last.txn(), version.head(), path))
@@ -627,7 +628,7 @@ public final class LmdbStateStore implements StateStore {
         return env.mapBytes();
     }
 
-    /** Writes what was taken, then ends; its completions do not come any more. May be called twice. */
+    /** Writes the pending checkpoints without running their callbacks, and closes the store. Idempotent. */
     @Override
     public void close() {
         if (closed) {
@@ -647,7 +648,7 @@ public final class LmdbStateStore implements StateStore {
         }
     }
 
-    /** States that were put aside and can be looked into. */
+    /** Returns the number of quarantined states that are ready for lookups. */
     int copiesRead() {
         return copies == null ? 0 : copies.count();
     }
@@ -680,15 +681,15 @@ public final class LmdbStateStore implements StateStore {
         }
     }
 
-    /** On the writer's thread. */
+    /** Runs on the writer thread. */
     private void stage(Map<Bytes, Bytes> nodes) {
         env.write(txn -> nodes.forEach((path, content) -> writerTables.stage(txn, path, content)), this::grow);
         renewLast();
     }
 
     /**
-     * Reads the last checkpoint through a new transaction: pages that were freed since the old one began may be used
-     * again. A transfer would otherwise leave a copy of each page for each time that it was written.
+     * Reopens the read transaction, so that LMDB can reuse the pages freed since the old one started. Otherwise a
+     * transfer would leave a copy of a page for every write to it.
      */
     private void renewLast() {
         lock.lock();
@@ -792,10 +793,7 @@ public final class LmdbStateStore implements StateStore {
         }
     }
 
-    /**
-     * What was installed is durable: from here on it is what is read. Until here everything read was of the state
-     * before.
-     */
+    /** Switches reads to the installed state, which is now durable. Until this point, reads saw the old state. */
     private void makeCurrent(TreeInstall installed, boolean wentBack) {
         lock.lock();
         try {
@@ -804,7 +802,7 @@ public final class LmdbStateStore implements StateStore {
             lock.unlock();
         }
         if (!wentBack) {
-            // What came before is of another history than what is certified now, or far behind it.
+            // Earlier checkpoints diverge from the certified history or are far behind it.
             kept.replaced(installed.seq());
         }
         state.clear();

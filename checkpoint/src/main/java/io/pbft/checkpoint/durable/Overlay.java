@@ -14,14 +14,14 @@ import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The application's keyspace as operations see it: what they wrote, in memory, over what is durable. Reads look in memory first.
- * A change stays there until the checkpoint that it belongs to is durable, unless it was overwritten since.
+ * The application's keyspace as operations see it: in-memory writes layered over the durable state. Reads check memory
+ * first. A change stays in memory until its checkpoint is durable or it is overwritten.
  *
  * <pre>
- *   put -> [ of checkpoint 20, under way | of checkpoint 30, under way | since ] over the durable state at 10
+ * put -> [ checkpoint 20, in flight | checkpoint 30, in flight | later writes ] over the durable state at 10
  * </pre>
  *
- * <p>NOT thread-safe.
+ * <p>Not thread-safe.
  */
 final class Overlay implements State {
     /** The last durable checkpoint. */
@@ -31,43 +31,39 @@ final class Overlay implements State {
         void scan(Bytes first, StateTables.EntrySink sink);
     }
 
-    /** A value that is not durable yet, and the checkpoint that makes it so. Empty: deleted. */
+    /** A value that is not durable yet, and the checkpoint that will persist it. Empty means deleted. */
     private record Pending(Optional<Bytes> value, long checkpoint) {}
 
-    /** What a place gets; empty: nothing is there any more. */
+    /** The new value of a key, or empty for a deletion. */
     record Change(Bytes place, Optional<Bytes> value) {}
 
-    /** What a checkpoint takes: all changes since the one before, in no order. */
+    /** The changes since the previous checkpoint, in no particular order. */
     record Taken(long checkpoint, List<Change> changes) {}
 
-    /**
-     * What was pending at a place before it was written to.
-     *
-     * @param pending null: nothing
-     */
+    /** The pending value of a key before a write, or null if it had none. */
     private record Before(Bytes place, @Nullable Pending pending) {}
 
     private final Durable durable;
 
-    /** In no order, since each operation looks here and few scan. */
+    /** Unordered, because every operation does lookups and few operations scan. */
     private final HashMap<Bytes, Pending> pending = new HashMap<>();
 
-    /** The places of what is pending, while there are scans: see {@link #order}. */
+    /** The pending keys in sorted order, maintained only while scans occur; see {@link #order}. */
     private @Nullable TreeSet<Bytes> ordered;
 
     /** Whether there was a scan since the last checkpoint. */
     private boolean scanned;
 
-    /** Where something was written since the last checkpoint, each place once. */
+    /** The keys written since the last checkpoint, without duplicates. */
     private List<Bytes> changed = new ArrayList<>();
 
-    /** What to undo. */
+    /** The undo records since the last mark. */
     private List<Before> marked = new ArrayList<>();
 
-    /** How many places had changed at the mark. */
+    /** The number of changed keys at the last mark. */
     private int changedBefore;
 
-    /** Counts the checkpoints that were taken. */
+    /** The number of checkpoints taken. */
     private long checkpoint;
 
     Overlay(Durable durable) {
@@ -123,7 +119,7 @@ final class Overlay implements State {
         changedBefore = 0;
     }
 
-    /** The checkpoint is durable: what it took is found there now. */
+    /** Drops the changes of a checkpoint that has become durable, except for keys that were overwritten since. */
     void settle(Taken taken) {
         for (Change change : taken.changes()) {
             Pending written = pending.get(change.place());
@@ -133,7 +129,7 @@ final class Overlay implements State {
         }
     }
 
-    /** Another state has taken the place of the one that was written to. */
+    /** Discards all pending changes because the underlying state was replaced. */
     void clear() {
         pending.clear();
         ordered = null;
@@ -152,7 +148,7 @@ final class Overlay implements State {
     public void put(Bytes key, Bytes value) {
         StateLimits.requireKey(key);
         StateLimits.requireValue(value);
-        // The batch that it came in may have gone long before its checkpoint is durable.
+        // Compact the value, so that it does not keep its batch in memory until the checkpoint is durable.
         change(StateTree.key(StateTree.APPLICATION, key), Optional.of(value.compact()));
     }
 
@@ -176,7 +172,7 @@ final class Overlay implements State {
         }
     }
 
-    /** The places of what is pending, in order. Kept so from a scan on until there is none between two checkpoints. */
+    /** Returns the sorted pending keys. The index is dropped after a checkpoint interval without scans. */
     private TreeSet<Bytes> order() {
         scanned = true;
         TreeSet<Bytes> places = ordered;
@@ -198,7 +194,7 @@ final class Overlay implements State {
         return merge.found;
     }
 
-    /** Brings what was written and what is durable into one order; where both have a key, what was written is right. */
+    /** Merges pending and durable entries in key order. A pending entry overrides a durable one. */
     private final class Merge implements StateTables.EntrySink {
         private final Bytes prefix;
         private final int limit;
@@ -226,7 +222,7 @@ final class Overlay implements State {
             return found.size() < limit;
         }
 
-        /** @param end null: to the end of the prefix */
+        /** Adds the pending entries before {@code end}, or all remaining ones with the prefix if it is null. */
         void writtenBefore(@Nullable Bytes end) {
             while (next != null
                     && found.size() < limit

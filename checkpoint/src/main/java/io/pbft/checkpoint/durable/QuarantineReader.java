@@ -18,16 +18,16 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * What the states that were put aside ({@link StatesAside}) still hold. A replica whose state is gone looks there for what it
- * misses while it asks the others: they may have lost theirs too.
+ * Salvages nodes from quarantined states ({@link StatesAside}). A replica that lost its state searches them in addition
+ * to fetching from its peers, because the peers may have lost their states too.
  *
- * <p>A thread of its own reads the copies, the last one first; what it has read through can be used at once. All else is for one
- * thread.
+ * <p>A background thread indexes the copies, newest first, and each copy is usable as soon as it is indexed. Only one
+ * thread may call the methods.
  */
 final class QuarantineReader {
     private static final Logger LOG = LoggerFactory.getLogger(QuarantineReader.class);
 
-    /** The part of the heap that the tables of all copies may take, and what a node needs of it while a table grows. */
+    /** The indexes may use a quarter of the heap. The per-node size below includes the peak while a table grows. */
     private static final int HEAP_PART = 4;
 
     private static final int BYTES_PER_NODE = 64;
@@ -35,16 +35,12 @@ final class QuarantineReader {
     private final Path state;
     private final AtomicBoolean stopping = new AtomicBoolean();
 
-    /** Those that were read through: handed over by the thread that did it. */
+    /** The fully indexed copies, published by the background thread. */
     private volatile List<SavedNodes> read = List.of();
 
     private final Thread reader;
 
-    /**
-     * Begins to read them.
-     *
-     * @param state the folder of the state beside which they lie
-     */
+    /** Starts indexing the quarantined copies of the directory {@code state}. */
     QuarantineReader(Path state) {
         this.state = state.toAbsolutePath();
         this.reader = new Thread(this::readAll, "pbft-copies");
@@ -66,7 +62,7 @@ final class QuarantineReader {
         }
     }
 
-    /** @return how many nodes it holds */
+    /** Indexes one copy and returns the number of nodes found. */
     private int read(Path data, int nodesMax) {
         try {
             SavedNodes copy = new SavedNodes(data, nodesMax);
@@ -93,12 +89,12 @@ final class QuarantineReader {
         return reader.isAlive();
     }
 
-    /** How many copies can be used: when there are more, what was missing may be there. */
+    /** Returns the number of usable copies. If it increases, earlier lookups are worth repeating. */
     int count() {
         return read.size();
     }
 
-    /** What one of them has with this digest, or null. */
+    /** Returns the content with this digest from any copy, or null. */
     @Nullable
     Bytes find(Digest digest, boolean value) {
         for (SavedNodes copy : read) {
@@ -114,7 +110,6 @@ final class QuarantineReader {
         return null;
     }
 
-    /** They are not needed any more. */
     void close() {
         stopping.set(true);
         Threads.awaitEnd(reader);

@@ -16,17 +16,17 @@ import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Nodes of the state's tree and large values in a file that is damaged, by their digests: of the last checkpoint, of those before
- * it, of unfinished transfers, and what is left of them on pages that were free. Nothing of it is trusted: it is found by a
- * digest that the certified tree names, or not at all.
+ * An index by digest of the tree nodes and large values in a corrupt state file. It covers the last checkpoint, earlier
+ * checkpoints, unfinished transfers and leftovers on free pages. The contents are untrusted and can only be found
+ * through a digest from the certified tree.
  *
- * <p><b>Memory.</b> Two numbers for each node, in tables that are at most three quarters full: 22 to 43 bytes. There is a
- * node for each eight entries or so, and one for each large value. Beyond {@link #countMax} none is remembered.
+ * <p><b>Memory.</b> Each node needs two longs in a hash table that is at most three quarters full, or 22 to 43 bytes.
+ * There is about one node per eight entries, plus one per large value. At most {@link #countMax} nodes are indexed.
  *
- * <p>NOT thread-safe: whoever reads it in hands it over.
+ * <p>Not thread-safe. The thread that builds the index passes ownership to its user.
  */
 final class SavedNodes implements AutoCloseable {
-    /** Behind what a value has at most: its checksum, and a long key with its size. */
+    /** The maximum value size, plus space for the checksum and a long key with its length. */
     private static final int RECORD_BYTES_MAX = StateTree.VALUE_BYTES_MAX + (8 << 10);
 
     private static final int LENGTH_BITS = 20;
@@ -37,15 +37,12 @@ final class SavedNodes implements AutoCloseable {
     private final CheckedFile file;
     private final int countMax;
 
-    /**
-     * Where in a digest the number is taken from that stands for it here. Nobody knows it who writes values, and could make some
-     * that hide others.
-     */
+    /** The offset of the digest bytes used as hash key. It is random, so clients cannot craft colliding values. */
     private final int taken = ThreadLocalRandom.current().nextInt(Digest.SIZE - Long.BYTES);
 
     private long[] digests = new long[SLOTS_FIRST];
 
-    /** Offset and length; 0: nothing is there. */
+    /** The packed file offset and length, or 0 for an empty slot. */
     private long[] places = new long[SLOTS_FIRST];
 
     private int count;
@@ -69,9 +66,9 @@ final class SavedNodes implements AutoCloseable {
     }
 
     /**
-     * Reads the whole file.
+     * Indexes the whole file.
      *
-     * @return how many pages the disk did not give back
+     * @return the number of unreadable pages
      */
     long read(BooleanSupplier stopped) throws IOException {
         DamagedPages pages = new DamagedPages(file, RECORD_BYTES_MAX);
@@ -79,7 +76,7 @@ final class SavedNodes implements AutoCloseable {
         return pages.pagesUnreadable();
     }
 
-    /** Which table it is from, its key tells: {@link StateTables}. */
+    /** Indexes a record. The form of its key identifies its table; see {@link StateTables}. */
     private void take(ByteBuffer key, ByteBuffer value, long at) {
         Bytes place = LmdbEnvironment.copy(key);
         if (place.startsWith(StateTables.nodeKey(Bytes.EMPTY))) {
@@ -103,7 +100,7 @@ final class SavedNodes implements AutoCloseable {
         }
     }
 
-    /** Small values stand in the leaves of the tree. */
+    /** Indexes only large values, because the tree's leaves contain the small ones. */
     private void takeEntry(Bytes place, ByteBuffer record, int skipped, long at) {
         int header = skipped + CHECKSUM_BYTES;
         if (place.size() > StateTables.PLAIN_KEY_BYTES_MAX && record.remaining() >= header + Short.BYTES) {
@@ -150,7 +147,7 @@ final class SavedNodes implements AutoCloseable {
         }
     }
 
-    /** Where it is, or would be. */
+    /** Returns the slot that contains the digest, or the empty slot for it. */
     private int slot(long digest) {
         int slot = (int) digest & places.length - 1;
         while (places[slot] != 0 && digests[slot] != digest) {
@@ -163,7 +160,7 @@ final class SavedNodes implements AutoCloseable {
         return digest.toBytes().asReadOnlyBuffer().getLong(taken);
     }
 
-    /** What may have this digest: that is for the caller to see. Null: nothing here has. */
+    /** Returns a candidate for this digest, which the caller must verify, or null if there is none. */
     @Nullable
     Bytes find(Digest digest) throws IOException {
         long place = places[slot(number(digest))];

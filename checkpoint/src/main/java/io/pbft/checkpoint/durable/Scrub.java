@@ -15,21 +15,21 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Looks through journal and state while they are in use, so that damage is found before what is damaged is needed: at leisure,
- * a few pages of the state at a time, everything once in each pass. What it finds is put right as far as it can be; see {@link
- * SegmentJournal#scrub} and {@link LmdbStateStore#lost}.
+ * Scans the journal and the state in the background, to detect corruption before the data is needed. Each pass reads
+ * everything once, a few state pages at a time, and repairs as much as possible; see {@link SegmentJournal#scrub} and
+ * {@link LmdbStateStore#lost}.
  *
- * <p>Thread-safe. Close it before journal and state.
+ * <p>Thread-safe. Close it before the journal and the state.
  */
 public final class Scrub implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(Scrub.class);
 
-    /** What one step reads of the state, about. */
+    /** The approximate number of state bytes that one step reads. */
     private static final long STEP_BYTES = StateScrub.LEAVES_PER_STEP * 4096L;
 
     private static final long PAUSE_NANOS_MAX = TimeUnit.SECONDS.toNanos(60);
 
-    /** @param journalDamages what is wrong with the journal, as of the last pass */
+    /** The number of completed passes, and the journal problems that the last pass found. */
     public record Report(long passes, List<String> journalDamages) {
         public Report {
             journalDamages = List.copyOf(journalDamages);
@@ -55,10 +55,10 @@ public final class Scrub implements AutoCloseable {
     }
 
     /**
-     * Begins to look, again and again.
+     * Starts scanning continuously.
      *
-     * @param pass how long one look at everything takes, if the disk can do it
-     * @param onFailure told once, on a thread of its own, of damage that cannot be put right; it looks no further then
+     * @param pass the target duration of one pass, if the disk is fast enough
+     * @param onFailure called once, on the scrub thread, for corruption that cannot be repaired. The scrub then stops
      */
     public static Scrub start(
             SegmentJournal journal, LmdbStateStore state, Duration pass, Consumer<StorageFailure> onFailure) {
@@ -85,7 +85,7 @@ public final class Scrub implements AutoCloseable {
         }
     }
 
-    /** One pass: the state slowly, then the journal, which is small. */
+    /** Runs one pass: first the state at a limited rate, then the journal, which is small. */
     private void look() throws IOException, InterruptedException {
         long begin = System.nanoTime();
         long steps = Math.max(1, state.fileBytes() / STEP_BYTES);
@@ -121,7 +121,7 @@ public final class Scrub implements AutoCloseable {
         return closing.await(nanos, TimeUnit.NANOSECONDS);
     }
 
-    /** May be called twice. Returns when nothing is being read any more. */
+    /** Stops the scrub and waits until it no longer reads. Idempotent. */
     @Override
     public void close() {
         closing.countDown();

@@ -24,16 +24,15 @@ import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Changes of entries, given in any order and handed back in ascending order of place: an external merge sort. In that order a
- * B+ tree takes each of its pages up once; in the order of hashes, in which the state tree is walked, once for nearly each
- * entry.
+ * An external merge sort for entry changes, ordered by LMDB key. In key order, a B+ tree touches each page once. In the
+ * hash order of the state tree, it would touch a page for nearly every entry.
  *
- * <p>What exceeds {@link #MEMORY_BYTES} is sorted piece by piece into a file, which is gone after {@link #close}; where the
- * system can do that, its name is gone as soon as it is open, and a crash leaves nothing. Records in it carry a CRC-32C. NOT
- * thread-safe.
+ * <p>Changes beyond {@link #MEMORY_BYTES} spill to a temporary file in sorted runs, with a CRC-32C on each record.
+ * {@link #close} deletes the file. If the platform allows it, the file is unlinked as soon as it is open, so a crash
+ * leaves nothing behind. Not thread-safe.
  */
 final class SortedChanges implements AutoCloseable {
-    /** A piece in memory: so many bytes of places and records, with what it takes to hold them. */
+    /** The memory limit for one run, including the overhead of each change. */
     static final int MEMORY_BYTES = 16 << 20;
 
     private static final int BYTES_PER_CHANGE = 200;
@@ -41,9 +40,9 @@ final class SortedChanges implements AutoCloseable {
     private static final int READ_BYTES = 64 << 10;
     private static final int DELETED = -1;
 
-    /** Takes a change. */
+    /** Receives the sorted changes. */
     interface Sink {
-        /** @param record null: the entry is deleted */
+        /** Receives a change. A null {@code record} is a deletion. */
         void take(Bytes place, @Nullable Bytes record);
     }
 
@@ -53,14 +52,14 @@ final class SortedChanges implements AutoCloseable {
     private long pieceBytes;
     private long count;
 
-    /** Null while everything fits into memory. */
+    /** Null until the first spill. */
     @Nullable
     FileChannel channel;
 
-    /** Where each piece ends in the file. */
+    /** The end offset of each run in the file. */
     private final List<Long> ends = new ArrayList<>();
 
-    /** @param file where pieces go if there are several */
+    /** Creates a sorter that spills to {@code file} if necessary. */
     SortedChanges(Path file) {
         this(file, MEMORY_BYTES);
     }
@@ -70,7 +69,7 @@ final class SortedChanges implements AutoCloseable {
         this.memoryBytes = memoryBytes;
     }
 
-    /** Each place is given once. */
+    /** Adds a change. Each key may be added only once. */
     void put(Bytes place, Bytes record) {
         add(place, Optional.of(record));
     }
@@ -138,7 +137,7 @@ final class SortedChanges implements AutoCloseable {
         return (int) crc.getValue();
     }
 
-    /** Hands over all changes, in ascending order of place, once. */
+    /** Passes all changes to the sink in ascending key order. May be called only once. */
     void forEach(Sink sink) {
         if (channel == null) {
             piece.forEach((place, record) -> sink.take(place, record.orElse(null)));
@@ -182,7 +181,7 @@ final class SortedChanges implements AutoCloseable {
                 cause);
     }
 
-    /** The changes between two places of the file: the first of those that are left. */
+    /** A cursor over one sorted run in the file. */
     private final class Piece implements Comparable<Piece> {
         private final DataInputStream in;
         private Bytes place = Bytes.EMPTY;
@@ -226,7 +225,7 @@ final class SortedChanges implements AutoCloseable {
         }
     }
 
-    /** Part of a file, read without moving the channel's position, which the pieces share. */
+    /** Reads a range of the file without moving the channel's position, which all runs share. */
     private static final class Section extends InputStream {
         private final FileChannel channel;
         private final long end;
@@ -272,7 +271,7 @@ final class SortedChanges implements AutoCloseable {
         }
     }
 
-    /** The channel stays open: its pieces are read from it. */
+    /** Writes to the channel without closing it, because the runs are read from it later. */
     private static final class Unclosed extends OutputStream {
         private final OutputStream out;
 

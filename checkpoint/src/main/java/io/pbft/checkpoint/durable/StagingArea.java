@@ -9,14 +9,14 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Nodes of a state that is being fetched, on their way to the disk. They are written in groups, and can be read
- * meanwhile. For the thread that calls the store; the writer's thread writes.
+ * Buffers the nodes of a state transfer and writes them to disk in groups. Buffered nodes remain readable. The thread
+ * that calls the store uses this class, and the writer thread performs the writes.
  */
 final class StagingArea {
-    /** Bytes of nodes that may wait for the disk: while there are more, no further ones are asked for. */
+    /** The backpressure threshold. No further nodes are requested while this many bytes are waiting for the disk. */
     static final long WAITING_BYTES_MAX = 16L << 20;
 
-    /** A group is written when so many bytes have come together. */
+    /** The size at which a group is written. */
     static final long GROUP_BYTES = 4L << 20;
 
     private final Consumer<Runnable> writer;
@@ -25,12 +25,14 @@ final class StagingArea {
     private TreeMap<Bytes, Bytes> group = new TreeMap<>();
     private long groupBytes;
 
-    /** Of groups that were handed to the writer. */
+    /** The size of the groups that are queued for the writer. */
     private final AtomicLong handedOverBytes = new AtomicLong();
 
     /**
-     * @param writer runs work on the writer's thread, in order
-     * @param write makes nodes durable, on that thread
+     * Creates the buffer.
+     *
+     * @param writer runs tasks on the writer thread, in order
+     * @param write persists nodes, on the writer thread
      */
     StagingArea(Consumer<Runnable> writer, Consumer<Map<Bytes, Bytes>> write) {
         this.writer = writer;
@@ -46,18 +48,18 @@ final class StagingArea {
         }
     }
 
-    /** A node that is not on the disk yet, or null. */
+    /** Returns a node that is not on disk yet, or null. */
     @Nullable
     Bytes waiting(Bytes path) {
         return waiting.get(path);
     }
 
-    /** Whether the disk keeps up with what comes. */
+    /** Returns whether the disk keeps up with the incoming nodes. */
     boolean keepsUp() {
         return handedOverBytes.get() < WAITING_BYTES_MAX;
     }
 
-    /** Hands over what has come together. */
+    /** Queues the current group for writing. */
     void flush() {
         if (group.isEmpty()) {
             return;

@@ -15,21 +15,20 @@ import java.util.TreeMap;
 import java.util.zip.CRC32C;
 
 /**
- * Checks what the trees of a state's file hold, as {@link LmdbPages} comes by it: the checksum of every entry, which
- * covers its key, and the digest of every node of the state tree, from the root in the checkpoint's record down. It
- * needs no more memory than the nodes on a path: LMDB keeps nodes in the order of their paths, a parent before its
- * children.
+ * Verifies the records of a state file as {@link LmdbPages} visits them. It checks each entry's checksum, which covers
+ * the key, and each tree node's digest, starting from the checkpoint's root. It only needs memory for the nodes along
+ * one path, because LMDB stores nodes in path order, with a parent before its children.
  *
- * <p>What it leaves to those who read: whether an entry, right for itself, is the one that the tree means.
+ * <p>It does not check that an entry with a valid checksum matches the tree. That check is left to readers.
  *
- * <p>NOT thread-safe; used once.
+ * <p>Single use and not thread-safe.
  */
 public final class StateCheck implements LmdbPages.Values {
     static final String META = "meta";
     static final String ENTRIES = "entries";
     static final String NODES = "nodes";
 
-    /** Of nodes whose parents came by. */
+    /** The expected digests of the nodes whose parents have been visited. */
     private final TreeMap<Bytes, Digest> expected = new TreeMap<>();
 
     private long seq = -1;
@@ -37,10 +36,10 @@ public final class StateCheck implements LmdbPages.Values {
     private long entries;
     private long entriesInTree;
 
-    /** An install was cut short: the tree is partly of the state before, and the next start brings that to its end. */
+    /** Whether an install was interrupted. The tree is then partly old, and the next start completes the install. */
     private boolean installing;
 
-    /** Of the checkpoint that the state stands at; -1 while it is not known. */
+    /** Returns the sequence number of the current checkpoint, or -1 if it is not known yet. */
     long seq() {
         return seq;
     }
@@ -96,10 +95,10 @@ public final class StateCheck implements LmdbPages.Values {
         }
     }
 
-    /** Whether the checksum of an entry is right. */
+    /** Returns whether an entry's checksum is valid. */
     static boolean isWholeEntry(ByteBuffer place, ByteBuffer record) {
         if (place.remaining() > StateTables.PLAIN_KEY_BYTES_MAX) {
-            // The key stands in the record, between its size and the value, and the checksum leaves out the size.
+            // A long key is stored between its length and the value. The checksum excludes the length.
             return record.remaining() >= Integer.BYTES + Short.BYTES && isWholeBehindSize(record);
         }
         return isWhole(place, record);

@@ -18,10 +18,10 @@ import org.jspecify.annotations.Nullable;
 import org.lmdbjava.Txn;
 
 /**
- * Which entries change when the state becomes the one whose missing nodes are staged. It walks both trees at once, past
- * what they have in common, and checks everything staged against the certified root, from which the walk comes.
+ * Computes the entry changes that turn the current state into the staged one. It walks both trees together, skips
+ * common subtrees, and verifies all staged content against the certified root.
  *
- * <p>It only reads. NOT thread-safe.
+ * <p>It does not modify the state. Not thread-safe.
  */
 final class StateDifference {
     private final StateTables tables;
@@ -31,9 +31,11 @@ final class StateDifference {
     private final Runnable read;
 
     /**
-     * @param entries takes up what changes
+     * Creates the comparison.
+     *
+     * @param entries receives the changes
      * @param pause called for each staged node
-     * @param read called for all that is staged, nodes and large values
+     * @param read called for each staged node or large value
      */
     StateDifference(StateTables tables, Txn<ByteBuffer> old, SortedChanges entries, Runnable pause, Runnable read) {
         this.tables = tables;
@@ -43,7 +45,11 @@ final class StateDifference {
         this.read = read;
     }
 
-    /** @throws StagedDamage when a staged node is missing or damaged */
+    /**
+     * Compares the local tree with the staged tree whose root is {@code wanted}.
+     *
+     * @throws StagedDamage if a staged node is missing or corrupt
+     */
     void look(TreeNode mine, Digest wanted) {
         look(Bytes.EMPTY, mine, wanted);
     }
@@ -81,7 +87,7 @@ final class StateDifference {
         }
     }
 
-    /** A large subtree becomes a leaf. */
+    /** Handles a subtree that is replaced by a single leaf. */
     private void shrink(Bytes path, Inner before, Leaf after) {
         Map<Bytes, LeafEntry> coming = byHash(after);
         forEachBelow(path, before, entry -> {
@@ -108,7 +114,7 @@ final class StateDifference {
         }
     }
 
-    /** Each entry below a node of the tree as it was. */
+    /** Visits each entry below a node of the old tree. */
     private void forEachBelow(Bytes path, Inner node, Consumer<LeafEntry> each) {
         for (int i = 0; i < StateTree.FANOUT; i++) {
             Child child = node.child(i);
@@ -125,12 +131,12 @@ final class StateDifference {
         }
     }
 
-    /** An entry of a staged leaf. */
+    /** Receives an entry of a staged leaf. */
     private interface StagedEntry {
         void at(Bytes leaf, int index, LeafEntry entry);
     }
 
-    /** Each entry of a staged node, or below it. */
+    /** Visits each entry in a staged subtree. */
     private void forEachStaged(Bytes path, TreeNode node, StagedEntry each) {
         if (node instanceof Leaf leaf) {
             for (int i = 0; i < leaf.entries().size(); i++) {

@@ -15,17 +15,14 @@ import org.lmdbjava.Txn;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * Puts another state in the place of the one in a file: an earlier checkpoint that is held there, or one that was
- * fetched. For the writer's thread.
- */
+/** Replaces the current state with a retained earlier checkpoint or a fetched one. Confined to the writer thread. */
 final class StateInstalls {
     private static final Logger LOG = LoggerFactory.getLogger(StateInstalls.class);
 
-    /** The address space that an install may take, as a multiple of what is there when it begins. */
+    /** The address space reserved for an install, as a multiple of the space in use when it starts. */
     private static final int INSTALL_GROWTH = 4;
 
-    /** Entries of a transfer while they are brought into order. */
+    /** The temporary file for sorting the entries of a transfer. */
     static final String SORT_FILE = "transfer.sort";
 
     private final LmdbEnvironment env;
@@ -36,8 +33,10 @@ final class StateInstalls {
     private final InstallProgress progress = new InstallProgress();
 
     /**
-     * @param grow enlarges the map while nobody reads
-     * @param pause called between small pieces of an install
+     * Creates the installer.
+     *
+     * @param grow enlarges the map while no read transaction is open
+     * @param pause called between small units of work
      */
     StateInstalls(LmdbEnvironment env, StateTables tables, PartSize part, Consumer<Runnable> grow, Runnable pause) {
         this.env = env;
@@ -48,8 +47,8 @@ final class StateInstalls {
     }
 
     /**
-     * Makes a checkpoint that is held the current state. What is left of it stays as well: others may need what they
-     * were told of. False: what is needed for it is damaged, and nothing has changed.
+     * Rolls back to a retained checkpoint. The later checkpoints are also retained, because peers may request a
+     * checkpoint that this replica announced. Returns false without changes if the required records are corrupt.
      */
     boolean goBack(StateTables.Head target) {
         try {
@@ -73,14 +72,14 @@ final class StateInstalls {
     private void goBack(Txn<ByteBuffer> txn, Txn<ByteBuffer> old, StateTables.Head wanted) {
         UndoLog former = tables.former();
         StateTables.Head left = tables.head(old).orElseThrow();
-        // The last one with this state: the fewest steps lead to it.
+        // Use the latest version with this state, which needs the fewest undo steps.
         UndoLog.Version target = former.versions(old, left).stream()
                 .filter(version -> version.head().equals(wanted))
                 .reduce((earlier, later) -> later)
                 .orElseThrow();
         TreeSet<Bytes> entries = new TreeSet<>();
         TreeSet<Bytes> nodes = new TreeSet<>();
-        // The earliest step comes last: what it wrote over is what stood there.
+        // Undo the earliest step last, because it saved the records of the target version.
         for (long step = former.last(old); step > target.step(); step--) {
             former.forEach(old, step, (kind, place, record) -> {
                 (kind == UndoLog.ENTRY ? entries : nodes).add(place);
@@ -89,13 +88,13 @@ final class StateInstalls {
         }
         former.keep(txn, old, left, target.head(), entries, nodes);
         tables.putHead(txn, target.head());
-        // Its own root: all else has a checksum.
+        // Verify the root. All other restored records were covered by checksums.
         tables.content(txn, target.head(), Bytes.EMPTY);
     }
 
-    /** Makes what is staged the current state. False: something staged was damaged, and nothing has changed. */
+    /** Installs the staged state. Returns false without changes if staged content is corrupt. */
     boolean replace(StateTables.Head target) {
-        // Later the map could not grow without giving up the state before, which is read until all is there.
+        // Grow the map now. Growing it later would close the view of the old state, which is read until the end.
         env.reserve(INSTALL_GROWTH, grow);
         StateTables.Installing begun = new StateTables.Installing(target, false);
         try {
@@ -112,7 +111,7 @@ final class StateInstalls {
         }
     }
 
-    /** @param begun empty: what a crash has left is brought to its end */
+    /** Runs the install. An empty {@code begun} resumes the install that a crash interrupted. */
     private void install(LmdbEnvironment.Parts parts, Optional<StateTables.Installing> begun) {
         try (Txn<ByteBuffer> old = env.read()) {
             new StateReplacement(tables, parts, old, begun.isEmpty(), pause, progress)
@@ -120,12 +119,12 @@ final class StateInstalls {
         }
     }
 
-    /** How much of the present install is done, from 0 to 1; for any thread. */
+    /** Returns the completed fraction of the current install, from 0 to 1. Thread-safe. */
     double part() {
         return progress.part();
     }
 
-    /** Brings an install to its end that a crash has cut short: all that it needs was staged before it began. */
+    /** Completes an install that a crash interrupted. All its input was staged before it started. */
     void finish() {
         try (Txn<ByteBuffer> txn = env.read()) {
             Optional<StateTables.Installing> begun = tables.installing(txn);

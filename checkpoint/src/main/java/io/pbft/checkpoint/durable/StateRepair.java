@@ -18,14 +18,13 @@ import org.jspecify.annotations.Nullable;
 import org.lmdbjava.Txn;
 
 /**
- * Puts back single records that the disk has damaged. What a record must hold follows from the tree, whose digests lead
- * down to it from the root: an entry with a small value stands in a leaf; everything else is asked for at its path, and
- * taken if it has the digest.
+ * Repairs individual corrupt records. The digests in the tree determine the correct content of each record. A small
+ * value is restored from its leaf. Any other content is requested by path and accepted if its digest matches.
  *
- * <p>One thread's.
+ * <p>Not thread-safe.
  */
 final class StateRepair {
-    /** A record: of the entries, by its key in LMDB, or of the nodes, by its path. */
+    /** Identifies an entry by its LMDB key, or a node by its path. */
     record Place(boolean entry, Bytes key) implements Comparable<Place> {
         @Override
         public int compareTo(Place other) {
@@ -38,10 +37,10 @@ final class StateRepair {
         }
     }
 
-    /** Where others have what is missing, and the digest that it must have. */
+    /** The path to request from peers, and the expected digest. */
     record Wanted(Bytes path, Digest digest) {}
 
-    /** What leads to a record is damaged itself. */
+    /** Thrown if a node on the path to a record is itself corrupt. */
     static final class Unreachable extends RuntimeException {
         private static final long serialVersionUID = 1L;
 
@@ -54,7 +53,7 @@ final class StateRepair {
             this.digest = digest;
         }
 
-        /** The node that is damaged. */
+        /** Returns the corrupt node. */
         Wanted wanted() {
             return new Wanted(path, digest);
         }
@@ -69,9 +68,9 @@ final class StateRepair {
     }
 
     /**
-     * The digest of the node at {@code path}; empty where the tree has none.
+     * Returns the digest of the node at {@code path}, or empty if the tree has no such node.
      *
-     * @throws Unreachable when a node above it is damaged
+     * @throws Unreachable if an ancestor is corrupt
      */
     Optional<Digest> expected(Txn<ByteBuffer> txn, StateTables.Head head, Bytes path) {
         Digest digest = head.root();
@@ -96,7 +95,7 @@ final class StateRepair {
         }
     }
 
-    /** The record that stands at {@code path}; of those that lead there, the first that is damaged. */
+    /** Returns the record at {@code path}, or its first corrupt ancestor if there is one. */
     Optional<Place> placeAt(Txn<ByteBuffer> txn, StateTables.Head head, Bytes path) {
         try {
             if (!StateTree.isValuePath(path)) {
@@ -109,7 +108,7 @@ final class StateRepair {
         }
     }
 
-    /** The entry whose large value is at {@code path}, or null where there is none. */
+    /** Returns the entry whose large value is at {@code path}, or null. */
     private @Nullable LeafEntry entryAt(Txn<ByteBuffer> txn, StateTables.Head head, Bytes path) {
         int index = path.get(path.size() - 1);
         return find(txn, head, path.slice(0, path.size() - 2)) instanceof Leaf leaf
@@ -119,16 +118,16 @@ final class StateRepair {
                 : null;
     }
 
-    /** The node at {@code path}, or null where the tree has none. */
+    /** Returns the node at {@code path}, or null. */
     private @Nullable TreeNode find(Txn<ByteBuffer> txn, StateTables.Head head, Bytes path) {
         Optional<Digest> digest = expected(txn, head, path);
         return digest.isEmpty() ? null : node(txn, path, digest.get());
     }
 
     /**
-     * Whether an entry, right for itself, is the one that the tree means.
+     * Returns whether an entry with a valid checksum matches the tree.
      *
-     * @throws Unreachable when what leads to it is damaged
+     * @throws Unreachable if an ancestor is corrupt
      */
     boolean isInTree(Txn<ByteBuffer> txn, StateTables.Head head, Bytes place, Bytes record) {
         Found found = findEntry(txn, head, place);
@@ -143,9 +142,9 @@ final class StateRepair {
     }
 
     /**
-     * A small value stands in the tree as well: what its leaf says, where the entry is damaged.
+     * Recovers a corrupt entry from its leaf, which contains a copy of every small value.
      *
-     * @return with its value; empty: it is large, or there is no such entry, or what leads to it is damaged
+     * @return the entry with its value, or empty if the value is large, the entry is absent or an ancestor is corrupt
      */
     Optional<LeafEntry> smallInTree(Txn<ByteBuffer> txn, StateTables.Head head, Bytes place) {
         try {
@@ -157,13 +156,12 @@ final class StateRepair {
     }
 
     /**
-     * Writes a record anew from what is still to be had here: from what LMDB shows, if only the disk has it wrong, or
-     * from the leaf above it.
+     * Rewrites a record from local data: from LMDB's cached page if only the disk copy is corrupt, or from the leaf.
      *
-     * @param txn may write
-     * @return where others have it; empty: nothing is missing any more
-     * @throws Unreachable when what leads to it is damaged too
-     * @throws StorageFailure when nothing leads to it
+     * @param txn a write transaction
+     * @return the content to request from peers, or empty if the repair is complete
+     * @throws Unreachable if an ancestor is also corrupt
+     * @throws StorageFailure if the tree does not reference the record
      */
     Optional<Wanted> rewrite(Txn<ByteBuffer> txn, Place place) {
         StateTables.Head head = tables.head(txn).orElseThrow();
@@ -201,7 +199,7 @@ final class StateRepair {
         }
     }
 
-    /** The entry whose record has this key in LMDB. */
+    /** Finds the leaf entry for an LMDB key. */
     private @Nullable Found findEntry(Txn<ByteBuffer> txn, StateTables.Head head, Bytes key) {
         Bytes hash = StateTables.hashOfPlace(key);
         Bytes path = Bytes.EMPTY;
@@ -238,11 +236,11 @@ final class StateRepair {
     }
 
     /**
-     * Puts what another replica sent into its place.
+     * Stores a node that a peer sent.
      *
-     * @param txn may write
-     * @return whether it is what the tree has at that path; otherwise nothing was changed
-     * @throws Unreachable when what leads there is damaged
+     * @param txn a write transaction
+     * @return whether the node matches the tree at its path. If not, nothing was written
+     * @throws Unreachable if an ancestor is corrupt
      */
     boolean put(Txn<ByteBuffer> txn, StateNodes.Node node) {
         StateTables.Head head = tables.head(txn).orElseThrow();

@@ -14,25 +14,25 @@ import org.jspecify.annotations.Nullable;
 import org.lmdbjava.Txn;
 
 /**
- * Turns the state into the one whose missing nodes are staged, in transactions of bounded size.
+ * Replaces the current state with the staged one, in transactions of bounded size.
  *
  * <pre>
- *   look      at both trees: which entries change                    nothing is written
- *   entries   in the order of their keys: {@link SortedChanges}      the tree is the old one still
- *   nodes     in the order of their paths, as the new tree is walked entries are not touched any more
- *   end       the staging area is emptied, the checkpoints before forgotten, and the new one's record written
+ * compare   walk both trees to find the changed entries            nothing is written
+ * entries   write them in key order ({@link SortedChanges})        the old tree is still intact
+ * nodes     write them in path order while walking the new tree    the entries are complete
+ * end       clear the staging area, discard earlier checkpoints and write the new checkpoint record
  * </pre>
  *
- * <p>Everything staged is checked once more against the certified root before anything is written.
+ * <p>All staged content is verified against the certified root again before the first write.
  *
- * <p><b>After a crash</b> between two transactions {@link StateTables.Installing} says how far it was, and the same is
- * done again from the beginning of that step. It gives the same then: entries follow from the old tree, which is whole
- * until all of them are there, and nodes from what is staged alone, which stays until the end.
+ * <p><b>After a crash</b> between two transactions, {@link StateTables.Installing} identifies the current step, which
+ * is repeated from its start. The steps are idempotent. The entry changes derive from the old tree, which is intact
+ * until all entries are written. The nodes derive only from the staging area, which is retained until the end.
  *
- * <p>NOT thread-safe.
+ * <p>Not thread-safe.
  */
 final class StateReplacement {
-    /** Something staged is not what it was when it arrived: the disk has changed it. */
+    /** Thrown if staged content was corrupted on disk after it arrived. */
     static final class StagedDamage extends RuntimeException {
         private static final long serialVersionUID = 1L;
 
@@ -41,7 +41,7 @@ final class StateReplacement {
         }
     }
 
-    /** Nodes that are deleted at a time. */
+    /** The number of nodes deleted at a time. */
     private static final int DELETED_MAX = 256;
 
     private final StateTables tables;
@@ -51,18 +51,20 @@ final class StateReplacement {
     private final Runnable pause;
     private final InstallProgress progress;
 
-    /** Nodes that were staged: counted as they are looked at. */
+    /** The number of staged nodes, counted during the comparison. */
     private long nodes;
 
-    /** Nothing was there before: everything is appended. */
+    /** Whether the old state is empty, so that all records can be appended. */
     private boolean fromNothing;
 
     /**
-     * @param parts takes what changes
-     * @param old shows what it begins with, and stays so
-     * @param again whether a crash may have left some of what is to be written
-     * @param pause called between small pieces of work
-     * @param progress told how far it is
+     * Creates the replacement.
+     *
+     * @param parts the write transactions
+     * @param old a snapshot of the initial state
+     * @param again whether this resumes an interrupted install, which may have written some records
+     * @param pause called between small units of work
+     * @param progress receives progress updates
      */
     StateReplacement(
             StateTables tables,
@@ -80,9 +82,11 @@ final class StateReplacement {
     }
 
     /**
-     * @param begun how far it is
-     * @param sortFile for entries while they are brought into order
-     * @throws StagedDamage when a staged node is missing or damaged; if not {@code again}, nothing was written
+     * Runs the remaining steps.
+     *
+     * @param begun the target and the step to start from
+     * @param sortFile the temporary file for sorting entries
+     * @throws StagedDamage if a staged node is missing or corrupt. Unless {@code again} is set, nothing was written
      */
     void run(StateTables.Installing begun, Path sortFile) {
         StateTables.Head before = tables.head(old).orElseThrow();
@@ -129,9 +133,7 @@ final class StateReplacement {
         parts.wrote(1, record == null ? 0 : record.size());
     }
 
-    /**
-     * Writes what is staged of the new tree, and deletes what has no place in it; what is not staged is there already.
-     */
+    /** Writes the staged nodes of the new tree and deletes obsolete ones. Unstaged nodes are already in place. */
     private void putNodes(Bytes path, Digest wanted) {
         pause.run();
         Bytes content = tables.staged(old, path);

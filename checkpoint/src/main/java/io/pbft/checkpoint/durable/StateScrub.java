@@ -19,19 +19,16 @@ import java.util.Optional;
 import org.lmdbjava.Txn;
 
 /**
- * Looks through a state that is in use, some pages at a time, each time as of the last transaction: no read transaction
- * stays open for longer than that, and so no page that was freed is kept from being used again.
+ * Checks a state that is in use, a few pages at a time. Each step uses a new read transaction, so the scrub does not
+ * prevent LMDB from reusing freed pages.
  *
- * <p>It reads as {@link LmdbPages} and {@link StateCheck} do before a start, from the disk and not from the system's
- * cache, and finds records that are damaged, that are gone, or that are not those that the tree means; what is wrong
- * with the pages themselves it throws.
+ * <p>It reads like the startup check of {@link LmdbPages} and {@link StateCheck}, but bypasses the page cache. It
+ * reports records that are corrupt, missing or inconsistent with the tree, and throws if the page structure is corrupt.
  *
- * <p>One thread's.
+ * <p>Not thread-safe.
  */
 final class StateScrub {
-    /**
-     * Leaf pages looked at in one step, with the values that lie outside of them: 128 KiB, and some ten milliseconds.
-     */
+    /** The leaf pages checked per step, along with their overflow values. This is 128 KiB and takes tens of ms. */
     static final int LEAVES_PER_STEP = 32;
 
     private static final List<String> TREES = List.of("meta", StateCheck.ENTRIES, StateCheck.NODES);
@@ -40,13 +37,13 @@ final class StateScrub {
     private final StateTables tables;
     private final StateRepair repair;
 
-    /** Behind the last one all pages are looked at, where that is needed. */
+    /** The index of the current tree. After the last tree, all pages are checked if necessary. */
     private int tree;
 
     private Bytes after = Bytes.EMPTY;
     private boolean atEnd;
 
-    /** Whether a value was found that has more pages than it needs. */
+    /** Whether a value was found that occupies more pages than it needs. */
     private boolean longer;
 
     StateScrub(LmdbEnvironment env, StateTables tables) {
@@ -55,16 +52,16 @@ final class StateScrub {
         this.repair = new StateRepair(tables);
     }
 
-    /** Whether the last step came to the end. The next one begins from the beginning. */
+    /** Returns whether the last step completed a pass. The next step then starts a new pass. */
     boolean isAtEnd() {
         return atEnd;
     }
 
     /**
-     * Goes on by some pages.
+     * Checks the next pages.
      *
-     * @return records that are damaged
-     * @throws StorageFailure when the pages themselves are
+     * @return the corrupt records
+     * @throws StorageFailure if the page structure is corrupt
      */
     List<Place> step() {
         List<Place> damaged = new ArrayList<>();
@@ -72,12 +69,12 @@ final class StateScrub {
         try (Txn<ByteBuffer> txn = env.read();
                 CheckedFile file = CheckedFile.uncached(env.data())) {
             if (tables.installing(txn).isPresent()) {
-                // Nothing in the tree is in its place until that is over.
+                // The tree is inconsistent until the install completes.
                 return damaged;
             }
             StateTables.Head head = tables.head(txn).orElseThrow();
             if (!tables.hasNode(txn, Bytes.EMPTY)) {
-                // Nothing else can be found before that is there.
+                // No other record can be checked until the root is repaired.
                 atEnd = true;
                 damaged.add(new Place(false, Bytes.EMPTY));
                 return damaged;
@@ -90,7 +87,7 @@ final class StateScrub {
 
                 @Override
                 public void end() {
-                    // What is missing is found by what speaks of it.
+                    // Missing records are detected through the nodes that reference them.
                 }
             };
             if (tree < TREES.size()) {
@@ -126,15 +123,12 @@ final class StateScrub {
                 return checkNode(txn, head, place.slice(1, place.size()), LmdbEnvironment.copy(value));
             }
         } catch (StateRepair.Unreachable above) {
-            // A node above it is damaged, and was found before: this one is looked at the next time.
+            // A corrupt ancestor was already reported. The next pass checks this record.
         }
         return List.of();
     }
 
-    /**
-     * Whether it is the one that the tree has there, and what it speaks of is there: what is gone does not come by
-     * itself.
-     */
+    /** Checks that a node matches the tree and that its children exist, because the scan cannot visit missing ones. */
     private List<Place> checkNode(Txn<ByteBuffer> txn, StateTables.Head head, Bytes path, Bytes content) {
         if (!repair.expected(txn, head, path).equals(Optional.of(Digest.of(content)))) {
             return List.of(new Place(false, path));

@@ -20,9 +20,9 @@ import org.lmdbjava.LmdbException;
 import org.lmdbjava.Txn;
 
 /**
- * The state of one checkpoint, read from a replica's folder. The replica may be at work meanwhile, in another process: LMDB
- * shows each reader the file as it was when it began. Until this is closed the file grows by what the replica writes. NOT
- * thread-safe.
+ * A read-only snapshot of one checkpoint in a replica's data directory. The replica may be running in another process,
+ * because LMDB gives each reader a consistent view. While the snapshot is open, the file grows with every write of the
+ * replica. Not thread-safe.
  */
 public final class StateSnapshot implements AutoCloseable {
     private final LmdbEnvironment env;
@@ -38,11 +38,12 @@ public final class StateSnapshot implements AutoCloseable {
     }
 
     /**
-     * Empty where the replica does not hold that checkpoint: it is behind, or it has gone on meanwhile.
+     * Opens a snapshot. Returns empty if the replica has not reached that checkpoint or has already discarded it.
      *
-     * @param replica the replica's folder
-     * @param atWork whether the replica runs; where it does not, the whole file is checked first
-     * @throws io.pbft.checkpoint.StorageFailure when the state cannot be read, is damaged, or is in use although {@code atWork} is false
+     * @param replica the replica's data directory
+     * @param atWork whether the replica is running. If it is not, the whole file is checked first
+     * @throws io.pbft.checkpoint.StorageFailure if the state is unreadable or corrupt, or is in use although {@code
+     *     atWork} is false
      */
     public static Optional<StateSnapshot> open(Path replica, boolean atWork, long seq, Digest root) {
         Path folder = LmdbStateStore.folder(replica);
@@ -86,7 +87,7 @@ public final class StateSnapshot implements AutoCloseable {
         }
     }
 
-    /** How many entries there are, of both keyspaces. */
+    /** Returns the number of entries in both keyspaces. */
     public long size() {
         return root.count();
     }
@@ -97,9 +98,9 @@ public final class StateSnapshot implements AutoCloseable {
     }
 
     /**
-     * All entries, in the order of the tree. Each is checked, from the root down.
+     * Returns all entries in tree order, each verified against the root.
      *
-     * @throws io.pbft.checkpoint.StorageFailure from the iterator, when something is damaged
+     * @throws io.pbft.checkpoint.StorageFailure from the iterator, if the state is corrupt
      */
     public Iterator<StateEntry> entries() {
         return new Entries();
@@ -112,7 +113,7 @@ public final class StateSnapshot implements AutoCloseable {
     }
 
     private final class Entries implements Iterator<StateEntry> {
-        /** A subtree that is still to come. */
+        /** A subtree that has not been visited yet. */
         private record Open(Bytes path, Child child) {}
 
         private final ArrayDeque<Open> open = new ArrayDeque<>();

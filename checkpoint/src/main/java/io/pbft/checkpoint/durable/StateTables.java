@@ -26,23 +26,23 @@ import org.lmdbjava.PutFlags;
 import org.lmdbjava.Txn;
 
 /**
- * How the state lies in LMDB, seen by one thread. Everything read is checked: entries by a checksum over key and value,
- * nodes of the tree by the digest that their parent holds, from the root in {@code meta} down.
+ * The layout of the state in LMDB. Each thread uses its own instance. Every read is verified: an entry by a checksum of
+ * its key and value, and a tree node by the digest in its parent, starting from the root in {@code meta}.
  *
  * <pre>
- *   meta     "format" -> version (4); "checkpoint" -> seq (8), root (32); while a state is installed in several
- *            transactions, "installing" -> seq (8), root (32), whether all entries are there (1);
- *            each with a CRC-32C of key and content before it
- *   entries  key with its keyspace -> CRC-32C of key and value (4), value
- *   nodes    0x6e, path -> content of the node
- *   staging  0x6e, path -> content of a node that an unfinished transfer brought
- *   former   what the last checkpoints wrote over: {@link UndoLog}
+ * meta     "format" -> version (4); "checkpoint" -> seq (8), root (32); during a multi-transaction install,
+ *          "installing" -> seq (8), root (32), whether all entries are written (1);
+ *          each preceded by a CRC-32C of key and content
+ * entries  key with its keyspace -> CRC-32C of key and value (4), value
+ * nodes    0x6e, path -> content of the node
+ * staging  0x6e, path -> content of a node from an unfinished transfer
+ * former   the records that recent checkpoints overwrote; see {@link UndoLog}
  * </pre>
  *
- * <p>LMDB's keys end at 511 bytes, ours do not. A key of more than {@link #PLAIN_KEY_BYTES_MAX} bytes is stored under
- * so many of its first bytes and 16 of its hash, with the key itself (after its size, 2 bytes) before the value. Such
- * keys stand in LMDB's order right behind the key that they all begin with, but among themselves in the order of their
- * hashes: a scan that comes by them sorts the group in memory.
+ * <p>LMDB limits keys to 511 bytes, but state keys can be longer. A key of more than {@link #PLAIN_KEY_BYTES_MAX} bytes
+ * is stored under a prefix of that length plus 16 bytes of its hash. The full key, with a 2-byte length, then precedes
+ * the value. Such keys sort directly after their common prefix but in hash order among themselves, so a scan sorts each
+ * group in memory. The LMDB key of an entry is called its <em>place</em>.
  */
 final class StateTables {
     static final int PLAIN_KEY_BYTES_MAX = 480;
@@ -54,7 +54,7 @@ final class StateTables {
     static final Bytes INSTALLING = Bytes.utf8("installing");
     private static final Bytes NODE = Bytes.utf8("n");
 
-    /** The databases of an environment: shared by all threads. */
+    /** The databases of an environment, shared by all threads. */
     record Databases(
             LmdbEnvironment env,
             Dbi<ByteBuffer> meta,
@@ -75,7 +75,7 @@ final class StateTables {
         }
     }
 
-    /** What the state is at. */
+    /** The sequence number and root of a checkpoint. */
     record Head(long seq, Digest root) {
         static final int BYTES = Long.BYTES + Digest.SIZE;
 
@@ -94,31 +94,33 @@ final class StateTables {
     }
 
     /**
-     * What a crash has left of an install, which has to be brought to its end.
+     * The record of an unfinished install, which must be completed after a crash.
      *
-     * @param entriesDone whether all entries are there, and only nodes of the tree are left; before that these are as
-     *     they were
+     * @param entriesDone whether all entries are written and only tree nodes remain. Until then, the nodes are
+     *     unchanged
      */
     record Installing(Head target, boolean entriesDone) {}
 
-    /** Takes an entry of a scan; false: that was enough. */
+    /** Receives the entries of a scan, and returns false to stop it. */
     interface EntrySink {
         boolean take(Bytes key, Bytes value);
     }
 
-    /** Inner nodes remembered: the upper three levels of a large tree, which every walk from the root passes. */
+    /** The size of the inner node cache. It covers the top three levels, which every lookup traverses. */
     private static final int INNER_NODES_MAX = 1_024;
 
     private final Databases databases;
     private final LmdbEnvironment.KeyBuffer buffer;
     private final UndoLog former;
 
-    /** The version that is read, and the last one: what the steps between them wrote over is looked at first. */
+    /**
+     * The steps of the version being read and of the latest version. Reads check the undo records between them first.
+     */
     private final long step;
 
     private final long stepLast;
 
-    /** By digest, so that it is right for every version of the tree; the one that was used longest ago goes first. */
+    /** An LRU cache. It is keyed by digest, so it is valid for every version of the tree. */
     private final LinkedHashMap<Digest, Inner> inner;
 
     StateTables(Databases databases) {
@@ -139,7 +141,7 @@ final class StateTables {
         this.inner = current.inner;
     }
 
-    /** Reads an earlier version of the state, in a transaction whose last step is {@code stepLast}; for the same thread. */
+    /** Returns a same-thread view of an earlier version, for a transaction whose last step is {@code stepLast}. */
     StateTables at(UndoLog.Version version, long stepLast) {
         return new StateTables(this, version.step(), stepLast);
     }
@@ -221,9 +223,9 @@ final class StateTables {
     }
 
     /**
-     * Puts what {@link #record} has made to its {@link #place}.
+     * Stores a {@link #record} at its {@link #place}.
      *
-     * @param append the place lies behind all others: pages become full
+     * @param append whether the key sorts after all existing keys, which lets LMDB fill pages completely
      */
     void putEntryAt(Txn<ByteBuffer> txn, Bytes place, Bytes record, boolean append) {
         reserve(databases.entries(), txn, place, record.size(), append).put(record.asReadOnlyBuffer());
@@ -233,7 +235,7 @@ final class StateTables {
         databases.entries().delete(txn, buffer.of(place));
     }
 
-    /** What stands at the place of an entry. */
+    /** Encodes the stored record of an entry. */
     static Bytes record(Bytes key, Bytes value) {
         Bytes header = isLong(key) ? sized(key) : Bytes.EMPTY;
         return Bytes.wrap(ByteBuffer.allocate(Integer.BYTES + header.size() + value.size())
@@ -243,7 +245,7 @@ final class StateTables {
                 .array());
     }
 
-    /** The value in what {@link #record} has made. */
+    /** Extracts the value from a {@link #record}. */
     static Bytes value(Bytes key, Bytes record) {
         return record.slice(Integer.BYTES + (isLong(key) ? Short.BYTES + key.size() : 0), record.size());
     }
@@ -254,12 +256,12 @@ final class StateTables {
                 : database.reserve(txn, buffer.of(key), size);
     }
 
-    /** Has an entry from elsewhere whose record, at {@code place}, is damaged; or throws that it is. */
+    /** Supplies a replacement for the corrupt entry at {@code place}, or throws the given failure. */
     interface Spare {
         LeafEntry of(Bytes place, StorageFailure damage);
     }
 
-    /** Hands over entries in ascending order of key, from {@code first} on, until the sink has enough. */
+    /** Passes entries to the sink in ascending key order, starting at {@code first}, until the sink returns false. */
     void scan(Txn<ByteBuffer> txn, Bytes first, Spare spare, EntrySink sink) {
         Bytes start = isLong(first) ? first.slice(0, PLAIN_KEY_BYTES_MAX) : first;
         TreeMap<Bytes, Bytes> group = new TreeMap<>();
@@ -338,7 +340,7 @@ final class StateTables {
         return keyOrPlace.size() > PLAIN_KEY_BYTES_MAX;
     }
 
-    /** Under what an entry stands in LMDB. */
+    /** Returns the LMDB key of an entry. */
     static Bytes place(Bytes key) {
         return isLong(key)
                 ? key.slice(0, PLAIN_KEY_BYTES_MAX)
@@ -346,7 +348,7 @@ final class StateTables {
                 : key;
     }
 
-    /** As much as {@link #place} tells of the hash of the key. */
+    /** Returns the key's hash, or the prefix of that hash that the {@link #place} of a long key contains. */
     static Bytes hashOfPlace(Bytes place) {
         return isLong(place)
                 ? place.slice(PLAIN_KEY_BYTES_MAX, place.size())
@@ -398,7 +400,7 @@ final class StateTables {
 
     // The tree.
 
-    /** The node at {@code path} whose digest is {@code expected}. */
+    /** Reads the node at {@code path} and verifies it against {@code expected}. */
     TreeNode node(Txn<ByteBuffer> txn, Bytes path, Digest expected) {
         Inner known = inner.get(expected);
         if (known != null) {
@@ -434,7 +436,7 @@ final class StateTables {
         return databases.nodes().get(txn, buffer.of(NODE.concat(path))) != null;
     }
 
-    /** What stands at a path, right or wrong. */
+    /** Reads the node at {@code path} without verifying it. */
     @Nullable
     Bytes rawNode(Txn<ByteBuffer> txn, Bytes path) {
         ByteBuffer record = record(txn, databases.nodes(), nodeKey(path), UndoLog.NODE, path);
@@ -456,19 +458,19 @@ final class StateTables {
         putNode(txn, path, content, false);
     }
 
-    /** @param append the path lies behind all others: pages become full */
+    /** Stores a node. Set {@code append} if the path sorts after all existing ones, so that LMDB fills its pages. */
     void putNode(Txn<ByteBuffer> txn, Bytes path, Bytes content, boolean append) {
         reserve(databases.nodes(), txn, NODE.concat(path), content.size(), append)
                 .put(content.asReadOnlyBuffer());
     }
 
     /**
-     * Deletes nodes in the order of their paths.
+     * Deletes nodes in path order.
      *
-     * @param first begins with the node there, or the next one
-     * @param prefix ends with the last node whose path begins so
-     * @param max deletes so many at most
-     * @return how many
+     * @param first the inclusive lower bound
+     * @param prefix the prefix of all paths to delete
+     * @param max the maximum number of nodes to delete
+     * @return the number of deleted nodes
      */
     int deleteNodes(Txn<ByteBuffer> txn, Bytes first, Bytes prefix, int max) {
         Bytes all = NODE.concat(prefix);
@@ -488,7 +490,7 @@ final class StateTables {
         databases.nodes().delete(txn, buffer.of(NODE.concat(path)));
     }
 
-    /** Puts back what a step wrote over; null: there was nothing. */
+    /** Restores a record that a step overwrote. A null {@code record} deletes it. */
     void restore(Txn<ByteBuffer> txn, byte kind, Bytes place, @Nullable Bytes record) {
         if (kind == UndoLog.NODE) {
             if (record == null) {
@@ -503,12 +505,12 @@ final class StateTables {
         }
     }
 
-    /** The tree as it lies in {@code txn}. */
+    /** Returns the tree as seen by {@code txn}. */
     StateTree tree(Txn<ByteBuffer> txn) {
         return tree(txn, path -> {});
     }
 
-    /** The tree as it lies in {@code txn}, which may write; {@code changed} is told each path that is written or deleted. */
+    /** Returns the tree in a write transaction. Each written or deleted path is reported to {@code changed}. */
     StateTree tree(Txn<ByteBuffer> txn, Consumer<Bytes> changed) {
         return new StateTree(new StateTree.Nodes() {
             @Override
@@ -539,8 +541,8 @@ final class StateTables {
     }
 
     /**
-     * The content of the node, or the large value, at {@code path}, or null where there is none. A node is checked
-     * against its parent's digest and not looked into: it is for others.
+     * Returns the content of the node or large value at {@code path}, or null if there is none. A node is verified
+     * against its parent's digest but not decoded, because it is only sent to a peer.
      */
     @Nullable
     Bytes content(Txn<ByteBuffer> txn, Head head, Bytes path) {
@@ -568,7 +570,7 @@ final class StateTables {
         return null;
     }
 
-    /** The value that the tree and the entries must agree about. */
+    /** Reads a large value and verifies it against the digest in its leaf. */
     Bytes value(Txn<ByteBuffer> txn, LeafEntry entry) {
         Bytes value = entry(txn, entry.key());
         if (value == null || !Objects.equals(TreeNode.digestOfValue(value), entry.valueDigest())) {
@@ -592,7 +594,7 @@ final class StateTables {
                 .put(content.asReadOnlyBuffer());
     }
 
-    /** How many nodes and large values are staged. */
+    /** Returns the number of staged nodes and large values. */
     long staged(Txn<ByteBuffer> txn) {
         return databases.staging().stat(txn).entries;
     }

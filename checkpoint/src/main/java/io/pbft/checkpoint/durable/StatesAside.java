@@ -16,9 +16,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Damaged states that were put aside: {@code state.aside}, {@code state.aside-2} and so on, beside the one in use. Most
- * of such a state is whole, and it may be all that is left where the others' are damaged too. So none is deleted before
- * this replica holds a later stable checkpoint; the last one stays then, to show what the disk did.
+ * Manages quarantined states, named {@code state.aside}, {@code state.aside-2} and so on. A corrupt state is mostly
+ * intact and may be the only copy if the peers' states are also corrupt. No copy is therefore deleted until this
+ * replica has a later stable checkpoint. The newest copy is retained even then, for diagnosis.
  */
 final class StatesAside {
     private static final Logger LOG = LoggerFactory.getLogger(StatesAside.class);
@@ -26,12 +26,11 @@ final class StatesAside {
     private StatesAside() {}
 
     /**
-     * Deletes what the checkpoint at {@code stable}, which is here and stable, has superseded, except for the last one. Where a
-     * copy stood at cannot always be read; but it was no further than a window above the checkpoint that was stable when this
-     * process began.
+     * Deletes the copies that the local stable checkpoint at {@code stable} supersedes, except for the newest. If a
+     * copy's sequence number is unreadable, it is assumed to be one window above {@code firstStable}, an upper bound.
      *
-     * @param firstStable the first one that was stable here since this process began
-     * @return whether others than the last one are left
+     * @param firstStable the first checkpoint that became stable since this process started
+     * @return whether copies other than the newest remain
      */
     static boolean deleteSuperseded(Path state, long firstStable, long stable) {
         boolean left = false;
@@ -53,7 +52,7 @@ final class StatesAside {
         return left;
     }
 
-    /** The checkpoint that it stood at; empty where that cannot be read: then nobody can say that it is superseded. */
+    /** Returns the sequence number of a copy's checkpoint, or empty if it cannot be read. */
     private static OptionalLong seq(Path folder) throws IOException {
         Path data = folder.resolve(LmdbEnvironment.DATA_FILE);
         if (!Files.isRegularFile(data)) {

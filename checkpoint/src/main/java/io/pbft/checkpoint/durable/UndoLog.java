@@ -18,24 +18,24 @@ import org.lmdbjava.SeekOp;
 import org.lmdbjava.Txn;
 
 /**
- * What the state's last steps wrote over: by it earlier checkpoints are read, and gone back to. A step is a checkpoint, or a
- * way back to an earlier one. What it writes over is written in its own transaction, so that no crash parts the two. It
- * costs what has changed, not what the state holds, and goes once a later checkpoint is stable.
+ * Stores the records that recent steps overwrote, so that earlier checkpoints can be read and restored. A step is a
+ * checkpoint or a rollback. Its undo records are written in the same transaction as the step, so a crash cannot
+ * separate them. Their size is proportional to the changes, and they are deleted once a later checkpoint is stable.
  *
  * <pre>
- *   former   step (8) 00         -> CRC-32C, 01, the checkpoint before it and the one it made: seq (8), root (32) of each;
- *                                   how many records follow (8)
- *            step (8) 01 place   -> CRC-32C, 00: there was no entry, or 01 and its record
- *            step (8) 02 path    -> CRC-32C, 00: there was no node, or 01 and its content
+ * former   step (8) 00         -> CRC-32C, 01, seq (8) and root (32) of the checkpoints before and after the step,
+ *                                 number of undo records (8)
+ *          step (8) 01 place   -> CRC-32C, 00 if there was no entry, or 01 and its record
+ *          step (8) 02 path    -> CRC-32C, 00 if there was no node, or 01 and its content
  * </pre>
  *
- * <p>An entry as it was before step 5, where step 7 was the last, is the first that is found of: what 5 wrote over, what 6
- * did, what 7 did, what stands there now.
+ * <p>For example, if the last step is 7, a read of an entry as it was before step 5 returns the first match among the
+ * undo records of steps 5, 6 and 7 and the current entry.
  *
- * <p>A program that does not know of this table goes on without it. The last step says which checkpoint it made, and where that
- * is not the one that the state stands at, the table is of the past.
+ * <p>An older version that does not know this table does not update it. The last step names the checkpoint that it
+ * created, so the table is stale if that is not the current checkpoint.
  *
- * <p>One thread's.
+ * <p>Not thread-safe.
  */
 final class UndoLog {
     private static final byte HEAD = 0;
@@ -45,7 +45,7 @@ final class UndoLog {
     private static final byte ABSENT = 0;
     private static final byte PRESENT = 1;
 
-    /** A step, from one checkpoint to another, with the number of records that it wrote over. */
+    /** A transition between two checkpoints, with its number of undo records. */
     private record Step(StateTables.Head before, StateTables.Head after, long records) {
         private static final int BYTES = 2 * StateTables.Head.BYTES + Long.BYTES;
 
@@ -67,20 +67,16 @@ final class UndoLog {
     }
 
     /**
-     * A checkpoint that can be read.
+     * A readable checkpoint.
      *
-     * @param step the one that made it: what later ones wrote over belongs to it
+     * @param step the step that created it. The undo records of later steps reconstruct it
      */
     record Version(long step, StateTables.Head head) {}
 
-    /**
-     * What a step wrote over.
-     *
-     * @param record null: there was nothing
-     */
+    /** An overwritten record, which is null if the key did not exist. */
     record Former(@Nullable ByteBuffer record) {}
 
-    /** Takes what stood at a place; null: nothing. */
+    /** Receives overwritten records. A null record means that the key did not exist. */
     interface Sink {
         void take(byte kind, Bytes place, @Nullable Bytes record);
     }
@@ -94,10 +90,10 @@ final class UndoLog {
         this.table = databases.former();
     }
 
-    /** Before a record that was written over: its checksum, and whether there was one. */
+    /** The size of an undo record's header: the checksum and the presence flag. */
     static final int RECORD_HEAD_BYTES = Integer.BYTES + 1;
 
-    /** Whether it is this table's, where that is not known: no other has one that begins with a number of so few bits. */
+    /** Recognizes a key of this table. Only its keys start with a step number, whose high bytes are zero. */
     static boolean isKey(Bytes key) {
         return key.size() > Long.BYTES && key.get(0) == 0 && key.get(1) == 0;
     }
@@ -106,7 +102,7 @@ final class UndoLog {
         return key.get(Long.BYTES) == NODE;
     }
 
-    /** The place or the path in a key. */
+    /** Extracts the entry's LMDB key or the node's path from an undo key. */
     static Bytes place(Bytes key) {
         return key.slice(Long.BYTES + 1, key.size());
     }
@@ -120,12 +116,12 @@ final class UndoLog {
     }
 
     /**
-     * Keeps what a step writes over.
+     * Saves the records that a step overwrites.
      *
-     * @param txn the one that writes it
-     * @param old shows what stood there before
-     * @param entries the places of the entries that it changes
-     * @param nodes the paths of the nodes that it changes
+     * @param txn the step's write transaction
+     * @param old a snapshot from before the step
+     * @param entries the LMDB keys of the changed entries
+     * @param nodes the paths of the changed nodes
      */
     void keep(
             Txn<ByteBuffer> txn,
@@ -143,7 +139,7 @@ final class UndoLog {
                 put(txn, key(step, NODE, path), databases.nodes().get(old, buffer.of(StateTables.nodeKey(path)))));
     }
 
-    /** Keys only grow: what is written is the last. */
+    /** Appends a record. Keys are written in ascending order. */
     private void put(Txn<ByteBuffer> txn, Bytes key, @Nullable ByteBuffer former) {
         byte present = former == null ? ABSENT : PRESENT;
         ByteBuffer content = former == null ? ByteBuffer.allocate(0) : former;
@@ -177,7 +173,7 @@ final class UndoLog {
         return databases.env().damaged("what it keeps of earlier checkpoints", how);
     }
 
-    /** What a step wrote over at a place; null: it did not write there. */
+    /** Returns the record that a step overwrote, or null if the step did not write this key. */
     @Nullable
     Former find(Txn<ByteBuffer> txn, long step, byte kind, Bytes place) {
         Bytes key = key(step, kind, place);
@@ -185,7 +181,7 @@ final class UndoLog {
         return record == null ? null : checked(key, record);
     }
 
-    /** The last step; 0 where there is none. */
+    /** Returns the last step, or 0 if there is none. */
     long last(Txn<ByteBuffer> txn) {
         try (Cursor<ByteBuffer> cursor = table.openCursor(txn)) {
             return cursor.seek(SeekOp.MDB_LAST) ? cursor.key().getLong(0) : 0;
@@ -206,10 +202,10 @@ final class UndoLog {
     }
 
     /**
-     * The checkpoints that can be read, in the order in which they were made: the last is the one that the state stands at. A
-     * damaged step ends the way back, and nothing else: the state itself does not depend on it.
+     * Returns the readable checkpoints in creation order, ending with the current one. A corrupt step only hides the
+     * checkpoints before it, because the current state does not depend on this table.
      *
-     * @param head of the last one
+     * @param head the current checkpoint
      */
     List<Version> versions(Txn<ByteBuffer> txn, StateTables.Head head) {
         List<Version> versions = new ArrayList<>();
@@ -227,7 +223,7 @@ final class UndoLog {
         }
     }
 
-    /** Hands over all that a step wrote over. */
+    /** Passes all undo records of a step to the sink. */
     void forEach(Txn<ByteBuffer> txn, long number, Sink sink) {
         Step step = step(txn, number);
         long left = step == null ? -1 : step.records();
@@ -246,7 +242,7 @@ final class UndoLog {
         }
     }
 
-    /** Forgets what came before the version that {@code step} made. */
+    /** Discards the versions before the one that {@code step} created. */
     void dropUpTo(Txn<ByteBuffer> txn, long step) {
         try (Cursor<ByteBuffer> cursor = table.openCursor(txn)) {
             boolean found = cursor.seek(SeekOp.MDB_FIRST);

@@ -15,26 +15,27 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A file that is scanned for damage. It is read from the disk and not from the system's cache, which says nothing about
- * the disk. Where the file system cannot do that, or needs larger blocks for it, the file is read like any other.
+ * A file that is being checked for corruption. {@link #uncached} uses direct I/O, because the page cache can hide
+ * corruption on disk. If the file system does not support direct I/O or needs too large a block size, reads fall back
+ * to the page cache.
  *
- * <p>NOT thread-safe.
+ * <p>Not thread-safe.
  */
 public final class CheckedFile implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(CheckedFile.class);
 
-    /** Direct reads begin and end at blocks of the file system. No device has larger sectors than this. */
+    /** Direct reads must be aligned to file system blocks. No device has larger sectors than this. */
     static final int BLOCK_BYTES_MIN = 4096;
 
-    /** Some file systems have larger blocks. Beyond this a look at one page would read too much. */
+    /** Some file systems have larger blocks. Above this size, checking one page would read too much. */
     static final int BLOCK_BYTES_MAX = 65_536;
 
-    /** The JDK's option for direct reads, which not every JDK has. */
+    /** The option for direct I/O, which not every JDK provides. */
     private static final Optional<OpenOption> DIRECT = directOption();
 
     private static final AtomicBoolean TOLD = new AtomicBoolean();
 
-    /** Reads from the disk itself; returns the number of bytes, or -1 at the end of the file. */
+    /** Direct I/O. A read returns the number of bytes, or -1 at the end of the file. */
     interface DirectReads {
         int read(ByteBuffer to, long at) throws IOException;
 
@@ -44,10 +45,10 @@ public final class CheckedFile implements AutoCloseable {
     private final Path path;
     private final UninterruptibleFile file;
 
-    /** Null: as the system's cache has it. */
+    /** Null if reads use the page cache. */
     private final @Nullable DirectReads direct;
 
-    /** What direct reads are aligned to; more than {@link #BLOCK_BYTES_MAX}: all of it was refused. */
+    /** The alignment of direct reads. It exceeds {@link #BLOCK_BYTES_MAX} once every size has failed. */
     private int blockBytes = BLOCK_BYTES_MIN;
 
     private ByteBuffer aligned = ByteBuffer.allocate(0);
@@ -63,7 +64,7 @@ public final class CheckedFile implements AutoCloseable {
     }
 
     public static CheckedFile uncached(Path path) throws IOException {
-        // Finds what is wrong with the file itself, so that it is not taken for a refusal of the file system.
+        // Open the file normally first, so that a problem with it is not mistaken for missing direct I/O support.
         UninterruptibleFile file = UninterruptibleFile.open(path, StandardOpenOption.READ);
         return new CheckedFile(path, file, openDirect(path));
     }
@@ -115,7 +116,7 @@ public final class CheckedFile implements AutoCloseable {
                 }
             }
         } catch (ClassNotFoundException e) {
-            // Then files are read through the cache.
+            // Fall back to the page cache.
         }
         return Optional.empty();
     }
@@ -124,7 +125,7 @@ public final class CheckedFile implements AutoCloseable {
         return file.size();
     }
 
-    /** The system could open the file, and not read it: the medium is damaged. */
+    /** Thrown if a file was opened but cannot be read, which indicates a media error. */
     public static final class Unreadable extends IOException {
         private static final long serialVersionUID = 1L;
 
@@ -134,9 +135,9 @@ public final class CheckedFile implements AutoCloseable {
     }
 
     /**
-     * Fills {@code to} from {@code offset} on, as far as the file goes.
+     * Reads from {@code offset} until {@code to} is full or the file ends.
      *
-     * @throws Unreadable when the medium does not give back what is there
+     * @throws Unreadable if a read fails
      */
     public void read(long offset, ByteBuffer to) throws IOException {
         try {
@@ -150,7 +151,7 @@ public final class CheckedFile implements AutoCloseable {
         }
     }
 
-    /** False: no blocks are right for that. */
+    /** Reads with direct I/O. Returns false if no supported block size works. */
     private boolean readDirect(DirectReads from, long offset, ByteBuffer to) throws IOException {
         while (blockBytes <= BLOCK_BYTES_MAX) {
             try {
@@ -172,7 +173,7 @@ public final class CheckedFile implements AutoCloseable {
         return false;
     }
 
-    /** Whether blocks of this size can be read anywhere. Then one that cannot is damaged, and otherwise the size is wrong. */
+    /** Probes the block size. If any probe succeeds, a failed read is a media error and not an alignment error. */
     private boolean isOneReadRight(DirectReads from) throws IOException {
         long last = Math.max(0, size() - 1);
         for (long place : new long[] {0, last / 2, last}) {
@@ -197,7 +198,7 @@ public final class CheckedFile implements AutoCloseable {
         }
         aligned.clear().limit(bytes);
         int read = 0;
-        // Only the end of the file lies within a block: behind it there is nothing to ask for.
+        // A read that ends inside a block has reached the end of the file.
         while (aligned.hasRemaining() && read >= 0 && aligned.position() % blockBytes == 0) {
             read = from.read(aligned, begin + aligned.position());
         }

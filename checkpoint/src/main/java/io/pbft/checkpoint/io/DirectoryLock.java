@@ -11,15 +11,15 @@ import java.util.concurrent.ConcurrentSkipListSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Makes sure that one process at a time uses a folder. The operating system gives the lock back when the process ends,
- * however it ends. Thread-safe.
+ * Ensures that only one process uses a directory at a time. The operating system releases the lock when the process
+ * exits, even after a crash. Thread-safe.
  */
 public final class DirectoryLock implements AutoCloseable {
     public static final String FILE_NAME = "in-use.lock";
 
     /**
-     * What this process holds. It must be looked up before the file is opened again: where locks belong to processes (POSIX),
-     * closing a second descriptor of the file gives back the lock that was taken through the first.
+     * The directories that this process has locked. Check this before opening a lock file, because POSIX locks belong
+     * to the process, and closing any descriptor of the file releases the lock.
      */
     private static final ConcurrentSkipListSet<Path> HELD = new ConcurrentSkipListSet<>();
 
@@ -32,9 +32,9 @@ public final class DirectoryLock implements AutoCloseable {
     }
 
     /**
-     * Creates the folder where it is missing, and locks it.
+     * Creates the directory if necessary and locks it.
      *
-     * @throws StorageFailure when it is no folder, may not be written, or is in use
+     * @throws StorageFailure if the path is not a directory, is not writable or is in use
      */
     public static DirectoryLock acquire(Path folder, String what) {
         String place = what + " " + folder.toAbsolutePath();
@@ -67,7 +67,7 @@ public final class DirectoryLock implements AutoCloseable {
         }
     }
 
-    /** Keeps others out while somebody looks; where the folder cannot be written nobody else can either. */
+    /** Excludes other processes during an inspection. Holds no lock if the lock file is missing or read-only. */
     public record Probe(@Nullable DirectoryLock lock) implements AutoCloseable {
         @Override
         public void close() {
@@ -78,9 +78,9 @@ public final class DirectoryLock implements AutoCloseable {
     }
 
     /**
-     * Makes sure that no process uses a folder, where there is one; makes none.
+     * Locks a directory for inspection, without creating it.
      *
-     * @throws StorageFailure when it is in use
+     * @throws StorageFailure if the directory is in use
      */
     public static Probe probe(Path folder, String what) {
         return new Probe(Files.isWritable(folder.resolve(FILE_NAME)) ? acquire(folder, what) : null);
@@ -107,7 +107,7 @@ public final class DirectoryLock implements AutoCloseable {
         }
     }
 
-    /** May be called twice. */
+    /** Releases the lock. Idempotent. */
     @Override
     public void close() {
         if (!channel.isOpen()) {

@@ -18,19 +18,19 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** Folder operations that the standard library lacks. */
+/** Directory operations that the standard library lacks. */
 public final class Folders {
     private static final String ASIDE = ".aside";
 
     private Folders() {}
 
     /**
-     * Renames a folder to its name with {@code .aside}, or {@code .aside-2} and so on where there is one, and deletes {@code
-     * mark} with it. Durable on return. Cut short anywhere, it is done again by the next call: where the folder holds nothing
-     * yet, since what should follow it was only being begun, it goes.
+     * Quarantines a directory by appending {@code .aside} to its name, or {@code .aside-2} and so on if earlier copies
+     * exist, and deletes {@code mark}. The result is durable on return. If the operation is interrupted, the next call
+     * completes it. A directory without data, such as a newly created replacement, is deleted instead.
      *
-     * @param content the files in the folder that hold anything when they are not empty
-     * @throws StorageFailure when that cannot be done
+     * @param content selects the files that count as data if they are not empty
+     * @throws StorageFailure if the operation fails
      */
     public static void putAside(Path folder, String what, Predicate<Path> content, @Nullable Path mark) {
         Path own = folder.toAbsolutePath();
@@ -59,14 +59,14 @@ public final class Folders {
         }
     }
 
-    /** Behind all that are there. */
+    /** Returns a name whose number is higher than those of all existing copies. */
     private static Path nextAside(Path folder) throws IOException {
         TreeMap<Integer, Path> all = aside(folder);
         int number = all.isEmpty() ? 1 : all.lastKey() + 1;
         return folder.resolveSibling(folder.getFileName() + ASIDE + (number == 1 ? "" : "-" + number));
     }
 
-    /** What was put aside of a folder: by number, in the order in which that was done. */
+    /** Returns the quarantined copies of a directory by number, oldest first. */
     public static TreeMap<Integer, Path> aside(Path folder) throws IOException {
         Pattern name = Pattern.compile(Pattern.quote(folder.getFileName() + ASIDE) + "(?:-([0-9]{1,9}))?");
         TreeMap<Integer, Path> found = new TreeMap<>();
@@ -81,7 +81,7 @@ public final class Folders {
         return found;
     }
 
-    /** What is no file holds something too: a disk that fails shows such things. */
+    /** Counts a path of an unexpected file type as data, because a failing disk can produce such paths. */
     private static boolean holdsAny(Path folder, Predicate<Path> content) throws IOException {
         if (!Files.isDirectory(folder)) {
             return Files.exists(folder);
@@ -98,7 +98,7 @@ public final class Folders {
         return false;
     }
 
-    /** Deletes a folder with all that is in it; nothing where there is none. Links are not followed. */
+    /** Deletes a directory recursively if it exists. Does not follow symbolic links. */
     public static void delete(Path folder) throws IOException {
         if (!Files.exists(folder)) {
             return;

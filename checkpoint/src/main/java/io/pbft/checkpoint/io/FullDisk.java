@@ -9,16 +9,13 @@ import java.nio.file.StandardOpenOption;
 import java.util.Optional;
 import java.util.regex.Pattern;
 
-/**
- * Tells a full disk from a failing one. LMDB reports both as an input/output error, so this writes a small file to find
- * out.
- */
+/** Distinguishes a full disk from a failing one by writing a probe file. LMDB reports both as an I/O error. */
 public final class FullDisk {
-    /** What ENOSPC and EDQUOT are called. */
+    /** The messages of ENOSPC and EDQUOT. */
     private static final Pattern WORDS =
             Pattern.compile("No space left on device|quota exceeded", Pattern.CASE_INSENSITIVE);
 
-    /** As much as LMDB asks for in one transaction, about: some room may have become free since it failed. */
+    /** About the size of one LMDB transaction, because a little space may have been freed since the failure. */
     private static final int PROBE_BYTES = 32 << 20;
 
     private static final int PIECE_BYTES = 1 << 20;
@@ -26,9 +23,9 @@ public final class FullDisk {
     private FullDisk() {}
 
     /**
-     * What an operator does after {@code reason}, and why: "(reason); what to do".
+     * Formats the cause of a failure, in parentheses, followed by advice for the operator.
      *
-     * @param folder that could not be written, or read
+     * @param folder the directory that could not be written or read
      */
     public static String advice(Path folder, String reason) {
         return seen(folder, reason)

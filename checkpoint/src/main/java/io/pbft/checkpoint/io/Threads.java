@@ -5,8 +5,8 @@ public final class Threads {
     private Threads() {}
 
     /**
-     * Returns when {@code thread} has ended, whoever interrupts meanwhile: no file may be closed under a thread that uses it. The
-     * caller is interrupted afterwards instead.
+     * Waits until {@code thread} has ended, so that its files can be closed safely. An interrupt does not end the wait,
+     * but is restored afterwards.
      */
     public static void awaitEnd(Thread thread) {
         uninterrupted(() -> {
@@ -15,12 +15,12 @@ public final class Threads {
         });
     }
 
-    /** What may wait. */
+    /** A blocking call. */
     public interface Waiting<T> {
         T await() throws InterruptedException;
     }
 
-    /** Waits to the end, whoever interrupts meanwhile. The caller is interrupted afterwards instead. */
+    /** Repeats a blocking call until it completes without an interrupt, and then restores the interrupt status. */
     public static <T> T uninterrupted(Waiting<T> waiting) {
         boolean interrupted = false;
         try {

@@ -10,11 +10,11 @@ import java.nio.file.StandardOpenOption;
 import java.util.Arrays;
 
 /**
- * A file that stays open when a thread that uses it is interrupted. An interrupt closes a {@link FileChannel}, and its
- * lock with it, and an application may interrupt the thread on which it calls a replica. Here an interrupted operation
- * is repeated to its end, and the thread is still interrupted on return.
+ * A file that survives thread interrupts. An interrupt closes a {@link FileChannel} and releases its lock, and an
+ * application may interrupt the thread on which it calls a replica. This class reopens the channel, repeats the
+ * operation and restores the interrupt status.
  *
- * <p>One thread at a time.
+ * <p>Not thread-safe.
  */
 public final class UninterruptibleFile implements AutoCloseable {
     private interface Work<T> {
@@ -39,17 +39,17 @@ public final class UninterruptibleFile implements AutoCloseable {
         return new UninterruptibleFile(path, FileChannel.open(path, options), again);
     }
 
-    /** One read, which may bring less than {@code to} has room for; -1 at the end of the file. */
+    /** Performs one read, which may not fill {@code to}. Returns -1 at the end of the file. */
     int read(ByteBuffer to, long at) throws IOException {
         int begin = to.position();
         return toItsEnd(open -> open.read(to.position(begin), at));
     }
 
-    /** Fills {@code to}, as far as the file goes. */
+    /** Reads until {@code to} is full or the file ends. */
     public void readFully(ByteBuffer to, long at) throws IOException {
         int begin = to.position();
         while (to.hasRemaining() && read(to, at + to.position() - begin) >= 0) {
-            // Until all of it is there or the file ends.
+            // The loop condition does the reading.
         }
     }
 
@@ -63,7 +63,7 @@ public final class UninterruptibleFile implements AutoCloseable {
         }
     }
 
-    /** Makes durable what was written, also by way of another channel. */
+    /** Syncs the file to disk, including writes made through other channels. */
     public void force(boolean withMetadata) throws IOException {
         toItsEnd(open -> {
             open.force(withMetadata);
@@ -75,14 +75,14 @@ public final class UninterruptibleFile implements AutoCloseable {
         return toItsEnd(FileChannel::size);
     }
 
-    /** Whether no other process has the file locked: then this one has it until it is closed. */
+    /** Locks the file until it is closed. Returns false if another process holds the lock. */
     public boolean tryLock() throws IOException {
         locked = toItsEnd(open -> open.tryLock() != null);
         return locked;
     }
 
     private <T> T toItsEnd(Work<T> work) throws IOException {
-        // An interruption that is older costs no channel.
+        // Clear a pending interrupt first, so that it does not close the channel.
         boolean interrupted = Thread.interrupted();
         try {
             while (true) {

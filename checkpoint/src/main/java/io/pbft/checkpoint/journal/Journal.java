@@ -4,35 +4,36 @@ import java.util.List;
 import java.util.function.Supplier;
 
 /**
- * Where promises become durable before they leave. Entries become durable in the order in which they were appended, and
- * everything that waits goes into one synchronous write.
+ * The write-ahead log, which persists a replica's votes so that it cannot contradict them after a restart. Entries
+ * become durable in append order, and all waiting entries share one fsync.
  *
- * <p>One thread calls it. A write that fails is final: the failure is handed to whoever opened the journal, nothing appended
- * after it is ever reported durable, and the replica halts.
+ * <p>Only one thread may call it. A write failure is permanent: the journal reports it to its owner, no later entry is
+ * reported as durable, and the replica halts.
  */
 public interface Journal extends AutoCloseable {
-    /** Everything durable, in ascending order of (kind, seq, view): called once, before the first append. */
+    /** Returns all durable entries in ascending (kind, seq, view) order. Call it once, before the first append. */
     List<JournalEntry> load();
 
     /**
-     * Appends entries, all or none.
+     * Appends entries atomically.
      *
-     * @param entries makes the entries, once, at the journal's own leisure and on its own thread: signing is done there, so
-     *     that it overlaps with the replica's other work. Called in the order of the appends
-     * @param onDurable run once they, and all before them, are durable; on the thread that the implementation's owner chose,
-     *     in the order of the appends
+     * @param entries creates the entries. The journal calls each supplier once, in append order, possibly later and on
+     *     its own thread, so that signing overlaps with the replica's other work
+     * @param onDurable runs once these and all earlier entries are durable, in append order, on the thread that the
+     *     journal's owner chose
      */
     void append(Supplier<List<JournalEntry>> entries, Runnable onDurable);
 
     /**
-     * Appends entries that may be lost, since what they bind to is bounded by an entry that is durable already. They become
-     * durable together with the next ones of {@link #append}, or earlier, and cause no write of their own.
+     * Appends entries that may be lost in a crash, because a durable reservation already covers them. They trigger no
+     * write, and become durable no later than the entries of the next {@link #append}.
      */
     void appendReserved(List<JournalEntry> entries);
 
     /**
-     * Forgets what lies behind a stable checkpoint: PROPOSAL, PREPARED, PREPARE and COMMIT entries up to {@code seq}, and
-     * CHECKPOINT entries below it. Becomes durable with some later append, or never: no harm is done.
+     * Discards the entries that a stable checkpoint supersedes: PROPOSAL, PREPARED, PREPARE and COMMIT entries up to
+     * {@code seq}, and CHECKPOINT entries below it. The truncation becomes durable with a later append. Losing it in a
+     * crash is harmless.
      */
     void truncate(long seq);
 

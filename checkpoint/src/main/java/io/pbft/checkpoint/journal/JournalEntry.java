@@ -4,38 +4,39 @@ import io.pbft.crypto.Bytes;
 import java.util.Comparator;
 
 /**
- * A record of the journal: what a replica must not forget. Its place is (kind, seq, view); a later entry in the same place
- * replaces the former.
+ * A journal record. Its key is (kind, seq, view), and a later entry replaces an earlier one with the same key.
  *
- * @param seq 0 where the kind has none
- * @param view 0 where the kind has none
- * @param content the encoding of the message or certificate
+ * @param seq the sequence number, or 0 if the kind has none
+ * @param view the view, or 0 if the kind has none
+ * @param content the encoded message or certificate
  */
 public record JournalEntry(Kind kind, long seq, long view, Bytes content) {
-    /** The order of places: of two entries in the same place neither comes first. */
+    /** Orders entries by key, ignoring their content. */
     static final Comparator<JournalEntry> BY_PLACE = Comparator.comparing(JournalEntry::kind)
             .thenComparingLong(JournalEntry::seq)
             .thenComparingLong(JournalEntry::view);
 
-    /** What is kept, with the byte that stands for it on disk. */
+    /** The kind of an entry, with its code on disk. */
     public enum Kind {
-        /** A PRE-PREPARE with its batch, accepted or made in {@code view}. */
+        /** A PRE-PREPARE with its batch, which this replica accepted or proposed in {@code view}. */
         PROPOSAL(1),
         /** A prepared certificate of {@code view}. */
         PREPARED(2),
-        /** One's own PREPARE. */
+        /** This replica's PREPARE. */
         PREPARE(3),
-        /** One's own COMMIT. */
+        /** This replica's COMMIT. */
         COMMIT(4),
-        /** One's own CHECKPOINT. */
+        /** This replica's CHECKPOINT. */
         CHECKPOINT(5),
-        /** The certificate of the last stable checkpoint; one place for all. */
+        /** The certificate of the last stable checkpoint. Only the latest entry is retained. */
         STABLE(6),
-        /** One's own last VIEW-CHANGE; one place for all. */
+        /** This replica's last VIEW-CHANGE. Only the latest entry is retained. */
         VIEW_CHANGE(7),
-        /** The NEW-VIEW of the view one is in; one place for all. */
+        /** The NEW-VIEW of the current view. Only the latest entry is retained. */
         NEW_VIEW(8),
-        /** How far one may have voted without its being durable; one place for all. */
+        /**
+         * The bound up to which this replica may have sent votes before they were durable. Only the latest is retained.
+         */
         RESERVED(9);
 
         private final byte code;

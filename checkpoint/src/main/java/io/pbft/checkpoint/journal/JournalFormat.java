@@ -6,27 +6,27 @@ import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The bytes of a journal on disk. Integers are big-endian.
+ * The on-disk format of the journal. Integers are big-endian.
  *
  * <pre>
- *   segment   header, padded to a block | group | group | ...        a file of {@link #SEGMENT_BYTES}, or of one large
- *   group header    "pbftjrnl" (8) | version of the format (4) | id of the journal (8) | number of the segment (8)
- *               | number of its first group (8) | checksum (4)
- *   group     "pbfg" (4) | checksum of what follows in the header (4) | number (8) | oldest segment that is needed (8)
- *               | records (4) | bytes of the records (4) | records, padded to a block
- *   record    checksum of what follows in its head (4) | checksum of the content (4) | kind (1) | seq (8) | view (8)
- *               | size of the content (4) | content
+ * segment   header, padded to a block | group | group | ...     a file of {@link #SEGMENT_BYTES}, or one large group
+ * header    "pbftjrnl" (8) | format version (4) | journal ID (8) | segment number (8)
+ *           | number of the first group (8) | checksum (4)
+ * group     "pbfg" (4) | checksum of the rest of the header (4) | number (8) | oldest required segment (8)
+ *           | record count (4) | size of the records (4) | records, padded to a block
+ * record    checksum of the rest of the header (4) | checksum of the content (4) | kind (1) | seq (8) | view (8)
+ *           | content size (4) | content
  * </pre>
  *
- * <p>A group is what one synchronous write made durable. Groups are numbered without a gap through all segments, and
- * begin at blocks, so that a write never touches a block that holds what is durable already, and so that the next group
- * can be found behind a damaged one.
+ * <p>A group is the data of one write and fsync. Groups are numbered consecutively across all segments. They start at
+ * block boundaries, so that a write never touches a block with durable data and a reader can find the group after a
+ * corrupt one.
  *
- * <p>Checksums are CRC-32C. Those of heads begin with the journal's id; a record's goes on with the number of its group
- * and its own place in it. So no bytes of another journal, of another group, or of what a file held before it was used
- * again pass for a record.
+ * <p>Checksums are CRC-32C. Group and record header checksums are seeded with the journal ID, and those of records also
+ * with the group number and the record index. Bytes from a different journal, a different group or an earlier use of
+ * the file are therefore not mistaken for a record.
  *
- * <p>NOT thread-safe: an instance belongs to one reader or writer.
+ * <p>Not thread-safe. Each reader or writer has its own instance.
  */
 public final class JournalFormat {
     public static final int BLOCK_BYTES = 4096;
@@ -34,7 +34,7 @@ public final class JournalFormat {
     static final int GROUP_HEAD_BYTES = 32;
     static final int RECORD_HEAD_BYTES = 29;
 
-    /** In place of a kind: what lies behind the checkpoint at {@code seq} is forgotten. */
+    /** The kind code of a record that truncates the journal at the checkpoint {@code seq}. */
     static final byte TRUNCATION = 0;
 
     private static final int VERSION = 1;
@@ -43,7 +43,7 @@ public final class JournalFormat {
     private static final int SEGMENT_HEAD_BYTES = 40;
     private static final int CHECKSUM_BYTES = Integer.BYTES;
 
-    /** Of a segment. {@code version} is told for what another version of the program wrote; nothing else holds then. */
+    /** A segment header. If the version is unknown, the other fields are meaningless. */
     record SegmentHead(int version, long journal, long segment, long firstGroup) {
         boolean known() {
             return version == VERSION;
@@ -51,13 +51,13 @@ public final class JournalFormat {
     }
 
     record GroupHead(long number, long oldestSegment, int records, int bytes) {
-        /** With its records, padded. */
+        /** Returns the size of the group, including its records and padding. */
         int blockBytes() {
             return padded(GROUP_HEAD_BYTES + bytes);
         }
     }
 
-    /** @param kind its code, or {@link #TRUNCATION} */
+    /** A record header, whose {@code kind} is the code of an entry kind or {@link #TRUNCATION}. */
     record RecordHead(byte kind, long seq, long view, int size, int contentChecksum) {}
 
     private final long journal;
@@ -72,7 +72,7 @@ public final class JournalFormat {
         return Math.addExact(bytes, BLOCK_BYTES - 1) & -BLOCK_BYTES;
     }
 
-    /** The first block of a segment. */
+    /** Encodes the first block of a segment. */
     ByteBuffer segmentHead(long segment, long firstGroup) {
         ByteBuffer block = ByteBuffer.allocate(BLOCK_BYTES);
         block.putLong(SEGMENT_MAGIC)
@@ -84,7 +84,7 @@ public final class JournalFormat {
         return block.clear();
     }
 
-    /** What the first bytes of a file say; null when they do not say it, or not undamaged. */
+    /** Decodes the header at the start of a file, or returns null if it is missing or corrupt. */
     static @Nullable SegmentHead segmentHead(ByteBuffer file) {
         if (file.limit() < SEGMENT_HEAD_BYTES
                 || file.getLong(0) != SEGMENT_MAGIC
@@ -100,7 +100,7 @@ public final class JournalFormat {
         return (int) checksum.getValue();
     }
 
-    /** Writes a group's head at the buffer's beginning. */
+    /** Writes a group header at the start of the buffer. */
     void putGroupHead(ByteBuffer buffer, GroupHead head) {
         buffer.putInt(0, GROUP_MAGIC)
                 .putLong(8, head.number())
@@ -110,7 +110,7 @@ public final class JournalFormat {
                 .putInt(4, groupChecksum(buffer.duplicate(), 0));
     }
 
-    /** Of the group that begins at {@code position}; null when none begins there. */
+    /** Decodes the group header at {@code position}, or returns null if there is no valid one. */
     @Nullable
     GroupHead groupHead(ByteBuffer file, int position) {
         if (file.limit() - position < GROUP_HEAD_BYTES
@@ -132,10 +132,9 @@ public final class JournalFormat {
     }
 
     /**
-     * Completes the head of the record whose content, of {@code size} bytes, stands in {@code buffer} already, behind
-     * room for the head at {@code position}.
+     * Fills in the record header at {@code position}. The content must already follow it, up to the buffer's position.
      *
-     * @param view another view of the buffer's bytes, for this method's use
+     * @param view a duplicate of the buffer, whose position and limit this method changes
      */
     void putRecordHead(
             ByteBuffer buffer, ByteBuffer view, int position, long group, int index, byte kind, long seq, long inView) {
@@ -150,7 +149,7 @@ public final class JournalFormat {
                 .putInt(position, recordChecksum(view, position, group, index));
     }
 
-    /** Of the record at {@code position}; null when what stands there is none, or is damaged. */
+    /** Decodes the record header at {@code position}, or returns null if there is no valid one. */
     @Nullable
     RecordHead recordHead(ByteBuffer file, int position, long group, int index) {
         if (file.limit() - position < RECORD_HEAD_BYTES
@@ -171,7 +170,7 @@ public final class JournalFormat {
         return (int) crc.getValue();
     }
 
-    /** Whether the content at {@code position} is what its record's head says. */
+    /** Returns whether the content at {@code position} matches the size and checksum in its header. */
     boolean isWhole(ByteBuffer file, int position, RecordHead head) {
         if (head.size() < 0 || file.limit() - position < head.size()) {
             return false;
@@ -187,7 +186,7 @@ public final class JournalFormat {
         crc.update(seed.flip());
     }
 
-    /** Null when no kind has this code. */
+    /** Returns the kind with this code, or null. */
     static @Nullable Kind kind(byte code) {
         for (Kind kind : Kind.values()) {
             if (kind.code() == code) {

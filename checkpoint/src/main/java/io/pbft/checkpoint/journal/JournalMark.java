@@ -13,24 +13,25 @@ import java.util.Optional;
 import java.util.zip.CRC32C;
 
 /**
- * A file beside a journal's folder that says which journal is there, and up to which group it was durable at least. It
- * is made durable when the journal begins and when it is closed; in between it is written after each group and not
- * synced. So its being there says that a journal was begun; its number is a lower bound, which survives the end of the
- * process, and which a power loss may leave behind, or garbled, and then it says nothing. But a journal that is older
- * than its number has lost what was durable.
+ * A file next to the journal directory that records the journal ID and a lower bound on the last durable group. It is
+ * synced when the journal is opened and closed. In between, it is written after each group without an fsync.
  *
- * <p>While it is open it is locked: unlike the file in the journal's folder that is there for nothing else, nobody
- * takes it for a leftover. Where locks belong to processes (POSIX) the lock goes when any channel to the file is
- * closed, so a process that has it open does not {@link #peek}.
+ * <p>The file's existence proves that a journal was created. Its group number survives a process crash. After a power
+ * loss the number may be stale, or corrupt and therefore ignored. A journal that ends before that number has lost
+ * durable data.
  *
- * <p>NOT thread-safe.
+ * <p>The file is locked while it is open, because an operator might delete the directory's own lock file as a leftover.
+ * On POSIX systems, closing any channel to the file releases the lock, so a process that has it open must not call
+ * {@link #peek}.
+ *
+ * <p>Not thread-safe.
  */
 final class JournalMark implements AutoCloseable {
     static final String FILE_NAME = "journal.mark";
 
     private static final int BYTES = 2 * Long.BYTES + Integer.BYTES;
 
-    /** What the file says. */
+    /** The contents of the file. */
     record Mark(long journal, long group) {}
 
     private final Path folder;
@@ -49,7 +50,7 @@ final class JournalMark implements AutoCloseable {
         return folder.resolve(FILE_NAME);
     }
 
-    /** What the mark of a journal that nobody has open says. Empty when there is none, or none that can be trusted. */
+    /** Reads the mark of a journal that is not open. Returns empty if the mark is missing or corrupt. */
     static Optional<Mark> peek(Path folder) {
         Path file = file(folder);
         if (!Files.exists(file)) {
@@ -70,7 +71,7 @@ final class JournalMark implements AutoCloseable {
                 return Optional.empty();
             }
         } catch (IOException e) {
-            // What cannot be read counts like what is garbled.
+            // Treat an unreadable mark like a corrupt one.
             return Optional.empty();
         }
         CRC32C crc = new CRC32C();
@@ -81,9 +82,9 @@ final class JournalMark implements AutoCloseable {
     }
 
     /**
-     * Opens and locks it, making it where there is none.
+     * Opens and locks the mark, and creates it if necessary.
      *
-     * @throws StorageFailure when another process has it open, or it cannot be opened
+     * @throws StorageFailure if another process has it open, or it cannot be opened
      */
     static JournalMark open(Path folder) {
         Path file = file(folder);
@@ -102,7 +103,7 @@ final class JournalMark implements AutoCloseable {
         }
     }
 
-    /** What it says. Empty: nothing that can be trusted. */
+    /** Reads the mark, or returns empty if it is corrupt. */
     Optional<Mark> read() {
         return read(opened);
     }
@@ -119,7 +120,7 @@ final class JournalMark implements AutoCloseable {
         }
     }
 
-    /** Makes it durable, and its being there. */
+    /** Syncs the file and its directory entry. */
     void force() {
         try {
             opened.force(true);

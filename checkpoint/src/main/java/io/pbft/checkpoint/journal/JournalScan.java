@@ -21,51 +21,54 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads a journal's segments from the first to the last, and tells apart how they may end.
+ * Reads a journal's segments in order, and distinguishes a torn write from corruption.
  *
- * <p><b>A torn tail</b> is a last group that is not whole and that was never reported durable: a power loss in the
- * middle of its write. It is as if it had never been appended.
+ * <p><b>A torn tail</b> is an incomplete last group that was never reported as durable, for example because power
+ * failed during its write. The scan ignores it.
  *
- * <p><b>Damage</b> is everything else that is not as it was written: a group that is not whole and has others behind
- * it; a number that is missing; an end before what the {@link JournalMark} says was durable. A write begins only after
- * the one before has become durable, so a group whose number is followed by a higher one had been durable, whatever is
- * there now.
+ * <p><b>Corruption</b> is any other difference from the written data: an incomplete group that other groups follow, a
+ * gap in the numbering, or an end before the group that the {@link JournalMark} records. A write starts only after the
+ * previous one is durable, so any group that a higher number follows was once durable.
  *
- * <p>Damage is harmless where all that it can have hit is superseded: it lies in a segment that was not needed any
- * more, or the damaged record's place is known and was taken by a later record, or lies behind a later truncation.
- * Otherwise a promise may be lost.
+ * <p>Corruption is harmless if all affected data is superseded. This is the case if the segment is no longer required,
+ * or if the record's key is known and a later record or truncation covers it. Otherwise a vote may be lost.
  *
- * <p>It only reads. Used once, by one thread.
+ * <p>The scan is read-only, single use and not thread-safe.
  */
 final class JournalScan {
-    /** No file of a journal is so large: what lies behind is not looked at. */
+    /** No valid journal file is this large, so the scan ignores any data beyond it. */
     private static final long FILE_BYTES_MAX = 1L << 30;
 
     /**
-     * @param firstGroup the number of the first group in it, or of the next when it has none
-     * @param highest the highest sequence number that must be truncated before it is superseded; 0: none
-     * @param groups whole ones in it
+     * A scanned segment.
+     *
+     * @param firstGroup the number of its first group, or of the next group if it is empty
+     * @param highest the sequence number whose truncation supersedes the segment, or 0 if none is needed
+     * @param groups the number of groups found in it
      */
     record Segment(
             long number, Path file, long bytes, boolean headDamaged, long firstGroup, long highest, long groups) {}
 
-    /** @param harmless whether all that it can have hit is superseded */
+    /** A problem in a file. It is {@code harmless} if all affected data is superseded. */
     record Damage(Path file, String what, boolean harmless) {
         String sentence() {
             return file.toAbsolutePath() + ": " + what;
         }
     }
 
-    /** The last whole group: empty journals have none. */
+    /** The location of the last complete group. An empty journal has none. */
     record Tail(long segment, int position, int bytes) {}
 
     /**
-     * @param journal its id; 0 when nothing says it
-     * @param entries what it holds, in ascending order of place
-     * @param lastGroup the number of the last group, 0 before the first
-     * @param oldestSegment that is needed
-     * @param tornBytes of a last group that never became durable
-     * @param unbegun the file that a crash left between its making and its first group: it is not part of the journal
+     * The result of a scan.
+     *
+     * @param journal the journal ID, or 0 if it is unknown
+     * @param entries the live entries, in ascending key order
+     * @param lastGroup the number of the last group, or 0 if there is none
+     * @param oldestSegment the oldest required segment
+     * @param tornBytes the size of a last group that never became durable
+     * @param unbegun a segment file that was created just before a crash and has no group. It is not part of the
+     *     journal
      */
     record Result(
             long journal,
@@ -82,14 +85,11 @@ final class JournalScan {
         }
     }
 
-    /**
-     * Something wrong, before it is known whether it matters. {@code place}: of the one record that it hit, if known.
-     */
+    /** A problem that is not classified yet. If it affects one known record, {@code place} is that record's key. */
     private record Suspect(long segment, Path file, long group, String what, Optional<JournalEntry> place) {}
 
     /**
-     * The records of a group. {@code damaged}: places of those whose content is not whole; {@code cut}: the rest is
-     * unknown.
+     * A parsed group. {@code damaged} lists records with corrupt content, and {@code cut} means the rest is unreadable.
      */
     private record Group(GroupHead head, List<Object> records, List<JournalEntry> damaged, boolean cut) {
         boolean whole() {
@@ -109,7 +109,7 @@ final class JournalScan {
     private @Nullable JournalFormat format;
     private ByteBuffer buffer = ByteBuffer.allocate(JournalFormat.SEGMENT_BYTES);
 
-    /** Groups with higher numbers may be on their way to the disk, and are not looked at. */
+    /** Groups with higher numbers may still be in flight and are ignored. */
     private long groupsMax = Long.MAX_VALUE;
 
     private long journal;
@@ -119,7 +119,7 @@ final class JournalScan {
     private @Nullable Tail tail;
     private int tornBytes;
 
-    // Of the segment that is being read.
+    // State of the current segment.
     private long highest;
     private long groups;
     private long firstGroup;
@@ -131,19 +131,19 @@ final class JournalScan {
     }
 
     /**
-     * @param folder the journal's own
-     * @throws StorageFailure when it cannot be read, or is of another format
+     * Scans the journal directory {@code folder}.
+     *
+     * @throws StorageFailure if the journal cannot be read or has an unsupported format
      */
     static Result read(Path folder, Optional<Mark> mark) {
         return read(new JournalScan(folder, mark, false));
     }
 
     /**
-     * The same of a journal that is being written to, from the disk itself. A segment that goes while it is read may be
-     * used again at once, and then passes for a damaged one.
+     * Scans a journal that is in use, bypassing the page cache. A segment that is retired and reused during the scan
+     * appears corrupt.
      *
-     * @param mark the journal, and its last group that was durable before this is called: what is written since is not
-     *     looked at
+     * @param mark the journal ID and the last group that was durable before this call. Later groups are ignored
      */
     static Result readUncached(Path folder, Mark mark) {
         JournalScan scan = new JournalScan(folder, Optional.of(mark), true);
@@ -202,7 +202,7 @@ final class JournalScan {
         return 0;
     }
 
-    /** A file that the disk does not give back is one in which nothing is right. */
+    /** Loads a file. An unreadable file is recorded as corrupt and treated as empty. */
     private ByteBuffer loadOrNothing(long segment, Path file) throws IOException {
         try {
             return load(file);
@@ -212,7 +212,7 @@ final class JournalScan {
         }
     }
 
-    /** A file's bytes, in the buffer that all files share. */
+    /** Loads a file into the shared buffer. */
     private ByteBuffer load(Path file) throws IOException {
         try (CheckedFile open = uncached ? CheckedFile.uncached(file) : CheckedFile.cached(file)) {
             int bytes = (int) Math.min(open.size(), FILE_BYTES_MAX);
@@ -245,11 +245,11 @@ final class JournalScan {
         segments.add(new Segment(number, path, file.limit(), headDamaged, firstGroup, highest, groups));
     }
 
-    /** Where to go on. */
+    /** Reads the group at {@code position} and returns the position at which to continue. */
     private int readGroup(long segment, Path path, ByteBuffer file, int position) {
         GroupHead head = nextHead(file, position);
         if (head == null) {
-            // The rest of the segment was never written. If it was, the next number is missing.
+            // The rest of the segment is normally unwritten. If a group was lost here, a gap in the numbers reveals it.
             return position + JournalFormat.BLOCK_BYTES;
         }
         Group group = records(file, position, head);
@@ -259,7 +259,7 @@ final class JournalScan {
             tornBytes = head.blockBytes();
             return file.limit();
         }
-        // Where the first segment's head is damaged too, its first group stands in the first place.
+        // If the first segment's header is also corrupt, accept any number for the group in the first position.
         boolean firstOfAll = tail == null && lastGroup == 0 && position == JournalFormat.BLOCK_BYTES;
         if (!firstOfAll && head.number() != lastGroup + 1) {
             suspect(
@@ -276,7 +276,7 @@ final class JournalScan {
         return position + head.blockBytes();
     }
 
-    /** The head of a group that goes on from what was read, at {@code position}. */
+    /** Returns the header at {@code position} if its group is later than those already read, or else null. */
     private @Nullable GroupHead nextHead(ByteBuffer file, int position) {
         GroupHead head = format().groupHead(file, position);
         boolean goesOn = head != null && head.number() > lastGroup && head.number() <= groupsMax && head.bytes() >= 0;
@@ -321,7 +321,7 @@ final class JournalScan {
         long number = group.head().number();
         for (Object record : group.records()) {
             if (record instanceof JournalEntry entry) {
-                // The key of a TreeMap is not replaced with its value.
+                // TreeMap.put keeps the old key object, so remove it first.
                 entries.remove(entry);
                 entries.put(entry, number);
                 highest = Math.max(highest, Truncation.neededUpTo(entry));
@@ -387,7 +387,7 @@ final class JournalScan {
         }
         for (Segment segment : segments) {
             if (segment.headDamaged() && segment.number() >= oldestSegment) {
-                // All that it says is known from elsewhere once one group in the file fits.
+                // The header is redundant if the segment contains a valid group.
                 damages.add(new Damage(segment.file(), "its first block is damaged", segment.groups() > 0));
             }
         }

@@ -17,33 +17,33 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The group commits of a {@link SegmentJournal}: what waits to be written, who writes it, and who is told.
+ * Implements group commit for a {@link SegmentJournal}.
  *
- * <p>One thread of its own writes. It takes everything that waits, calls the suppliers (which sign), puts all records into
- * one buffer, and makes them durable by one write and one sync; then it hands the completions to the owner's executor, in
- * order. While a write is under way the next group gathers: the slower the disk, the larger the groups. Entries that may be
- * lost wait in the buffer for a group that must not, and cost no write of their own.
+ * <p>A dedicated thread drains the queue, calls the suppliers (which sign), collects all records in one buffer, and
+ * persists them with one write and one fsync. It then passes the completions to the owner's executor in order. The next
+ * group accumulates during a write, so a slower disk produces larger groups. Reserved entries wait in the buffer for
+ * the next required write.
  *
- * <p>Without that thread the groups are written where completions run.
+ * <p>Without the dedicated thread, groups are written on the thread that runs the completions.
  *
- * <p>One thread at a time adds; {@link #rollIfRoom} and {@link #counters} are for any.
+ * <p>Only one thread at a time may add items. {@link #rollIfRoom} and {@link #counters} are thread-safe.
  */
 final class JournalWriter {
     private static final Logger LOG = LoggerFactory.getLogger(JournalWriter.class);
 
-    /** Appends and truncations that may wait: the next one waits for room. */
+    /** The queue capacity. Further appends and truncations block. */
     static final int WAITING_MAX = 8_192;
 
     private sealed interface Item permits Append, Reserved, Truncate, Roll, Close {}
 
     private record Append(Supplier<List<JournalEntry>> entries, Runnable onDurable) implements Item {}
 
-    /** Its entries wait for the next {@link Append}. */
+    /** Entries that wait for the next {@link Append}. */
     private record Reserved(List<JournalEntry> entries) implements Item {}
 
     private record Truncate(long seq) implements Item {}
 
-    /** The next group begins a new segment. */
+    /** Makes the next group start a new segment. */
     private record Roll() implements Item {}
 
     private record Close() implements Item {}
@@ -54,13 +54,13 @@ final class JournalWriter {
     private final Consumer<StorageFailure> onFailure;
     private final BlockingQueue<Item> waiting = new ArrayBlockingQueue<>(WAITING_MAX);
 
-    /** None: groups are written where completions run. */
+    /** Null if groups are written on the thread that runs the completions. */
     private final @Nullable Thread thread;
 
-    /** Without a thread: whether a group is to be written already. */
+    /** Whether a write is already scheduled. Used only without a dedicated thread. */
     private boolean writeAsked;
 
-    /** Without a thread: held by whoever writes, so that nobody closes the file meanwhile. */
+    /** Prevents the file from being closed during a write. Needed only without a dedicated thread. */
     private final Object writing = new Object();
 
     private volatile boolean failed;
@@ -100,7 +100,7 @@ final class JournalWriter {
         askForWrite();
     }
 
-    /** The next group begins a new segment, unless so much waits that this has no room. */
+    /** Makes the next group start a new segment, unless the queue is full. */
     void rollIfRoom() {
         if (!waiting.offer(new Roll())) {
             LOG.debug("so much waits to be written that no new segment was asked for");
@@ -115,7 +115,7 @@ final class JournalWriter {
         return failed;
     }
 
-    /** Writes what waits and ends; {@code closeFiles} runs once nobody writes any more. */
+    /** Writes the queued items and stops. Runs {@code closeFiles} after the last write. */
     void close(Runnable closeFiles) {
         add(new Close());
         if (thread == null) {
@@ -130,7 +130,7 @@ final class JournalWriter {
 
     private void add(Item item) {
         if (thread == null) {
-            // Nobody else makes room.
+            // No other thread drains the queue.
             while (!failed && !waiting.offer(item)) {
                 writeWaiting();
             }
@@ -144,7 +144,7 @@ final class JournalWriter {
         });
     }
 
-    /** Without a thread, once for all that is appended before it comes to that. */
+    /** Schedules one write for all appends that arrive before it runs, if there is no dedicated thread. */
     private void askForWrite() {
         if (thread == null && !writeAsked && !failed) {
             writeAsked = true;
@@ -164,7 +164,7 @@ final class JournalWriter {
         });
     }
 
-    /** What an append would otherwise hand to the journal's thread. */
+    /** Drains the queue on the calling thread. */
     private void writeWaiting() {
         synchronized (writing) {
             guarded(() -> {
@@ -193,7 +193,7 @@ final class JournalWriter {
 
     private void fail(StorageFailure failure) {
         failed = true;
-        // Whoever waits for room need not wait any longer.
+        // Unblock any thread that is waiting for queue capacity.
         waiting.clear();
         try {
             callbacks.execute(() -> onFailure.accept(failure));
@@ -202,7 +202,7 @@ final class JournalWriter {
         }
     }
 
-    /** Takes what waits, and writes it where something must be durable. Whether there is to be another. */
+    /** Collects queued items into a group and writes it if necessary. Returns false once the journal is closing. */
     private boolean writeGroup() throws IOException {
         List<Runnable> completions = new ArrayList<>();
         boolean open = true;

@@ -12,11 +12,11 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /**
- * The files of a journal: segments, which hold it, and spares, which are segments that are not needed any more and will
- * be used again. A spare has its blocks on the disk already, so that a synchronous write to it changes no metadata.
+ * Manages the journal's files: the active segments, and spares, which are retired segments kept for reuse. A spare's
+ * blocks are already allocated, so an fsync on it does not need to update metadata.
  */
 public final class SegmentFiles {
-    /** Spares beyond these are deleted. So many segments become free at once where a checkpoint ends a full log. */
+    /** The maximum number of spares. A checkpoint that truncates a full log frees this many segments. */
     static final int SPARES_MAX = 4;
 
     private static final Pattern SEGMENT = Pattern.compile("segment-(\\d{12})");
@@ -32,7 +32,7 @@ public final class SegmentFiles {
         return SEGMENT.matcher(file.getFileName().toString()).matches();
     }
 
-    /** By number; none where there is no folder. */
+    /** Returns the segments by number, or an empty map if the directory does not exist. */
     static TreeMap<Long, Path> segments(Path folder) throws IOException {
         TreeMap<Long, Path> segments = new TreeMap<>();
         for (Path file : list(folder)) {
@@ -50,7 +50,7 @@ public final class SegmentFiles {
         return spares;
     }
 
-    /** Of segments and spares. */
+    /** Returns the total size of the segments and spares. */
     static long bytes(Path folder) throws IOException {
         long bytes = 0;
         for (Path file : segments(folder).values()) {
@@ -71,11 +71,11 @@ public final class SegmentFiles {
         }
     }
 
-    /** Makes a segment that is not needed any more a spare, or deletes it. Becomes durable some time. */
+    /** Turns an obsolete segment into a spare or deletes it. Does not sync the directory. */
     static void retire(Path folder, long number) throws IOException {
         Path file = segment(folder, number);
         long size = Files.size(file);
-        // A segment ends where the next group does not fit, so one of large groups never reaches its full size.
+        // A segment ends when the next group does not fit, so with large groups it never reaches its full size.
         boolean keep = size >= JournalFormat.SEGMENT_BYTES / 2
                 && size <= JournalFormat.SEGMENT_BYTES
                 && size % JournalFormat.BLOCK_BYTES == 0

@@ -23,31 +23,29 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The {@link Journal} on disk: an append-only log in segments, whose bytes {@link JournalFormat} draws.
+ * The {@link Journal} on disk, as an append-only log of segments in the {@link JournalFormat}.
  *
- * <p><b>Writing.</b> {@link JournalWriter} gathers what waits into groups; {@link SegmentWriter} makes each durable by
- * one write and one sync. A segment's blocks are on the disk before they are needed, so that the sync of a group has no
- * metadata to write, except where the segment grows by {@link SegmentWriter#GROWTH_BYTES}. Segments that were used before
- * have grown already.
+ * <p><b>Writing.</b> {@link JournalWriter} collects entries into groups, and {@link SegmentWriter} persists each group
+ * with one write and one fsync. Segment blocks are preallocated, so an fsync writes metadata only when the segment
+ * grows by {@link SegmentWriter#GROWTH_BYTES}. Reused segments have already grown.
  *
- * <p><b>Forgetting.</b> Only whole segments go, the oldest first, once all in them lies behind a truncation. What
- * truncation does not touch (the last VIEW-CHANGE and the like) is written again at the beginning of each segment, and
- * so is never only in an old one. Each group names the oldest segment that is needed, so that one that vanished is
- * missed.
+ * <p><b>Truncation.</b> Segments are removed whole, oldest first, once a truncation covers all their entries. Entries
+ * that are never truncated, such as the last VIEW-CHANGE, are copied into the first group of each new segment. Each
+ * group names the oldest required segment, so that a missing segment is detected.
  *
- * <p><b>Reading.</b> {@link JournalScan} reads everything when the journal is opened, and tells a torn tail from
- * damage. After a torn tail the journal goes on from the last whole group. That one is written and synced once more:
- * its write may have failed and left it to the system's cache alone.
+ * <p><b>Recovery.</b> On open, {@link JournalScan} reads the whole journal and distinguishes a torn tail from
+ * corruption. After a torn tail, the journal continues from the last complete group. That group is written and synced
+ * again, because a failed write may have left it only in the page cache.
  *
- * <p>One thread at a time calls the methods of {@link Journal}; {@link #counters} is for any.
+ * <p>Only one thread at a time may call the methods of {@link Journal}. {@link #counters} is thread-safe.
  */
 public final class SegmentJournal implements Journal {
     private static final Logger LOG = LoggerFactory.getLogger(SegmentJournal.class);
 
-    /** Since the journal was opened. Bytes are those of contents. */
+    /** Totals since the journal was opened. The byte count covers only entry contents. */
     public record Counters(long writes, long entries, long bytes) {}
 
-    /** How often a look is begun anew because a segment went meanwhile. */
+    /** The maximum number of scan attempts if segments are removed during the scan. */
     private static final int LOOKS_MAX = 5;
 
     private final Path folder;
@@ -76,22 +74,22 @@ public final class SegmentJournal implements Journal {
     }
 
     /**
-     * Opens the journal in a replica's folder, or begins one where there never was one.
+     * Opens the journal in a replica's data directory, or creates one if the replica never had a journal.
      *
-     * @param replica the replica's folder: the journal is in {@code journal} below it, and its mark beside that
-     * @param callbacks runs completions and the failure, in order. It must take them without blocking, or an append
-     *     that waits for room waits for ever
-     * @param onFailure told once, of the write that failed
-     * @throws StorageFailure when it cannot be opened, is in use, is of another format, or when promises in it are lost
+     * @param replica the data directory, which contains the {@code journal} subdirectory and the mark file
+     * @param callbacks runs completions and the failure callback in order. It must accept them without blocking, or an
+     *     append that waits for queue capacity deadlocks
+     * @param onFailure called once if a write fails
+     * @throws StorageFailure if the journal cannot be opened, is in use, has an unsupported format or has lost votes
      */
     public static SegmentJournal open(Path replica, Executor callbacks, Consumer<StorageFailure> onFailure) {
         return open(replica, callbacks, onFailure, true);
     }
 
     /**
-     * The same without a thread: {@code callbacks}, which must run everything on the one thread that appends, writes the groups,
-     * too. That thread waits for the disk then, which costs less than handing everything over and back where the machine has no
-     * processor to spare for another thread.
+     * Opens the journal without a writer thread. The groups are written by {@code callbacks}, which must run all tasks
+     * on the appending thread. That thread then blocks on the disk, which is cheaper than switching threads if the
+     * machine has no spare CPU.
      */
     public static SegmentJournal openWithoutThread(
             Path replica, Executor callbacks, Consumer<StorageFailure> onFailure) {
@@ -131,13 +129,13 @@ public final class SegmentJournal implements Journal {
     }
 
     /**
-     * What a journal's folder holds.
+     * A summary of a journal directory.
      *
-     * @param bytes of its files, spares included
-     * @param groups the number of the last group: how often it was written to
-     * @param tornBytes of a last group that never became durable
-     * @param damages what is wrong, a sentence each
-     * @param promisesLost whether promises may be lost by it
+     * @param bytes the total size of the files, including spares
+     * @param groups the number of the last group, which is the total number of writes
+     * @param tornBytes the size of a last group that never became durable
+     * @param damages a description of each problem found
+     * @param promisesLost whether those problems may have destroyed votes
      */
     public record Contents(
             List<JournalEntry> entries,
@@ -149,9 +147,9 @@ public final class SegmentJournal implements Journal {
             boolean promisesLost) {}
 
     /**
-     * Looks at a journal that no process has open, without changing anything.
+     * Checks a journal that no process has open, without modifying it.
      *
-     * @throws StorageFailure when it is in use, cannot be read or is of another format
+     * @throws StorageFailure if the journal is in use, cannot be read or has an unsupported format
      */
     @SuppressWarnings("try")
     public static Contents inspect(Path replica) {
@@ -185,9 +183,9 @@ public final class SegmentJournal implements Journal {
     }
 
     /**
-     * Whether a journal was begun in a replica's folder and not put aside since, as far as anything there tells.
+     * Returns whether the data directory shows that a journal was created and not quarantined since.
      *
-     * @throws StorageFailure when its folder cannot be read
+     * @throws StorageFailure if the journal directory cannot be read
      */
     public static boolean wasBegun(Path replica) {
         Path own = folder(replica);
@@ -203,18 +201,19 @@ public final class SegmentJournal implements Journal {
     }
 
     /**
-     * Takes what is left of a journal out of use, so that a new one can be begun. It is kept, beside what was put aside
-     * before, until {@link #deleteSuperseded}. The caller sees to it that nobody votes as if nothing had been promised.
+     * Quarantines the remains of a journal, so that a new one can be created. The copy is retained alongside earlier
+     * copies until {@link #deleteSuperseded}. The caller must ensure that the replica does not contradict its lost
+     * votes.
      *
-     * @throws StorageFailure when that cannot be done
+     * @throws StorageFailure if the journal cannot be moved
      */
     public static void putAside(Path replica) {
         Folders.putAside(folder(replica), "the journal", SegmentFiles::isSegment, JournalMark.file(replica));
     }
 
     /**
-     * A checkpoint is stable here that lies beyond everything in the journals that were put aside: all but the last of them
-     * are deleted. That one stays, for whoever wants to know what the disk did.
+     * Deletes all quarantined journals except the newest, which is retained for diagnosis. Call this once a local
+     * stable checkpoint is beyond all their entries.
      */
     public static void deleteSuperseded(Path replica) {
         Path own = folder(replica).toAbsolutePath();
@@ -295,17 +294,17 @@ public final class SegmentJournal implements Journal {
     }
 
     /**
-     * Reads from the disk all that was written, while more is written. Where promises are damaged the next write begins
-     * a new segment: once a stable checkpoint has superseded what the damaged one holds, it goes.
+     * Verifies the journal on disk while appends continue. If votes are corrupt, the next write starts a new segment,
+     * so that the corrupt segment is removed once a stable checkpoint supersedes it.
      *
-     * @return what is wrong, a sentence each
-     * @throws StorageFailure when it cannot be read
+     * @return a description of each problem found
+     * @throws StorageFailure if the journal cannot be read
      */
     public List<String> scrub() {
         List<JournalScan.Damage> damages = look();
         if (!damages.isEmpty()) {
-            // A segment that went while it was read, and was used for another one already, looks damaged, and so does
-            // the one behind it: once. Damage is seen again.
+            // A segment that was reused during the scan appears corrupt, as does its successor. Only real corruption
+            // also appears in a second scan.
             Set<Path> seen = damages.stream().map(JournalScan.Damage::file).collect(Collectors.toSet());
             damages = look().stream()
                     .filter(damage -> seen.contains(damage.file()))
@@ -314,7 +313,7 @@ public final class SegmentJournal implements Journal {
         return told(damages);
     }
 
-    /** What is wrong with the groups that were durable when it began. */
+    /** Scans the groups that are durable when the scan starts. */
     private List<JournalScan.Damage> look() {
         for (int i = 0; i < LOOKS_MAX; i++) {
             try {
@@ -335,7 +334,7 @@ public final class SegmentJournal implements Journal {
         return damages.stream().map(JournalScan.Damage::sentence).toList();
     }
 
-    /** Of segments and spares. */
+    /** Returns the total size of the segments and spares. */
     public long fileBytes() throws IOException {
         return SegmentFiles.bytes(folder);
     }
@@ -344,7 +343,7 @@ public final class SegmentJournal implements Journal {
         return writer.counters();
     }
 
-    /** Writes what waits, then ends. May be called twice. */
+    /** Writes the queued entries and closes the journal. Idempotent. */
     @Override
     public void close() {
         if (closed) {
@@ -354,7 +353,7 @@ public final class SegmentJournal implements Journal {
         writer.close(this::closeFiles);
     }
 
-    /** Whatever fails on the way, the folder is free afterwards. */
+    /** Closes the files. The directory lock is released even if a step fails. */
     @SuppressWarnings("try")
     private void closeFiles() {
         try (DirectoryLock held = lock;

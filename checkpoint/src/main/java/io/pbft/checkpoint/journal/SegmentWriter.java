@@ -19,26 +19,28 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Writes a journal's segments: gathers records to a group, makes the group durable by one write and one sync, begins the next
- * segment where one is full, and gives up those that are not needed. What waits to be written, and who is told of it, is
- * {@link JournalWriter}'s business.
+ * Writes the journal's segments. It collects records into a group, persists the group with one write and one fsync,
+ * starts a new segment if the current one is full, and retires obsolete segments. {@link JournalWriter} handles
+ * queueing and callbacks.
  *
- * <p>One thread at a time, but for {@link #durable}.
+ * <p>Not thread-safe, except for {@link #durable}.
  */
 final class SegmentWriter {
-    /** A group is closed when its records have so many bytes. */
+    /** The size at which a group accepts no more records. */
     static final int GROUP_BYTES_MAX = 8 << 20;
 
-    /** A segment that is not full grows by so much. */
+    /** The increment by which a segment is preallocated. */
     static final int GROWTH_BYTES = 1 << 20;
 
-    /** The buffer is this large, except while groups need more. */
+    /** The normal buffer size. The buffer grows temporarily for large groups. */
     private static final int BUFFER_BYTES = 1 << 20;
 
-    /** A larger one goes after so many groups in a row that did not need it: a new one costs more than a write of its size. */
+    /**
+     * A grown buffer shrinks only after this many consecutive small groups, because allocating costs more than writing.
+     */
     private static final int SMALL_GROUPS_MAX = 256;
 
-    /** A segment that is complete. {@code highest} as in {@link JournalScan.Segment}. */
+    /** A closed segment. See {@link JournalScan.Segment} for {@code highest}. */
     private record Past(long number, long highest) {}
 
     private final Path folder;
@@ -46,7 +48,7 @@ final class SegmentWriter {
     private final long id;
     private final JournalFormat format;
     private final Deque<Past> past = new ArrayDeque<>();
-    /** The entries that truncation does not touch. */
+    /** The entries that are never truncated. */
     private final TreeMap<JournalEntry, JournalEntry> lasting = new TreeMap<>(JournalEntry.BY_PLACE);
 
     private final ByteBuffer zeros = ByteBuffer.allocateDirect(GROWTH_BYTES);
@@ -60,10 +62,10 @@ final class SegmentWriter {
     private long highest;
     private long lastGroup;
 
-    /** The same, for the thread that looks for damage. */
+    /** A copy of {@code lastGroup} for the scrub thread. */
     private volatile long lastDurableGroup;
 
-    /** Of the group that is open: 0 records where none is. */
+    /** The number of records in the open group. */
     private int records;
 
     private long groupEntries;
@@ -73,7 +75,7 @@ final class SegmentWriter {
     private boolean rollNext;
     private long truncated;
 
-    /** Goes on where {@code found} ends. */
+    /** Creates a writer that continues from the end of {@code found}. */
     SegmentWriter(Path folder, JournalMark mark, JournalScan.Result found) throws IOException {
         this.folder = folder;
         this.mark = mark;
@@ -96,8 +98,7 @@ final class SegmentWriter {
         lastDurableGroup = lastGroup;
         found.entries().forEach(this::keepLasting);
         if (found.unbegun().isPresent()) {
-            // As long as it is there, the segment before it does not look like the last one, which alone may be
-            // torn.
+            // Delete the empty segment. Only the last segment may be torn, so its predecessor must become the last.
             Files.delete(found.unbegun().get());
             Folders.forceFolder(folder);
         }
@@ -122,8 +123,8 @@ final class SegmentWriter {
             allocated = current().size() / JournalFormat.BLOCK_BYTES * JournalFormat.BLOCK_BYTES;
             position = found.tail().isPresent() ? rewrite(found.tail().get()) : JournalFormat.BLOCK_BYTES;
             if (found.tornBytes() > 0) {
-                // The next group may not fit here and begin a new segment: then a rest of this one would lie in the
-                // middle, and look like damage.
+                // Erase the torn group. If the next group starts a new segment, the remains would otherwise be in the
+                // middle of the journal and look like corruption.
                 current().write(ByteBuffer.allocate(JournalFormat.BLOCK_BYTES), position);
                 current().force(true);
             }
@@ -142,7 +143,7 @@ final class SegmentWriter {
         }
     }
 
-    /** The end of the last group, which is durable afterwards. */
+    /** Writes and syncs the last group again, and returns its end offset. */
     private long rewrite(JournalScan.Tail tail) throws IOException {
         ByteBuffer group = ByteBuffer.allocate(tail.bytes());
         current().readFully(group, tail.position());
@@ -151,7 +152,7 @@ final class SegmentWriter {
         return tail.position() + (long) tail.bytes();
     }
 
-    /** The next group begins a new segment. */
+    /** Makes the next group start a new segment. */
     void roll() {
         rollNext = true;
     }
@@ -173,22 +174,22 @@ final class SegmentWriter {
         return records > 0;
     }
 
-    /** Whether the group takes no more. */
+    /** Returns whether the open group has reached its size limit. */
     boolean isFull() {
         return buffer.position() >= GROUP_BYTES_MAX;
     }
 
-    /** Of the group that is open, without what the writer adds itself. */
+    /** Returns the number of entries in the open group, excluding the writer's own records. */
     long groupEntries() {
         return groupEntries;
     }
 
-    /** Of their contents. */
+    /** Returns the total content size of the entries in the open group. */
     long groupBytes() {
         return groupBytes;
     }
 
-    /** The last group that is durable. Any thread may ask. */
+    /** Returns the last durable group. Thread-safe. */
     Mark durable() {
         return new Mark(id, lastDurableGroup);
     }
@@ -223,7 +224,7 @@ final class SegmentWriter {
 
     private void keepLasting(JournalEntry entry) {
         if (Truncation.neededUpTo(entry) == 0) {
-            // The key of a TreeMap is not replaced with its value.
+            // TreeMap.put keeps the old key object, so remove it first.
             lasting.remove(entry);
             lasting.put(entry, entry);
         }
@@ -238,7 +239,7 @@ final class SegmentWriter {
         records++;
     }
 
-    /** Makes room for {@code bytes} more, and for what pads them. */
+    /** Ensures that the buffer has space for {@code bytes} more bytes and their padding. */
     private void reserve(int bytes) {
         int wanted = Math.addExact(buffer.position(), JournalFormat.padded(bytes) + JournalFormat.BLOCK_BYTES);
         if (wanted > buffer.capacity()) {
@@ -248,7 +249,7 @@ final class SegmentWriter {
         }
     }
 
-    /** Makes the group durable, and begins the next one. */
+    /** Writes and syncs the open group, and starts the next one. */
     void write() throws IOException {
         boolean grown = false;
         boolean full = position + JournalFormat.padded(buffer.position()) > JournalFormat.SEGMENT_BYTES;
@@ -333,7 +334,7 @@ final class SegmentWriter {
         return open;
     }
 
-    /** The mark is its owner's. */
+    /** Closes the current segment. The owner closes the mark. */
     void closeSegment() throws IOException {
         if (file != null) {
             file.close();

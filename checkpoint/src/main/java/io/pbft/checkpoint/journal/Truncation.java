@@ -4,11 +4,11 @@ import io.pbft.checkpoint.journal.JournalEntry.Kind;
 import java.util.EnumMap;
 import java.util.Map;
 
-/** What {@link Journal#truncate} deletes: the rule, for all journals. */
+/** Defines which entries {@link Journal#truncate} deletes. */
 final class Truncation {
     private Truncation() {}
 
-    /** For each kind that is truncated, the highest sequence number whose entries go. */
+    /** Returns the highest deleted sequence number for each kind that is subject to truncation. */
     static Map<Kind, Long> limits(long seq) {
         EnumMap<Kind, Long> limits = new EnumMap<>(Kind.class);
         for (Kind kind : Kind.values()) {
@@ -16,14 +16,14 @@ final class Truncation {
                 case PROPOSAL, PREPARED, PREPARE, COMMIT -> limits.put(kind, seq);
                 case CHECKPOINT -> limits.put(kind, seq - 1);
                 case STABLE, VIEW_CHANGE, NEW_VIEW, RESERVED -> {
-                    // One place for all: the next one replaces it.
+                    // Never truncated. The next entry of the same kind replaces the previous one.
                 }
             }
         }
         return limits;
     }
 
-    /** The sequence number whose truncation takes {@code entry} with it; 0 where none does. */
+    /** Returns the lowest sequence number whose truncation deletes {@code entry}, or 0 if it is never truncated. */
     static long neededUpTo(JournalEntry entry) {
         return switch (entry.kind()) {
             case PROPOSAL, PREPARED, PREPARE, COMMIT -> entry.seq();

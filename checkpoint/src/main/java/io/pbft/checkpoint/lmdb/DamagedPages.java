@@ -8,30 +8,30 @@ import java.util.BitSet;
 import java.util.function.BooleanSupplier;
 
 /**
- * Reads what is left in a damaged LMDB file, which {@link LmdbPages} has refused and LMDB must not open. It trusts no
- * page about the others: it reads the file page by page, unused pages too, and of each leaf every record inside of it.
- * A record may be wrong, or old, or part of a value that only looks like a leaf. So it is of use only to those who know
- * the digest of what they look for.
+ * Salvages records from a corrupt LMDB file that {@link LmdbPages} rejected and that LMDB must not open. It ignores the
+ * tree structure and reads every page, including free ones, and every record in each leaf. A record may be corrupt,
+ * stale, or part of a value that resembles a leaf, so callers must verify it against a known digest.
  *
- * <p><b>Bounds.</b> It reads inside the file alone. Whoever writes values could write some that look like leaves: so a page
- * gives at most as many bytes as it has, and each run of overflow pages is read once. NOT thread-safe, used once.
+ * <p><b>Bounds.</b> All reads stay inside the file. A client could write values that resemble leaves, so each page
+ * yields at most its own size in bytes, and each run of overflow pages is read once. Single use and not thread-safe.
  */
 public final class DamagedPages {
-    /** The sizes that LMDB's pages can have. */
+    /** The range of possible LMDB page sizes. */
     private static final int PAGE_BYTES_MIN = 512;
 
     private static final int PAGE_BYTES_MAX = 65_536;
 
-    /** Pages that are looked at for their size. */
+    /** The number of pages sampled to determine the page size. */
     private static final int SAMPLES = 256;
 
     private static final int NODE_HEAD_BYTES = 8;
 
-    /** Takes what a leaf holds. */
+    /** Receives the salvaged records. */
     public interface Records {
         /**
-         * @param key only until the call returns, as is the value
-         * @param at where the value begins in the file; it lies there in one piece
+         * Receives one record. Both buffers are valid only during the call.
+         *
+         * @param at the file offset of the value, which is stored contiguously
          */
         void take(ByteBuffer key, ByteBuffer value, long at);
     }
@@ -42,18 +42,18 @@ public final class DamagedPages {
     private int pageBytes;
     private long pagesUnreadable;
 
-    /** @param valueBytesMax larger values are passed over */
+    /** Creates a reader that skips values larger than {@code valueBytesMax}. */
     public DamagedPages(CheckedFile file, int valueBytesMax) {
         this.file = file;
         this.valueBytesMax = valueBytesMax;
     }
 
-    /** Pages that the disk did not give back. */
+    /** Returns the number of pages that could not be read. */
     public long pagesUnreadable() {
         return pagesUnreadable;
     }
 
-    /** @param stopped ends it before its end */
+    /** Passes every record to the sink, until the file ends or {@code stopped} returns true. */
     public void forEach(Records sink, BooleanSupplier stopped) throws IOException {
         pageBytes = findPageBytes();
         long pages = Math.min(file.size() / pageBytes, Integer.MAX_VALUE);
@@ -65,7 +65,7 @@ public final class DamagedPages {
         }
     }
 
-    /** The first pages say it, and may be damaged. All others know their own number: that is right for one size alone. */
+    /** Infers the page size from the page numbers in the page headers, because the meta pages may be corrupt. */
     private int findPageBytes() throws IOException {
         int best = PAGE_BYTES_MIN;
         int mostRight = -1;
@@ -85,7 +85,7 @@ public final class DamagedPages {
         return best;
     }
 
-    /** One of the two may be damaged. */
+    /** Accepts a page based on either its kind or its number, because one of the two may be corrupt. */
     private static boolean isLeaf(ByteBuffer page, long number) {
         int kind = page.getShort(10);
         boolean isOther = kind == LmdbPage.BRANCH || kind == LmdbPage.OVERFLOW || kind == LmdbPage.META;
@@ -94,7 +94,7 @@ public final class DamagedPages {
 
     private void forEach(ByteBuffer page, long number, long pages, Records sink) throws IOException {
         int bytesLeft = pageBytes;
-        // Offsets go up to where the first node begins, whatever the page says of its bounds.
+        // Read offsets up to the first node, because the bounds in the page header may be corrupt.
         int end = pageBytes;
         for (int at = LmdbPage.HEAD_BYTES; at + 2 <= end && bytesLeft > 0; at += 2) {
             int node = page.getShort(at) & 0xffff;
@@ -134,7 +134,7 @@ public final class DamagedPages {
         }
     }
 
-    /** As much of it as the file has, and the disk gives back. */
+    /** Reads up to the end of the file. Returns an empty buffer if the read fails. */
     private ByteBuffer read(long offset, int bytes) throws IOException {
         ByteBuffer in = ByteBuffer.allocate(bytes).order(ByteOrder.nativeOrder());
         try {

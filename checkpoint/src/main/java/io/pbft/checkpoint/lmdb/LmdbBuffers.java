@@ -8,31 +8,32 @@ import org.jspecify.annotations.Nullable;
 import org.lmdbjava.BufferProxy;
 
 /**
- * How LMDB's memory becomes a {@link ByteBuffer} on any JVM. The ways that lmdbjava has look into fields of {@code java.nio}, for
- * which a JVM has to be started with a flag, and are no faster to speak of.
+ * Exposes LMDB's memory as {@link ByteBuffer}s on any JVM. The proxies of lmdbjava access private fields of {@code
+ * java.nio}, which requires a JVM flag, and are not significantly faster.
  *
- * <p>JNI makes a buffer of any address, but a call into it costs more than a look at a record. So it makes large windows of the
- * address space, and a record is a slice of one. A window is an address and no memory: nothing looks at more of it than a record.
+ * <p>JNI can create a buffer for any address, but that call costs more than reading a record. This class therefore
+ * creates large windows over the address space and returns slices of them. A window allocates no memory, and only the
+ * bytes of a record are ever accessed.
  */
 public final class LmdbBuffers extends BufferProxy<ByteBuffer> {
     private static final MemoryIO MEMORY = MemoryIO.getInstance();
 
-    /** A window begins at a multiple of this, and reaches as far as a buffer can: every record that begins here ends here. */
+    /** Windows start at multiples of 2^30 and have the maximum buffer size, so no record crosses a window's end. */
     private static final int WINDOW_BITS = 30;
 
     /**
-     * Remembered windows: LMDB's map, and the heap where it keeps the pages that a transaction changes.
-     * The two often lie the map's size apart, a power of two. So this is a prime, or they would take each other's place in turn.
+     * The size of the window cache, which covers LMDB's map and the native heap with a transaction's dirty pages. The
+     * two are often a power of two apart, so the size is a prime to prevent them from evicting each other.
      */
     private static final int WINDOWS = 61;
 
-    /** Stands where LMDB has shown nothing yet, and where only a size is handed in. */
+    /** A placeholder for buffers that LMDB has not filled yet, or that only convey a size. */
     private static final ByteBuffer NOTHING = ByteBuffer.allocateDirect(0);
 
     /** A part of the address space. */
     private record Window(long number, ByteBuffer memory) {}
 
-    /** Any thread may put one there. To miss another's costs a call, and no more. */
+    /** Written by any thread without locking. A missed update only costs an extra JNI call. */
     private final @Nullable Window[] windows = new Window[WINDOWS];
 
     @Override
@@ -42,7 +43,7 @@ public final class LmdbBuffers extends BufferProxy<ByteBuffer> {
 
     @Override
     protected void deallocate(ByteBuffer buffer) {
-        // Its memory is LMDB's.
+        // LMDB owns the memory.
     }
 
     @Override
@@ -57,7 +58,7 @@ public final class LmdbBuffers extends BufferProxy<ByteBuffer> {
         return Comparator.naturalOrder();
     }
 
-    /** The order of LMDB's own keys. */
+    /** Returns LMDB's own key order. */
     @Override
     protected Comparator<ByteBuffer> getUnsignedComparator() {
         return (one, other) -> {

@@ -21,21 +21,21 @@ import org.lmdbjava.LmdbException;
 import org.lmdbjava.Txn;
 
 /**
- * An LMDB environment in a folder of its own: locked, growing by itself, its errors in words.
+ * An LMDB environment in its own locked directory. It grows automatically and reports errors with advice.
  *
- * <p>Commits are synchronous and the map is read-only: MDB_WRITEMAP would turn a full disk into the end of the process,
- * and MDB_NOSYNC a power loss into a broken file. Read transactions are not bound to threads (MDB_NOTLS).
+ * <p>Commits are synchronous and the map is read-only. With MDB_WRITEMAP a full disk would crash the process, and with
+ * MDB_NOSYNC a power loss could corrupt the file. Read transactions are not bound to threads (MDB_NOTLS).
  *
- * <p>One thread writes. Any thread may open a read transaction, and uses it alone.
+ * <p>Only one thread writes. Any thread may open a read transaction for its exclusive use.
  */
 public final class LmdbEnvironment implements AutoCloseable {
     public static final String DATA_FILE = "data.mdb";
     private static final String LOCK_FILE = "lock.mdb";
 
-    /** What LMDB makes of it for its default number of readers. */
+    /** The size of the lock file for LMDB's default number of readers. */
     private static final int LOCK_FILE_BYTES = 8192;
 
-    /** Beyond this a map is not believed to be wanted. */
+    /** A sanity limit on the map size. */
     private static final long MAP_BYTES_MAX = 1L << 46;
 
     /**
@@ -44,7 +44,7 @@ public final class LmdbEnvironment implements AutoCloseable {
      */
     private static final long READER_HEADROOM_BYTES = 4L << 30;
 
-    /** From here on a JVM warns of the way in which LMDB's binding looks at memory, unless that is told to take the other one. */
+    /** From this Java version on, the JVM warns about jffi's use of Unsafe unless that use is disabled. */
     private static final int WARNING_JAVA = 24;
 
     static {
@@ -70,10 +70,12 @@ public final class LmdbEnvironment implements AutoCloseable {
     }
 
     /**
-     * @param what names it in messages, such as "the journal"
-     * @param mapBytes address space to begin with; it is no memory and no space on disk
-     * @param values looks at everything that is there, before LMDB does
-     * @throws StorageFailure when it cannot be opened, or is damaged
+     * Checks the file and opens the environment.
+     *
+     * @param what the name to use in messages, for example "the state"
+     * @param mapBytes the initial address space, which consumes neither memory nor disk space
+     * @param values verifies every record before LMDB opens the file
+     * @throws StorageFailure if the environment cannot be opened or is corrupt
      */
     public static LmdbEnvironment open(
             Path folder, String what, long mapBytes, int databases, LmdbPages.Values values) {
@@ -96,9 +98,9 @@ public final class LmdbEnvironment implements AutoCloseable {
     }
 
     /**
-     * Opens what another process has in use, to read it. That one has looked through the file.
+     * Opens an environment read-only while another process uses it. That process has already checked the file.
      *
-     * @throws StorageFailure when it cannot be opened
+     * @throws StorageFailure if the environment cannot be opened
      */
     public static LmdbEnvironment openBeside(Path folder, String what, int databases) {
         LmdbLibrary.require(what + " " + folder.toAbsolutePath());
@@ -124,11 +126,12 @@ public final class LmdbEnvironment implements AutoCloseable {
     }
 
     /**
-     * The file in which LMDB notes who reads and who writes. Where nobody has it open, all that it says is of the past,
-     * or damaged. LMDB writes to it through its map, so its blocks must be there: to run out of them then would end the process.
+     * Resets LMDB's lock file, which tracks readers and the writer. If no process has it open, its contents are stale
+     * or corrupt. Writing it also allocates its blocks, which matters because LMDB writes it through a memory map and a
+     * full disk would then crash the process.
      *
-     * <p>LMDB's own programs, such as mdb_copy, have it locked while they read the state: then it stays as it is. They
-     * would end, or read pages that are written anew.
+     * <p>The file is left unchanged if an LMDB tool such as mdb_copy has it locked, because a reset would make that
+     * tool crash or read pages that are being overwritten.
      */
     private static void renewLockFile(Path file) throws IOException {
         try (UninterruptibleFile open = UninterruptibleFile.open(
@@ -147,7 +150,7 @@ public final class LmdbEnvironment implements AutoCloseable {
         return folder.resolve(DATA_FILE);
     }
 
-    /** A file of another kind in the same folder. */
+    /** Returns the path of another file in the environment's directory. */
     public Path file(String name) {
         return folder.resolve(name);
     }
@@ -168,17 +171,17 @@ public final class LmdbEnvironment implements AutoCloseable {
         }
     }
 
-    /** {@link #write(Consumer, Consumer)} where nobody holds a read transaction. */
+    /** Calls {@link #write(Consumer, Consumer)} for a caller that has no open read transaction. */
     public void write(Consumer<Txn<ByteBuffer>> work) {
         write(work, Runnable::run);
     }
 
     /**
-     * Carries out {@code work} in one transaction, which is durable on return. When the map is full it grows and {@code
-     * work} is done again from the start.
+     * Runs {@code work} in one transaction, which is durable on return. If the map is full, it is enlarged and {@code
+     * work} is repeated.
      *
-     * @param grow given what enlarges the map, runs it while no read transaction is open
-     * @throws StorageFailure when it did not become durable
+     * @param grow runs the given resize action while no read transaction is open
+     * @throws StorageFailure if the transaction did not become durable
      */
     public void write(Consumer<Txn<ByteBuffer>> work, Consumer<Runnable> grow) {
         while (true) {
@@ -193,22 +196,22 @@ public final class LmdbEnvironment implements AutoCloseable {
             } catch (LmdbException e) {
                 throw failure("cannot be written", what, folder, e);
             }
-            // The transaction is closed: its failure was not the disk's, and nothing of it is there.
+            // The map was full. The transaction was aborted without effect, so it can be repeated.
             grow.accept(this::enlarge);
         }
     }
 
     /**
-     * How an install is cut into transactions. What a transaction changes LMDB keeps in memory until it commits.
+     * Defines how an install is split into transactions. LMDB buffers a transaction's changes in memory until commit.
      *
-     * @param bytes a transaction changes about so many at most
-     * @param committed called after each one
+     * @param bytes the approximate maximum size of a transaction's changes
+     * @param committed called after each commit
      */
     public record PartSize(long bytes, Runnable committed) {}
 
-    /** Transactions that follow each other. */
+    /** A sequence of write transactions. */
     public final class Parts {
-        /** A change writes its page, if no other did. */
+        /** Each changed record may dirty one page. */
         private static final int PAGE_BYTES = 4096;
 
         private final PartSize size;
@@ -219,12 +222,12 @@ public final class LmdbEnvironment implements AutoCloseable {
             this.size = size;
         }
 
-        /** The current one: valid until the next {@link #wrote}. */
+        /** Returns the current transaction, which is valid until the next call of {@link #wrote}. */
         public Txn<ByteBuffer> txn() {
             return txn;
         }
 
-        /** So many records with so many bytes were changed in it: perhaps it was enough. */
+        /** Accounts for changed records, and commits the transaction if it has reached its size limit. */
         public void wrote(int records, int recordBytes) {
             bytes += (long) records * PAGE_BYTES + recordBytes;
             if (bytes >= size.bytes()) {
@@ -242,10 +245,10 @@ public final class LmdbEnvironment implements AutoCloseable {
     }
 
     /**
-     * Carries out {@code work} in as many transactions as it takes; each is durable before the next begins.
+     * Runs {@code work} in as many transactions as necessary. Each is durable before the next starts.
      *
-     * @param grow as for {@link #write}; what was committed stays, and {@code work} is done again from the start
-     * @throws StorageFailure when not all of it became durable
+     * @param grow as for {@link #write}. After a resize, committed transactions remain and {@code work} is repeated
+     * @throws StorageFailure if any transaction did not become durable
      */
     public void writeInParts(PartSize size, Consumer<Parts> work, Consumer<Runnable> grow) {
         while (true) {
@@ -270,10 +273,7 @@ public final class LmdbEnvironment implements AutoCloseable {
         }
     }
 
-    /**
-     * Forgets processes that ended while they read: LMDB would keep all that they could see for ever, and the file would
-     * grow.
-     */
+    /** Clears the reader slots of dead processes, which would otherwise pin old pages and make the file grow. */
     public void forgetDeadReaders() {
         try {
             env.readerCheck();
@@ -282,7 +282,7 @@ public final class LmdbEnvironment implements AutoCloseable {
         }
     }
 
-    /** Sees to it that there is address space for {@code times} as much as there is now. */
+    /** Enlarges the map to at least {@code times} the space currently in use. */
     public void reserve(int times, Consumer<Runnable> grow) {
         long used = (env.info().lastPageNumber + 1) * env.stat().pageSize;
         while (mapBytes < times * used && mapBytes < MAP_BYTES_MAX) {
@@ -304,7 +304,7 @@ public final class LmdbEnvironment implements AutoCloseable {
         return mapBytes;
     }
 
-    /** What reading found wrong. */
+    /** Creates the failure for corruption that a read detected. */
     public StorageFailure damaged(String place, String how) {
         return damaged(data(), what, place + ": " + how);
     }
@@ -329,7 +329,7 @@ public final class LmdbEnvironment implements AutoCloseable {
                 cause);
     }
 
-    /** May be called twice. All read transactions must have been closed. */
+    /** Closes the environment. All read transactions must already be closed. Idempotent. */
     @Override
     public void close() {
         if (!closed) {
@@ -341,7 +341,7 @@ public final class LmdbEnvironment implements AutoCloseable {
         }
     }
 
-    /** A buffer that LMDB can read, with {@code bytes} in it; one thread's own. */
+    /** A reusable direct buffer for passing keys to LMDB. Not thread-safe. */
     public static final class KeyBuffer {
         /** LMDB's default limit. */
         static final int KEY_BYTES_MAX = 511;
@@ -353,7 +353,7 @@ public final class LmdbEnvironment implements AutoCloseable {
         }
     }
 
-    /** A copy of what LMDB shows, which is valid only during the transaction. */
+    /** Copies an LMDB buffer, which is valid only during its transaction. */
     public static Bytes copy(ByteBuffer buffer) {
         byte[] bytes = new byte[buffer.remaining()];
         buffer.duplicate().get(bytes);

@@ -12,18 +12,22 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * LMDB itself, and what lets Java call it, are native code. It is unpacked into the folder for temporary files, and loaded from
- * there, when it is needed first. What fails then fails for as long as the process lives.
+ * Loads the native code of LMDB and its Java binding. On first use, the code is extracted to the temporary directory
+ * and loaded from there. A failure is permanent for the life of the process.
  *
- * <p>Once it is loaded its file is deleted, where the system allows that: a process that is killed leaves nothing there.
+ * <p>If the platform allows it, the extracted file is deleted after loading, so a killed process leaves nothing behind.
  */
 final class LmdbLibrary {
-    /** Why it could not be loaded; null: it was. */
+    /** The reason why loading failed, or null if it succeeded. */
     private static final @Nullable String PROBLEM = load();
 
     private LmdbLibrary() {}
 
-    /** @throws StorageFailure when it cannot be loaded */
+    /**
+     * Ensures that the library is loaded.
+     *
+     * @throws StorageFailure if it could not be loaded
+     */
     static void require(String what) {
         if (PROBLEM != null) {
             throw new StorageFailure(what + " cannot be opened: LMDB's native code cannot be unpacked to "
@@ -45,13 +49,13 @@ final class LmdbLibrary {
     }
 
     /**
-     * Loads on a thread of its own: on one that is interrupted it would fail. A class of its own, too: the one above is there for
-     * other threads only when this one has ended.
+     * Runs on its own thread, because loading fails on an interrupted thread. It is a separate class because other
+     * threads cannot use the outer class until its initializer, which waits for this thread, has finished.
      */
     private static final class Loader implements Runnable {
         private static final Logger LOG = LoggerFactory.getLogger(LmdbLibrary.class);
 
-        /** Where lmdbjava unpacks to, if not among all temporary files. */
+        /** The system property that overrides lmdbjava's extraction directory. */
         private static final String UNPACK_TO = "lmdbjava.extract.dir";
 
         private volatile @Nullable Throwable failure;
@@ -72,8 +76,8 @@ final class LmdbLibrary {
 
         private static void unpackToOwnFolder() throws IOException {
             Path folder = Files.createTempDirectory("pbft-lmdb-");
-            // For systems that keep the files of loaded code. It goes after what lmdbjava has in it, which is noted
-            // later.
+            // A fallback for platforms that cannot delete loaded libraries. Exit deletions run in reverse order, so
+            // lmdbjava's files are deleted before this directory.
             folder.toFile().deleteOnExit();
             System.setProperty(UNPACK_TO, folder.toString());
             try {
@@ -96,7 +100,7 @@ final class LmdbLibrary {
         }
     }
 
-    /** Of what it began with: the messages of native loaders hold whole traces. */
+    /** Returns the first line of the root cause, because messages from native loaders contain whole stack traces. */
     private static String firstLine(Throwable failure) {
         Throwable first = failure;
         while (first.getCause() != null) {

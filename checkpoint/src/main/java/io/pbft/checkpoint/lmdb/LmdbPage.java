@@ -6,8 +6,8 @@ import java.nio.ByteOrder;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A page of one of LMDB's trees, whose nodes lie where they may: inside of it, without touching each other, in the order of
- * their keys. The layout is drawn at {@link LmdbPages}.
+ * A validated branch or leaf page, whose nodes are inside the page, do not overlap and are in key order. {@link
+ * LmdbPages} documents the layout.
  */
 public final class LmdbPage {
     static final int HEAD_BYTES = 16;
@@ -17,10 +17,10 @@ public final class LmdbPage {
     public static final int OVERFLOW = 4;
     static final int META = 8;
 
-    /** A node's value lies on pages of its own. */
+    /** The flag of a node whose value is on overflow pages. */
     static final int NODE_BIG = 1;
 
-    /** A node's value describes a tree. */
+    /** The flag of a node whose value describes a tree. */
     static final int NODE_TREE = 2;
 
     private static final int NODE_HEAD_BYTES = 8;
@@ -28,9 +28,9 @@ public final class LmdbPage {
 
     /** How a tree orders its keys. */
     enum Order {
-        /** Of tables: as bytes without a sign. */
+        /** Unsigned byte order, used by tables. */
         BYTES,
-        /** Of the list of free pages: numbers of eight bytes. */
+        /** The order of 8-byte integers, used by the free list. */
         NUMBERS;
 
         int compare(ByteBuffer a, ByteBuffer b) {
@@ -55,8 +55,10 @@ public final class LmdbPage {
     private final int nodes;
 
     /**
-     * @param page all of it, in the machine's byte order
-     * @throws Damage when LMDB must not find its way by it
+     * Validates a page.
+     *
+     * @param page the whole page, in native byte order
+     * @throws Damage if LMDB could not use the page safely
      */
     LmdbPage(ByteBuffer page, long number, boolean leaf, Order order) throws Damage {
         this.page = page;
@@ -105,13 +107,13 @@ public final class LmdbPage {
         return place;
     }
 
-    /** That of a branch's first node says nothing. */
+    /** Returns the key of a node. The key of a branch's first node is meaningless. */
     ByteBuffer key(int i) {
         int node = node(i);
         return page.slice(node + NODE_HEAD_BYTES, keyBytes(node)).order(ByteOrder.nativeOrder());
     }
 
-    /** Of a branch: the page that begins with the node's key. */
+    /** Returns the number of the child page that a branch node points to. */
     long child(int i) {
         int node = node(i);
         return (page.getInt(node) & 0xffff_ffffL) | ((page.getShort(node + 4) & 0xffffL) << 32);
@@ -121,17 +123,17 @@ public final class LmdbPage {
         return page.getShort(node(i) + 4) & 0xffff;
     }
 
-    /** Of a value, wherever it lies. */
+    /** Returns the size of a value, whether it is inline or on overflow pages. */
     int valueBytes(int i) {
         return page.getInt(node(i));
     }
 
-    /** A value that stands in the leaf itself. */
+    /** Returns a value that is stored inline. */
     ByteBuffer value(int i) {
         return page.slice(valueAt(i), valueBytes(i)).order(ByteOrder.nativeOrder());
     }
 
-    /** The first page of a value that does not. */
+    /** Returns the first overflow page of a value that is not inline. */
     long overflow(int i) {
         return page.getLong(valueAt(i));
     }

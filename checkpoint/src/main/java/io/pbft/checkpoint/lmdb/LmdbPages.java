@@ -15,27 +15,27 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Looks at an LMDB file before LMDB does. LMDB believes what its pages say: an offset or a page number with a flipped
- * bit makes it read or write outside of its map, which ends the process, or overwrite pages that are in use. So
- * everything by which it finds its way is checked here: both first pages, and, from the newer one down, each page's
- * number, kind and bounds, each node's place and size, the order of keys, the counts that each tree gives of itself,
- * and the list of free pages, which must have no page in common with the trees. What the values say is for
- * the caller to check, who is shown each.
+ * Validates an LMDB file before LMDB opens it. LMDB trusts its pages, so a flipped bit in an offset or page number can
+ * make it crash the process by accessing memory outside the map, or overwrite live pages.
  *
- * <p>The layout is that of LMDB 0.9 (data format 1), in the machine's byte order:
+ * <p>This class checks all structures that LMDB navigates by. These are both meta pages and, starting from the newer
+ * one, each page's number, kind and bounds, each node's position and size, the key order, the counts of each tree, and
+ * the free list, which must not share a page with any tree. The caller receives every value and checks its content.
+ *
+ * <p>The layout is that of LMDB 0.9 (data format 1), in native byte order:
  *
  * <pre>
- *   page     number (8) | unused (2) | flags (2) | lower (2), upper (2); or number of overflow pages (4)
- *              | offsets of nodes (2 each, up to lower) | free | nodes (from upper on)
- *   node     size of value, or child's number (4) | flags, or the child's number's upper bits (2) | size of key (2)
- *              | key | value, or the number of the overflow page that it begins on
- *   meta     page's head | magic (4) | version (4) | address (8) | map size (8) | tree of free pages (48) | main tree
- *              (48) | last page (8) | transaction (8)
- *   tree     page size or unused (4) | flags (2) | depth (2) | branch pages, leaf pages, overflow pages, entries, root
- *   (8 each)
+ * page     number (8) | unused (2) | flags (2) | lower (2), upper (2); or number of overflow pages (4)
+ *          | node offsets (2 each, up to lower) | free space | nodes (from upper on)
+ * node     value size or child page number (4) | flags or upper bits of the child page number (2) | key size (2)
+ *          | key | value or number of its first overflow page
+ * meta     page header | magic (4) | version (4) | address (8) | map size (8) | free list tree (48) | main tree (48)
+ *          | last page (8) | transaction (8)
+ * tree     page size or unused (4) | flags (2) | depth (2) | branch pages, leaf pages, overflow pages, entries, root
+ *          (8 each)
  * </pre>
  *
- * <p>{@link #check} reads every page that is in use once; {@link #checkSome} a few of them. NOT thread-safe, used once.
+ * <p>{@link #check} reads every live page once, and {@link #checkSome} reads a few. Single use and not thread-safe.
  */
 public final class LmdbPages {
     private static final int TREE_BYTES = 48;
@@ -54,7 +54,7 @@ public final class LmdbPages {
 
     private static final int TREE_INTEGER_KEYS = 8;
 
-    /** What a tree says of itself. */
+    /** The stored descriptor of a tree. */
     private record Tree(int flags, int depth, long branches, long leaves, long overflows, long entries, long root) {
         static Tree at(ByteBuffer in, int offset) {
             return new Tree(
@@ -68,7 +68,7 @@ public final class LmdbPages {
         }
     }
 
-    /** What a walk through a tree counts. */
+    /** The actual counts from a tree walk. */
     private static final class Count {
         private long branches;
         private long leaves;
@@ -76,9 +76,9 @@ public final class LmdbPages {
         private long entries;
     }
 
-    /** What is to be done with the nodes of a leaf. */
+    /** The kind of records in a tree's leaves. */
     private enum Content {
-        /** While LMDB makes room in this tree a branch may have one child. */
+        /** A branch of this tree may have a single child, because LMDB modifies the tree while it allocates pages. */
         FREE_PAGES(Order.NUMBERS, 1),
         TREES(Order.BYTES, 2),
         VALUES(Order.BYTES, 2);
@@ -92,7 +92,7 @@ public final class LmdbPages {
         }
     }
 
-    /** Where the pages above look for a page's keys: the first, and the first behind them. Null: no bound. */
+    /** The key range that a page's ancestors assign to it. The end is exclusive, and null means unbounded. */
     private record Range(
             @Nullable ByteBuffer from, @Nullable ByteBuffer to) {
         static final Range ALL = new Range(null, null);
@@ -108,16 +108,16 @@ public final class LmdbPages {
         }
     }
 
-    /** Looks at what a tree holds. */
+    /** Verifies the records of a tree. */
     public interface Values {
-        /** @param tree the name of the tree */
+        /** Verifies one record of the tree named {@code tree}. */
         void check(String tree, ByteBuffer key, ByteBuffer value) throws Damage;
 
-        /** After the last one. */
+        /** Called after the last record. */
         void end() throws Damage;
     }
 
-    /** Where it is wrong, and how. */
+    /** Reports the location and kind of corruption. */
     public static final class Damage extends Exception {
         private static final long serialVersionUID = 1L;
 
@@ -127,7 +127,7 @@ public final class LmdbPages {
     }
 
     private final CheckedFile file;
-    /** Null: nobody wants to see them. */
+    /** Null if values are not checked. */
     private final @Nullable Values values;
 
     private int pageBytes;
@@ -136,15 +136,13 @@ public final class LmdbPages {
     private long transaction;
     private final BitSet used = new BitSet();
 
-    /** Whether a value was found that has more pages than it needs. */
+    /** Whether a value was found that occupies more pages than it needs. */
     private boolean longer;
 
-    /** Of the tree that is being walked through. */
+    /** The name of the current tree. */
     private String name = "";
 
-    /**
-     * Of the tree of which only a part is looked at: the keys behind {@code after}, from a bounded number of leaves.
-     */
+    /** Restricts a partial check to the keys after {@code after} in a bounded number of leaves of one tree. */
     private @Nullable Part part;
 
     private static final class Part {
@@ -152,7 +150,7 @@ public final class LmdbPages {
         private final Bytes after;
         private int leavesLeft;
 
-        /** The last key that was looked at. */
+        /** The last key that was checked. */
         private Bytes last;
 
         private boolean cut;
@@ -171,9 +169,9 @@ public final class LmdbPages {
     }
 
     /**
-     * Looks through {@code file}; an empty one, or none, is as it must be.
+     * Checks the whole file. A missing or empty file is valid.
      *
-     * @throws Damage when LMDB must not see it
+     * @throws Damage if LMDB must not open the file
      */
     public static void check(Path file, Values values) throws IOException, Damage {
         if (!Files.exists(file) || Files.size(file) == 0) {
@@ -190,20 +188,20 @@ public final class LmdbPages {
     }
 
     /**
-     * How far a look at a part came.
+     * The result of a partial check.
      *
-     * @param next where to go on; empty: at the end of the tree
-     * @param longer whether a value has more pages than it needs: whether that is right, only {@link #checkPages} can tell
+     * @param next the key after which to continue, or empty at the end of the tree
+     * @param longer whether a value occupies more pages than it needs, which only {@link #checkPages} can validate
      */
     public record Seen(Optional<Bytes> next, boolean longer) {}
 
     /**
-     * Looks at some of the pages of one tree, as {@code transaction} left it, while others read and write. Whoever
-     * calls this holds a read transaction of that number, so that none of these pages is used again meanwhile.
+     * Checks part of one tree as of {@code transaction}, while the file is in use. The caller must hold a read
+     * transaction with that ID, so that the pages are not reused.
      *
-     * @param after looks at what comes behind this key
-     * @param leaves how many leaf pages, with the values that lie outside of them, are looked at
-     * @throws Damage when something is not as it must be
+     * @param after the key after which to start
+     * @param leaves the number of leaf pages to check, along with their overflow values
+     * @throws Damage if corruption is found
      */
     public static Seen checkSome(
             CheckedFile file, long transaction, String tree, Bytes after, int leaves, Values values)
@@ -226,9 +224,9 @@ public final class LmdbPages {
     }
 
     /**
-     * Looks at all pages, and not at what the values say; otherwise as {@link #checkSome}.
+     * Checks the structure of all pages but not the values. The requirements of {@link #checkSome} apply.
      *
-     * @return false: a later transaction has taken the place of this one; to be tried again with that
+     * @return false if a later transaction has replaced the meta page, in which case the caller should retry
      */
     public static boolean checkPages(CheckedFile file, long transaction) throws IOException, Damage {
         LmdbPages look = new LmdbPages(file, null);
@@ -241,7 +239,7 @@ public final class LmdbPages {
         });
     }
 
-    /** The number of the last transaction of a file that nobody writes. */
+    /** Returns the ID of the last transaction in a file that is not being written. */
     public static long transaction(CheckedFile file) throws IOException, Damage {
         LmdbPages look = new LmdbPages(file, null);
         long[] number = new long[1];
@@ -256,7 +254,7 @@ public final class LmdbPages {
         boolean look() throws IOException, Damage;
     }
 
-    /** What the file does not give back is damaged. */
+    /** Runs a check and reports truncated or unreadable data as corruption. */
     private static boolean checkedWhole(Look look) throws IOException, Damage {
         try {
             return look.look();
@@ -267,7 +265,7 @@ public final class LmdbPages {
         }
     }
 
-    /** Empty: a later transaction has taken its place already. */
+    /** Returns the meta page of a transaction, or empty if a later transaction has replaced it. */
     private Optional<ByteBuffer> metaOf(long number) throws IOException, Damage {
         ByteBuffer first = meta(0);
         pageBytes = first.getInt(META_PAGE_BYTES_OFFSET);
@@ -299,9 +297,9 @@ public final class LmdbPages {
     }
 
     /**
-     * The file begins with two pages that say where everything is, one of the last transaction and one of that before;
-     * LMDB takes the one with the higher number. Were that number damaged, the last transaction would be gone without a
-     * trace. But the numbers are always neighbours (after creation both are 0), the even one in the first page.
+     * Returns the newer of the two meta pages, which describe the last two transactions. LMDB uses the page with the
+     * higher transaction ID, so a corrupt ID could silently discard the last transaction. This is detectable, because
+     * the IDs are always consecutive with the even ID in the first page, or both 0 in a new file.
      */
     private ByteBuffer newestMeta() throws IOException, Damage {
         ByteBuffer first = meta(0);
@@ -403,7 +401,7 @@ public final class LmdbPages {
         }
     }
 
-    /** Whether child {@code i} of a branch is not to be looked into. */
+    /** Returns whether a partial check skips child {@code i} of a branch. */
     private boolean isBeside(LmdbPage page, int i, Content content) {
         Part some = content == Content.VALUES ? part : null;
         if (some == null) {
@@ -462,9 +460,9 @@ public final class LmdbPages {
     }
 
     /**
-     * How many pages there are from {@code number} on for a value of {@code size} bytes. They may be more than it needs: where a
-     * value is put again in one transaction, and is smaller, LMDB leaves it the pages that it has. So it does with its own
-     * list of free pages. All of them go when the value goes, so that they must be its own.
+     * Checks the overflow pages of a value and returns their count. There may be more than {@code size} requires,
+     * because LMDB keeps the pages if a value is overwritten with a smaller one in the same transaction. This also
+     * happens in its free list. All these pages are freed with the value, so they must belong to it exclusively.
      */
     private long walkOverflow(long number, int size) throws IOException, Damage {
         String place = "page " + number;
@@ -498,11 +496,11 @@ public final class LmdbPages {
     }
 
     private boolean isThere(long number, long count) {
-        // The last free pages may lie behind the file's end.
+        // The last free pages may be beyond the end of the file.
         return number > 1 && count > 0 && number <= Math.min(lastPage + 1, pages) - count;
     }
 
-    /** Takes pages for a tree: no other may have them. */
+    /** Marks pages as used, and fails if any of them already is. */
     private void take(long number, long count) throws Damage {
         String place = "page " + number;
         require(isThere(number, count), place, "there is no such page");

@@ -6,32 +6,33 @@ import java.util.Set;
 import java.util.TreeSet;
 
 /**
- * Which checkpoints a store serves to others, and may go back to: the one rule for all stores. The last stable one and
- * all after it stay, since nobody may need anything else to go on; before it the last two, and for a while those that
- * somebody is fetching. NOT thread-safe.
+ * The checkpoint retention policy of all stores. A retained checkpoint can be served to peers and rolled back to. The
+ * last stable checkpoint and all later ones are always retained, because a replica may need any of them to make
+ * progress. So are the two newest checkpoints and, for a limited time, older ones that a peer is fetching. Not
+ * thread-safe.
  *
  * <pre>
- *   64   128   192   256   320     128 is stable, 64 is being fetched from here
- *   ^ {@link #first}: what comes before it leaves the disk with the next checkpoint
+ * 64   128   192   256   320     128 is stable, and a peer is fetching 64
+ * ^ {@link #first}: the next checkpoint deletes earlier ones from disk
  * </pre>
  */
 public final class KeptCheckpoints {
-    /** Where more are held, the oldest go first, down to the last stable one. */
+    /** Above this count, the oldest checkpoints before the last stable one are discarded. */
     static final int KEPT_MAX = 8;
 
-    /** So many stay, whatever is stable. */
+    /** The number of checkpoints that are retained regardless of which one is stable. */
     static final int KEPT_MIN = 2;
 
     private final TreeSet<Long> held;
     private long stable;
 
-    /** @param onDisk what a start finds: never nothing */
+    /** Creates the policy from the checkpoints found at startup, of which there must be at least one. */
     public KeptCheckpoints(Collection<Long> onDisk) {
         this.held = new TreeSet<>(onDisk);
         this.stable = held.first();
     }
 
-    /** A checkpoint became durable. */
+    /** Records a checkpoint that has become durable. */
     public void add(long seq) {
         held.add(seq);
         while (held.size() > KEPT_MAX && held.first() < stable) {
@@ -43,7 +44,7 @@ public final class KeptCheckpoints {
         return held.contains(seq);
     }
 
-    /** The checkpoint at {@code seq} is stable: see {@link StateStore#release}. */
+    /** Records that the checkpoint at {@code seq} is stable; see {@link StateStore#release}. */
     public void release(long seq, Set<Long> served) {
         stable = Math.max(stable, seq);
         Iterator<Long> oldest = held.iterator();
@@ -55,12 +56,12 @@ public final class KeptCheckpoints {
         }
     }
 
-    /** From which one on the disk keeps them. */
+    /** Returns the oldest checkpoint that must remain on disk. */
     public long first() {
         return held.first();
     }
 
-    /** The store stands at a state that was fetched: what it held before is gone. */
+    /** Records that a fetched state has replaced all earlier checkpoints. */
     public void replaced(long seq) {
         held.clear();
         held.add(seq);

@@ -25,22 +25,22 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A {@link StateStore} in memory, for simulations and tests. Its {@link Disk} outlives it: a new store opened over the same
- * disk stands at the last checkpoint whose completion has run, as after a crash. The nodes of its trees are immutable and
- * shared between versions, so keeping a checkpoint costs what changed since the one before.
+ * An in-memory {@link StateStore} for simulations and tests. Its {@link Disk} outlives it, so a new store on the same
+ * disk recovers the last completed checkpoint, as after a crash. Tree nodes are immutable and shared between versions,
+ * so a checkpoint needs memory only for its changes.
  *
- * <p>NOT thread-safe.
+ * <p>Not thread-safe.
  */
 public final class MemoryStateStore implements StateStore {
-    /** What survives a crash. Two stores over one disk: the one opened later is the one that writes. */
+    /** The data that survives a crash. If two stores share a disk, only the one opened last writes to it. */
     public static final class Disk {
-        /** Those that may be held; of two with one number the first, which others were told of. */
+        /** The stored checkpoints. For a repeated sequence number this has the first, which was announced to peers. */
         private final TreeMap<Long, TreeNode> checkpoints = new TreeMap<>();
 
-        /** The others of these: made after a way back, the last one of each number. */
+        /** The latest checkpoint for each sequence number that was repeated with a different root after a rollback. */
         private final TreeMap<Long, TreeNode> madeAnew = new TreeMap<>();
 
-        /** The last one. */
+        /** The current checkpoint. */
         private long seq;
 
         private TreeNode root = Leaf.EMPTY;
@@ -51,12 +51,12 @@ public final class MemoryStateStore implements StateStore {
             checkpoints.put(0L, root);
         }
 
-        /** The number of the last durable checkpoint. */
+        /** Returns the sequence number of the last durable checkpoint. */
         public long seq() {
             return seq;
         }
 
-        /** Everything is lost: the next store begins with an empty state. */
+        /** Erases the disk, so that the next store starts with an empty state. */
         public void wipe() {
             owner = null;
             checkpoints.clear();
@@ -65,7 +65,7 @@ public final class MemoryStateStore implements StateStore {
             write(0, Leaf.EMPTY, 0);
         }
 
-        /** @param first those before it are not kept any more */
+        /** Writes a checkpoint and discards the checkpoints before {@code first}. */
         private void write(long nextSeq, TreeNode nextRoot, long first) {
             seq = nextSeq;
             root = nextRoot;
@@ -77,7 +77,7 @@ public final class MemoryStateStore implements StateStore {
             madeAnew.headMap(first, false).clear();
         }
 
-        /** Null where there is none of this root. */
+        /** Returns the checkpoint with this sequence number and root, or null. */
         @Nullable
         TreeNode find(long number, Digest wanted) {
             TreeNode told = checkpoints.get(number);
@@ -96,12 +96,12 @@ public final class MemoryStateStore implements StateStore {
     private final MemoryState state = new MemoryState();
     private final KeptCheckpoints kept;
 
-    /** The tree of the last checkpoint taken, durable or not. */
+    /** The tree of the last checkpoint taken, which may not be durable yet. */
     private TreeNode taken;
 
     private long seqTaken;
 
-    /** Checkpoints whose completion has not run. */
+    /** The number of checkpoints in flight. */
     private int underWay;
 
     private @Nullable TreeInstall install;
@@ -109,14 +109,16 @@ public final class MemoryStateStore implements StateStore {
     private long certifiedSeq = -1;
     private Digest certifiedRoot = Digest.ZERO;
 
-    /** A store whose checkpoints are durable at once. */
+    /** Creates a store whose checkpoints are durable immediately. */
     public MemoryStateStore(Disk disk) {
         this(disk, Runnable::run);
     }
 
     /**
-     * @param scheduler runs what it is given once the virtual disk has done its work, in order, on the thread that calls this
-     *     store; never, when the replica crashes before
+     * Creates a store with simulated disk latency.
+     *
+     * @param scheduler runs each task when the virtual disk has finished its write, in order, on the thread that calls
+     *     this store. It drops the task if the replica crashes first
      */
     public MemoryStateStore(Disk disk, Consumer<Runnable> scheduler) {
         this.disk = disk;
@@ -260,7 +262,6 @@ public final class MemoryStateStore implements StateStore {
         return begun;
     }
 
-    /** As after a crash: what was not durable is gone, and nothing of it is ever reported. */
     @Override
     public Lost lost() {
         return Lost.NOTHING;
@@ -342,7 +343,7 @@ public final class MemoryStateStore implements StateStore {
             });
         }
 
-        /** What is left of it stays as well: others may need what they were told of. */
+        /** Rolls back but retains the later checkpoints, because peers may request one that this replica announced. */
         private void goBack(TreeInstall target) {
             TreeNode root = Objects.requireNonNull(disk.find(target.seq(), target.root()));
             disk.write(target.seq(), root, disk.checkpoints.firstKey());
@@ -355,7 +356,7 @@ public final class MemoryStateStore implements StateStore {
             if (!root.digest().equals(complete.root())) {
                 throw new IllegalStateException("the tree that was put together has another root than was certified");
             }
-            // What came before is of another history than what is certified now, or far behind it.
+            // Earlier checkpoints diverge from the certified history or are far behind it.
             disk.checkpoints.clear();
             disk.madeAnew.clear();
             disk.staged.clear();
@@ -370,7 +371,7 @@ public final class MemoryStateStore implements StateStore {
             state.load(root);
         }
 
-        /** The subtree at {@code path} of the certified tree; what is not staged is here already. */
+        /** Builds the certified subtree at {@code path} from staged nodes and unchanged local nodes. */
         private TreeNode assemble(Bytes path) {
             TreeNode node = TreeInstall.decodeChecked(require(disk.staged.get(path), path));
             if (node instanceof Leaf leaf) {
@@ -415,19 +416,19 @@ public final class MemoryStateStore implements StateStore {
         }
     }
 
-    /** The application's keyspace, and what changed in it since the last checkpoint. */
+    /** The application's keyspace and its changes since the last checkpoint. */
     private static final class MemoryState implements State {
         private final TreeMap<Bytes, Bytes> entries = new TreeMap<>();
         private final TreeMap<Bytes, Optional<Bytes>> changes = new TreeMap<>();
 
-        /** What to undo, the last first. */
+        /** The undo records since the last mark, applied in reverse. */
         private final List<Before> marked = new ArrayList<>();
 
         /**
          * An entry as it was before a write.
          *
-         * @param value null: there was none
-         * @param changed whether it had changed already since the last checkpoint
+         * @param value the previous value, or null if the key was absent
+         * @param changed whether the key had already changed since the last checkpoint
          */
         private record Before(Bytes key, @Nullable Bytes value, boolean changed) {}
 

@@ -4,7 +4,7 @@ import io.pbft.checkpoint.tree.StateTree;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Limits;
 
-/** What {@link io.pbft.checkpoint.State} refuses, the same on every replica and in every store. */
+/** The size checks of {@link io.pbft.checkpoint.State}. They and their messages are identical in all stores. */
 public final class StateLimits {
     private StateLimits() {}
 

@@ -18,99 +18,99 @@ import java.util.TreeMap;
 import java.util.function.Consumer;
 
 /**
- * The replicated state with its checkpoints. Writes of executed operations are gathered in memory and become durable with
- * the checkpoint, in one transaction with the entries of the system (client table, agreed time) that belong to it. After a
- * crash the store stands at its last durable checkpoint.
+ * Stores the replicated state and its checkpoints. The writes of executed operations are buffered in memory and become
+ * durable with the next checkpoint, in one transaction with the system entries such as the client table and the agreed
+ * time. After a crash, the store recovers its last durable checkpoint.
  *
- * <p>The root of a checkpoint is the root of a Merkle tree over all entries, of the system and of the application; it
- * depends on the entries alone, not on how they came to be. A change costs what its path costs, not what the state costs.
+ * <p>The root of a checkpoint is the root of a Merkle tree over all system and application entries. It depends only on
+ * the entries and not on their history. The cost of a change is proportional to the depth of the tree.
  *
- * <p>NOT thread-safe: one thread calls it. A failed write throws {@link io.pbft.checkpoint.StorageFailure}, after which the replica halts.
+ * <p>Not thread-safe. A failed write throws {@link io.pbft.checkpoint.StorageFailure}, after which the replica halts.
  */
 public interface StateStore extends AutoCloseable {
-    /** The root of the checkpoint at 0, where everyone begins: that of the state without entries. */
+    /** The root of the initial checkpoint at sequence number 0, whose state is empty. */
     Digest ROOT_AT_0 = TreeNode.Leaf.EMPTY.digest();
 
-    /** The state that operations read and change now. */
+    /** Returns the current state, which operations read and write. */
     State state();
 
-    /** From now on {@link #undo} takes back what is written to {@link #state}, up to the next call of this, or a checkpoint. */
+    /** Sets the point to which {@link #undo} rolls back. It is valid until the next mark or checkpoint. */
     void mark();
 
-    /** Leaves {@link #state} as it was at the last {@link #mark}. */
+    /** Rolls {@link #state} back to the last {@link #mark}. */
     void undo();
 
-    /** The sequence number of the last durable checkpoint: 0 at first. */
+    /** Returns the sequence number of the last durable checkpoint, initially 0. */
     long seq();
 
-    /** The root of the last durable checkpoint. */
+    /** Returns the root of the last durable checkpoint. */
     Digest root();
 
-    /** The system's entries of the last durable checkpoint, in ascending order of key. */
+    /** Returns the system entries of the last durable checkpoint in ascending key order. */
     List<StateView.Entry> systemEntries();
 
     /**
-     * Takes the checkpoint at {@code seq}: everything written to {@link #state} so far, and the system's changes. Later writes
-     * belong to the next one. Execution goes on meanwhile.
+     * Takes the checkpoint at {@code seq}, which contains all writes to {@link #state} so far and the system changes.
+     * Execution may continue immediately, and later writes belong to the next checkpoint.
      *
-     * @param systemChanges what changed in the system's entries since the last checkpoint; an empty value deletes
-     * @param onDurable told the root once it is durable, on the thread that calls this store
+     * @param systemChanges the changes to system entries since the last checkpoint; an empty value is a deletion
+     * @param onDurable receives the root once the checkpoint is durable, on the thread that calls this store
      */
     void checkpoint(long seq, Map<Bytes, Optional<Bytes>> systemChanges, Consumer<Digest> onDurable);
 
     /**
-     * Whether the checkpoint at {@code seq} can be served to others, and gone back to. The last one that was {@link #release
-     * released} as stable can, and all that were taken after it, until a later one is stable: restarts and crashes
-     * change nothing about that. So can the last two.
+     * Returns whether the checkpoint at {@code seq} can be served to peers and rolled back to. This is always true for
+     * the last checkpoint {@link #release released} as stable and for all later ones, even after a crash or restart. It
+     * is also true for the last two checkpoints.
      */
     boolean holds(long seq);
 
     /**
-     * The checkpoint at {@code seq} is certified with the state {@code root}. After a way back the store may have two with one
-     * number: the first, which others were told of and may prove yet, and the one that was made since. {@link #node} gives
-     * nodes of the certified one from now on, and of the first where none is certified.
+     * Records that the checkpoint at {@code seq} is certified with this root. After a rollback, the store may have two
+     * checkpoints with the same sequence number: the first, which was announced and may still become certified, and a
+     * newer one. {@link #node} serves the certified one, or the first if neither is certified.
      */
     default void certified(long seq, Digest root) {}
 
-    /** A node of the tree of the checkpoint at {@code seq}, or empty where that tree has none or is no longer held. */
+    /** Returns a tree node of the checkpoint at {@code seq}, or empty if the node or checkpoint is unavailable. */
     Optional<StateNodes.Node> node(long seq, Bytes path);
 
     /**
-     * A node of the checkpoint at {@code seq} while that is being fetched, where it is here already with all above it. Others may
-     * have lost their states too, and fetch the same one: what each of them still has makes it whole.
+     * Returns a node of a checkpoint that is still being fetched, if the node and all its ancestors are available.
+     * Several replicas that lost their states can thus rebuild the same checkpoint from each other's remaining parts.
      */
     default Optional<StateNodes.Node> arrived(long seq, Bytes path) {
         return Optional.empty();
     }
 
     /**
-     * The checkpoint at {@code seq} is stable: those below it need not be held any more, except for the last two and those in
-     * {@code served}. How many of these are held is bounded: the oldest goes first. What is not held leaves the disk with the
-     * next checkpoint, and may be held again by a start before that.
+     * Records that the checkpoint at {@code seq} is stable. Earlier checkpoints may be discarded, except for the last
+     * two and those in {@code served}. Their number is bounded, and the oldest is discarded first. A discarded
+     * checkpoint is deleted from disk with the next checkpoint, so it may reappear if the replica restarts before then.
      */
     void release(long seq, Set<Long> served);
 
     /**
-     * Begins to replace the state by the checkpoint at {@code seq} whose certified root is {@code root}. What the store already
-     * holds, or an earlier transfer brought, is not asked for again. One at a time: a new one replaces the old, which must not be
-     * on its way to the disk.
+     * Starts replacing the state with the checkpoint at {@code seq}, whose certified root is {@code root}. Nodes that
+     * the store already has, also from an earlier transfer, are not requested again. A new transfer replaces the
+     * previous one, which must not be committing.
      *
-     * <p>A checkpoint that the store {@link #holds} it goes back to: nothing is missing, and those before it stay. A state
-     * that was fetched takes the place of all.
+     * <p>If the store {@link #holds} the checkpoint, it rolls back without fetching and retains the earlier
+     * checkpoints. A fetched state replaces all checkpoints.
      */
     StateInstall install(long seq, Digest root);
 
     /**
-     * Has {@code pause} called while a state is installed, between small pieces of work, on the thread that does it: it may wait
-     * there, so that others can have the processor. Nothing is checkpointed meanwhile.
+     * Sets a hook that the installing thread calls between small units of work. The hook may block to yield the CPU. No
+     * checkpoint is written while it blocks.
      */
     default void pauses(Runnable pause) {}
 
     /**
-     * What the disk has damaged of a checkpoint, and cannot be had here.
+     * The corrupt parts of a checkpoint that cannot be repaired locally.
      *
-     * @param seq of the checkpoint: others that hold it have these nodes and large values
-     * @param nodes their paths, and what {@link StateStore#digest} gives for what belongs there
+     * @param seq the sequence number of the checkpoint, from which peers can serve the nodes and large values
+     * @param nodes the expected {@link StateStore#digest} of each node, by path
      */
     record Lost(long seq, SortedMap<Bytes, Digest> nodes) {
         public static final Lost NOTHING = new Lost(0, new TreeMap<>());
@@ -120,17 +120,17 @@ public interface StateStore extends AutoCloseable {
         }
     }
 
-    /** The digest by which the tree speaks of a node, or of a large value. */
+    /** Returns the digest by which the tree references a node or a large value. */
     static Digest digest(StateNodes.Node node) {
         return StateTree.isValuePath(node.path()) ? TreeNode.digestOfValue(node.content()) : Digest.of(node.content());
     }
 
-    /** What is to be {@link #restore}d; of the last durable checkpoint, or the one before it for a moment. */
+    /** Returns the nodes to {@link #restore}. The result may briefly lag one checkpoint behind the durable state. */
     Lost lost();
 
     /**
-     * Takes a node that may be one of {@link #lost}. What is not what the tree has there changes nothing. Becomes durable, and
-     * leaves {@link #lost}, some time.
+     * Offers a node for the repair of {@link #lost}. A node that does not match the tree is ignored. The repair is
+     * asynchronous and removes the node from {@link #lost} once it is durable.
      */
     void restore(StateNodes.Node node);
 

@@ -4,21 +4,21 @@ import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 
 /**
- * An entry of the whole state, which has two keyspaces under one root.
+ * An entry in one of the state's two keyspaces.
  *
- * @param system whether it is the system's: the client table, who is registered, the agreed time
+ * @param system whether it is a system entry, such as the client table, the registrations or the agreed time
  */
 public record StateEntry(boolean system, Bytes key, Bytes value) {
     public static StateEntry of(Bytes placed, Bytes value) {
         return new StateEntry(placed.get(0) == StateTree.SYSTEM, StateTree.bare(placed), value);
     }
 
-    /** The key as the tree has it. */
+    /** Returns the key with its keyspace prefix. */
     Bytes placed() {
         return StateTree.key(system ? StateTree.SYSTEM : StateTree.APPLICATION, key);
     }
 
-    /** What the tree orders it by. */
+    /** Returns the key hash, by which the tree orders entries. */
     Bytes place() {
         return Digest.of(placed()).toBytes();
     }

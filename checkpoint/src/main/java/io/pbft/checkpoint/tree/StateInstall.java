@@ -9,21 +9,20 @@ import java.util.Set;
 import java.util.function.Consumer;
 
 /**
- * A state transfer in progress, as the store sees it: which nodes are missing, which arrived. Every node is checked against
- * the digest that its parent gives for it before anything else is done with it. Only subtrees that differ from what the
- * store holds are asked for.
+ * The store's side of a state transfer, which tracks missing and received nodes. Every node is verified against the
+ * digest in its parent before it is used. Only subtrees that differ from the local state are requested.
  *
- * <p>No call takes long, however large the state is: what an earlier transfer left is looked through piece by piece, as
- * {@link #missing} is called, and {@link #commit} works in the background. NOT thread-safe.
+ * <p>All calls return quickly regardless of the state's size. {@link #missing} examines the nodes of earlier transfers
+ * incrementally, and {@link #commit} runs in the background. Not thread-safe.
  */
 public interface StateInstall {
     /**
-     * How far it is. What counts is exact; bytes that are still to come are estimated.
+     * The progress of a transfer. Only {@code bytesExpected} is an estimate.
      *
-     * @param bytesReceived of nodes that arrived
-     * @param bytesExpected of nodes that will have arrived in the end: an estimate, which grows while little is known
-     * @param entriesMissing entries of the state below nodes that are not here yet, or not looked at yet
-     * @param entries of the whole state; 0 until its root is here
+     * @param bytesReceived the size of the received nodes
+     * @param bytesExpected the estimated total size to receive, which grows early in the transfer
+     * @param entriesMissing the number of entries below nodes that are missing or not examined yet
+     * @param entries the number of entries in the whole state, or 0 until the root is available
      */
     record Progress(long bytesReceived, long bytesExpected, long entriesMissing, long entries) {}
 
@@ -32,17 +31,18 @@ public interface StateInstall {
     Digest root();
 
     /**
-     * Up to {@code max} paths of nodes that are missing now and not in {@code except}: more appear as nodes arrive. There may
-     * be none although it is not complete: what is here already is still being looked through, or the disk is behind with
-     * what arrived. Ask again soon.
+     * Returns up to {@code max} paths of missing nodes that are not in {@code except}. More paths appear as nodes
+     * arrive. The list may be empty before the transfer is complete, because local nodes are still being examined or
+     * the disk is behind. In that case, call again soon.
      */
     List<Bytes> missing(Set<Bytes> except, int max);
 
     /**
-     * What the state lacks without some nodes.
+     * The part of the state that depends on some unavailable nodes.
      *
-     * @param entries of the state that are in them or below; 0 where the root is among them, and nobody knows
-     * @param places some of them, each named as well as it can be: by its key, or by what all their places in the tree begin with
+     * @param entries the number of entries in or below those nodes, or 0 if the root is missing and the count is
+     *     unknown
+     * @param places descriptions of some affected entries, by key if possible and otherwise by key hash prefix
      */
     record Gap(long entries, List<String> places) {
         public Gap {
@@ -51,38 +51,40 @@ public interface StateInstall {
     }
 
     /**
-     * What would be lost if nobody had {@code paths} any more; those that are not missing do not count. Empty: what this
-     * replica has put aside is still being read, and may hold them.
+     * Describes the data that would be lost if no replica had {@code paths}. Paths that are not missing are ignored.
+     * Returns empty while quarantined states, which may contain the nodes, are still being read.
      */
     default Optional<Gap> gap(Set<Bytes> paths) {
         return Optional.empty();
     }
 
-    /** Takes a node. False: its content is not what was certified (the sender lied or is confused), and it changed nothing. */
+    /** Accepts a node. Returns false without changes if its content does not match the certified tree. */
     boolean offer(StateNodes.Node node);
 
     /**
-     * Whether nothing is missing and no checkpoint of one's own is on its way to the disk, which might bring changes that the
-     * plan does not know. It may become true, or nodes be missing again, without a node's arrival: ask now and then.
+     * Returns whether no node is missing and no local checkpoint is in flight, which could invalidate the comparison.
+     * The result can change in either direction without a node arriving, so callers must poll it.
      */
     boolean complete();
 
     /**
-     * Makes the complete state durable in one transaction, in the background, and then current. Until then the state is what
-     * it was, and a crash leaves it so, with what arrived. No checkpoint and no other transfer may begin meanwhile.
+     * Installs the complete state atomically in the background. Until the state is durable, reads see the old state. A
+     * crash leaves either the old state with the received nodes, or an install that the next start completes. No
+     * checkpoint or other transfer may start meanwhile.
      *
-     * @param onEnd told, on the thread that calls the store: true, {@link io.pbft.checkpoint.store.StateStore#seq} is this one's now; false, some of what
-     *     had arrived was damaged on the disk, and is missing again
-     * @throws IllegalStateException when it is not complete
+     * @param onEnd called on the thread that calls the store. True means that {@link
+     *     io.pbft.checkpoint.store.StateStore#seq} is now this checkpoint. False means that some nodes were corrupted
+     *     on disk and are missing again
+     * @throws IllegalStateException if the transfer is not complete
      */
     void commit(Consumer<Boolean> onEnd);
 
-    /** How much of {@link #commit} is done, from 0 to 1; 0 where that is not known. */
+    /** Returns the completed fraction of {@link #commit} from 0 to 1, or 0 if it is unknown. */
     default double committed() {
         return 0;
     }
 
-    /** Gives it up; what arrived may be kept for the next one. */
+    /** Cancels the transfer. The received nodes may be retained for the next one. */
     void abandon();
 
     Progress progress();

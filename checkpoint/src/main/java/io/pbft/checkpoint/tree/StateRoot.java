@@ -13,9 +13,9 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The root of the tree over entries that pass by once, in the order of the tree: so a state of any size is held against a
- * certificate with a few entries in memory. Whether what lies ahead is one leaf, the next {@link StateTree#LEAF_ENTRIES_MAX}
- * entries and one more tell. NOT thread-safe; used once.
+ * Computes the tree's root from a single pass over the entries in tree order, so that a state of any size can be
+ * checked against a certificate in little memory. A lookahead of {@link StateTree#LEAF_ENTRIES_MAX} plus one entries
+ * determines whether the next subtree is a leaf. Single use and not thread-safe.
  */
 public final class StateRoot {
     private final Iterator<StateEntry> source;
@@ -27,9 +27,9 @@ public final class StateRoot {
     }
 
     /**
-     * Takes all entries.
+     * Consumes all entries and returns the root.
      *
-     * @throws IllegalArgumentException when they do not come in the order of the tree
+     * @throws IllegalArgumentException if the entries are not in tree order
      */
     public static Digest of(Iterator<StateEntry> entries) {
         StateRoot root = new StateRoot(entries);
@@ -39,7 +39,7 @@ public final class StateRoot {
                 : root.node(root.ahead.element().hash(), 0).digest();
     }
 
-    /** The node over all entries whose hashes have the first {@code depth} steps of {@code hash}. */
+    /** Builds the node for all entries whose hashes share the first {@code depth} steps of {@code hash}. */
     private TreeNode node(Bytes hash, int depth) {
         long count = ahead.stream().filter(entry -> isBelow(entry, hash, depth)).count();
         if (count <= StateTree.LEAF_ENTRIES_MAX) {
@@ -77,7 +77,7 @@ public final class StateRoot {
             }
             last = hash;
             LeafEntry entry = LeafEntry.of(hash, next.placed(), next.value());
-            // Of a large value the digest is all that is needed.
+            // Only the digest of a large value is needed.
             ahead.add(
                     entry.isLarge()
                             ? new LeafEntry(hash, entry.key(), entry.valueBytes(), entry.valueDigest(), null)

@@ -15,45 +15,45 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The Merkle tree over the replicated state: its root says, in 32 bytes, what the state is.
+ * The Merkle tree over the replicated state, whose 32-byte root identifies the state.
  *
- * <p><b>Shape.</b> An entry's place is the SHA-256 of its key, read four bits at a time from the front. A set of entries that
- * agree in the bits read so far is a leaf when it has at most {@link #LEAF_ENTRIES_MAX} entries, and otherwise an inner
- * node whose children divide it by the next four bits. That is the whole rule, so the tree is a function of the set of
- * entries: no order of insertion, deletion or batching can be read off it, two replicas with equal states have equal roots,
- * and a deletion leaves the tree as if its key had never been there. Since keys are hashed, nobody who chooses keys can make
- * the tree deep except by finding partial collisions of SHA-256; N entries give a depth of about log16(N / 8).
+ * <p><b>Shape.</b> An entry's position is the SHA-256 of its key, read four bits at a time. The entries that share a
+ * prefix form a leaf if there are at most {@link #LEAF_ENTRIES_MAX} of them. Otherwise they form an inner node, whose
+ * children partition them by the next four bits. The tree is therefore a function of the set of entries. It does not
+ * depend on the order of insertions, deletions or batching, so equal states have equal roots. Because keys are hashed,
+ * an attacker can deepen the tree only by finding partial SHA-256 collisions. N entries give a depth of about log16(N /
+ * 8).
  *
- * <p><b>Cost.</b> {@link #update} takes all changes since the last checkpoint at once and touches the nodes on their paths, each
- * once. For 1,000 changes in 10^7 entries these are some 1,000 leaves and as many nodes on each of the lower levels; the
- * upper levels are shared.
+ * <p><b>Cost.</b> {@link #update} applies all changes since the last checkpoint together and touches each node on their
+ * paths once. For example, 1,000 changes in 10^7 entries touch about 1,000 leaves and as many nodes on each lower
+ * level, while the upper levels are shared.
  *
- * <p><b>Two keyspaces.</b> The first byte of a key in the tree is {@link #SYSTEM} (client table, agreed time) or
- * {@link #APPLICATION}: one root covers both, and neither side can name the other's keys.
+ * <p><b>Keyspaces.</b> The first byte of a tree key is {@link #SYSTEM} (client table, agreed time) or {@link
+ * #APPLICATION}. One root covers both, and neither side can address the other's keys.
  *
- * <p><b>Values.</b> A short value stands in its leaf; of a longer one the leaf holds the digest, and the value is a node of its
- * own under its leaf. So no node is large because many values are, and of two states that differ in one entry the neighbours'
- * large values need not be transferred.
+ * <p><b>Values.</b> A small value is stored in its leaf. For a large value the leaf stores the digest, and the value is
+ * a separate node below the leaf. This bounds the node size, and a change to one entry does not require transferring
+ * the large values of its neighbors.
  *
- * <p><b>Paths.</b> A byte per step, 0 to 15, from the root (the empty path); the value of entry i of a leaf is at the leaf's path
- * followed by {@link #VALUE_STEP} and i. In the order of paths a node comes right before what lies below it.
+ * <p><b>Paths.</b> A path has one byte from 0 to 15 for each step from the root, whose path is empty. The large value
+ * of a leaf's entry i is at the leaf's path followed by {@link #VALUE_STEP} and i. In path order, a node directly
+ * precedes its descendants.
  *
- * <p>References: the shape is that of a hash-keyed radix tree with bucketed leaves; the transfer of differing subtrees only
- * is that of TOCS'02, section 5.3 (hierarchical state partitions), with a tree whose fan-out does not depend on the size of
- * the state.
+ * <p>This is a hash-keyed radix tree with bucketed leaves. Transferring only the differing subtrees follows TOCS'02,
+ * section 5.3 (hierarchical state partitions), with a fan-out that is independent of the state's size.
  */
 public final class StateTree {
     public static final int FANOUT = 16;
     public static final int LEAF_ENTRIES_MAX = 16;
     public static final int INLINE_VALUE_BYTES_MAX = 256;
 
-    /** More than any disk holds; keeps sums of counts from overflowing. */
+    /** Exceeds the capacity of any disk, and prevents sums of counts from overflowing. */
     static final long ENTRIES_MAX = 1L << 48;
 
-    /** System entries hold a result and a header, so the tree's bound lies above the application's. */
+    /** Higher than the application's limit, because a system entry can contain a result plus a header. */
     public static final int VALUE_BYTES_MAX = Limits.VALUE_BYTES_MAX + (4 << 10);
 
-    /** What comes between the path of a leaf and the number of one of its entries, in the path of a large value. */
+    /** Separates the leaf's path from the entry index in the path of a large value. */
     static final byte VALUE_STEP = FANOUT;
 
     public static final byte SYSTEM = 0x00;
@@ -71,17 +71,17 @@ public final class StateTree {
         }
     }
 
-    /** Where nodes are kept that are not in memory, and told of what changes. */
+    /** The storage for tree nodes. */
     public interface Nodes {
         TreeNode load(Bytes path, Child child);
 
-        /** Keeps a node; what its parent is to know of it. */
+        /** Stores a node and returns the reference for its parent. */
         Child store(Bytes path, TreeNode node);
 
         void remove(Bytes path);
     }
 
-    /** Everything in memory: a child holds its node, and versions share what they have in common. */
+    /** In-memory storage, in which each child references its node and versions share unchanged subtrees. */
     public static final Nodes IN_MEMORY = new Nodes() {
         @Override
         public TreeNode load(Bytes path, Child child) {
@@ -99,15 +99,11 @@ public final class StateTree {
 
         @Override
         public void remove(Bytes path) {
-            // Whoever still refers to it keeps it.
+            // Older versions may still reference the node.
         }
     };
 
-    /**
-     * A key with the value it gets.
-     *
-     * @param entry null: the key is deleted
-     */
+    /** A change to a key. A null {@code entry} is a deletion. */
     private record Change(Bytes hash, @Nullable LeafEntry entry) {}
 
     private final Nodes nodes;
@@ -123,7 +119,7 @@ public final class StateTree {
         return Bytes.wrap(bytes);
     }
 
-    /** The key without its keyspace. */
+    /** Removes the keyspace prefix from a key. */
     public static Bytes bare(Bytes key) {
         return key.slice(1, key.size());
     }
@@ -136,16 +132,16 @@ public final class StateTree {
         return leaf.concat(Bytes.wrap(new byte[] {VALUE_STEP, (byte) index}));
     }
 
-    /** Whether {@code path} has the form of a large value's. */
+    /** Returns whether {@code path} has the form of a large value's path. */
     public static boolean isValuePath(Bytes path) {
         return path.size() >= 2 && path.get(path.size() - 2) == VALUE_STEP;
     }
 
     /**
-     * The tree after {@code changes}.
+     * Applies changes and returns the new root.
      *
-     * @param changes keys with their keyspace; empty: deleted
-     * @return {@code root} itself when nothing has changed
+     * @param changes the new values by key, including the keyspace prefix; an empty value is a deletion
+     * @return {@code root} itself if nothing changed
      */
     public TreeNode update(TreeNode root, NavigableMap<Bytes, Optional<Bytes>> changes) {
         List<Change> sorted = new ArrayList<>(changes.size());
@@ -164,7 +160,7 @@ public final class StateTree {
         return updated;
     }
 
-    /** Stores what is new below {@code path}; the node at {@code path} itself is for the caller to store. */
+    /** Stores the new nodes below {@code path}. The caller stores the returned node. */
     private TreeNode update(TreeNode node, Bytes path, List<Change> changes) {
         if (node instanceof Leaf leaf) {
             List<LeafEntry> merged = merge(leaf.entries(), changes);
@@ -213,7 +209,7 @@ public final class StateTree {
         return null;
     }
 
-    /** Children with so few entries are leaves themselves, by the rule of the shape. */
+    /** Merges children into one leaf. The shape rule guarantees that children this small are leaves. */
     private Leaf collapse(@Nullable Child[] children, Bytes path) {
         List<LeafEntry> entries = new ArrayList<>(LEAF_ENTRIES_MAX);
         for (int i = 0; i < FANOUT; i++) {
@@ -227,7 +223,7 @@ public final class StateTree {
         return new Leaf(entries);
     }
 
-    /** The subtree over {@code entries}, which are in ascending order of their hashes. */
+    /** Builds the subtree for {@code entries}, which must be in ascending hash order. */
     private TreeNode build(List<LeafEntry> entries, Bytes path) {
         if (entries.size() <= LEAF_ENTRIES_MAX) {
             return entries.isEmpty() ? Leaf.EMPTY : new Leaf(entries);
@@ -247,7 +243,7 @@ public final class StateTree {
         return new Inner(children);
     }
 
-    /** {@code entries} itself when nothing changes. */
+    /** Applies changes to the entries of a leaf. Returns {@code entries} itself if nothing changes. */
     private static List<LeafEntry> merge(List<LeafEntry> entries, List<Change> changes) {
         List<LeafEntry> merged = new ArrayList<>(entries.size() + changes.size());
         boolean changed = false;
@@ -272,13 +268,13 @@ public final class StateTree {
         return merged;
     }
 
-    /** The four bits of {@code hash} that choose the child of a node at {@code depth}. */
+    /** Returns the four bits of {@code hash} that select the child of a node at {@code depth}. */
     public static int step(Bytes hash, int depth) {
         int octet = hash.get(depth >> 1) & 0xff;
         return (depth & 1) == 0 ? octet >> 4 : octet & 0xf;
     }
 
-    /** The node at {@code path}, or null where there is none. */
+    /** Returns the node at {@code path}, or null if there is none. */
     public @Nullable TreeNode find(TreeNode root, Bytes path) {
         TreeNode node = root;
         for (int depth = 0; depth < path.size(); depth++) {
@@ -295,7 +291,7 @@ public final class StateTree {
         return node;
     }
 
-    /** Every entry, in the order of the tree. */
+    /** Visits every entry in tree order. */
     public void forEach(TreeNode root, java.util.function.Consumer<LeafEntry> each) {
         forEach(root, Bytes.EMPTY, each);
     }

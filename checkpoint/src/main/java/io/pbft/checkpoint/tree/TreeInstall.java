@@ -20,70 +20,69 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Finds which nodes of a certified tree are missing here, for all stores. It walks down from the certified root. A node
- * whose digest is that of the local node at the same place is not looked into: its whole subtree is here already. A
- * node that an earlier, unfinished transfer staged, and that has the digest asked for, counts as arrived.
+ * Determines which nodes of a certified tree are missing locally. All stores use it. It walks down from the certified
+ * root and skips any subtree whose digest equals that of the local node at the same path. A node that an earlier
+ * transfer staged counts as received if its digest matches.
  *
  * <pre>
- *   expected by its parent -> unexamined -> (staged before?) -> missing -> arrives, is staged -> its children are expected
+ * expected by its parent -> unexamined -> (staged before?) -> missing -> received and staged -> children expected
  * </pre>
  *
- * <p><b>Order.</b> What is missing is kept in the order of paths, in which a node's children come right behind it. Taken from
- * the front, the tree is walked depth first, and both lists stay short however large the state is.
+ * <p><b>Order.</b> Missing nodes are processed in path order, in which children directly follow their parent. The walk
+ * is therefore depth-first, and both lists stay short regardless of the state's size.
  *
- * <p><b>A moving target.</b> The next target differs from the last one in few places, but the way there leads past all that was
- * staged. So each inner node whose subtree was once found to be here as a whole is remembered with its digest, and a
- * transfer begins with what the one before it knew: what changed is looked at, not what arrived. Such a mark is void as soon
- * as something is staged below it, or the local tree changes, on which it may rest. There are a few marks for each hundred
- * entries of the state.
+ * <p><b>Changing targets.</b> A newer target usually differs in few nodes, but finding them would require examining all
+ * staged nodes again. To avoid this, the digest of each complete inner subtree is recorded and passed to the next
+ * transfer. A record is invalidated if a node below it is staged, or if the local tree changes. There are a few records
+ * per hundred entries of the state.
  *
- * <p>NOT thread-safe.
+ * <p>Not thread-safe.
  */
 public final class TreeInstall implements StateInstall {
-    /** Nodes that one call of {@link #missing} looks up at most: some milliseconds of work. */
+    /** The maximum number of nodes that one call of {@link #missing} examines, which takes a few milliseconds. */
     static final int EXAMINED_PER_CALL_MAX = 512;
 
-    /** How many missing entries are named one by one. */
+    /** The maximum number of missing parts that a gap lists individually. */
     private static final int PLACES_NAMED_MAX = 8;
 
-    /** The store that is to be changed. */
+    /** The store that receives the state. */
     public interface Local {
-        /** Whether the store can go back to this very checkpoint: then nothing is fetched. */
+        /** Returns whether the store can roll back to this checkpoint, in which case nothing is fetched. */
         boolean holds(long seq, Digest root);
 
-        /** The node at {@code path} of the tree of the last durable checkpoint, or null where it has none. */
+        /** Returns the node at {@code path} in the last durable checkpoint, or null. */
         @Nullable
         TreeNode node(Bytes path);
 
-        /** The value of a key with its keyspace at the last durable checkpoint, or null. */
+        /** Returns the value of a key, including its keyspace prefix, in the last durable checkpoint, or null. */
         @Nullable
         Bytes value(Bytes key);
 
         @Nullable
         Bytes staged(Bytes path);
 
-        /** What copies of earlier states hold that has this digest, as a node or as a large value; null: nothing, or not yet. */
+        /** Returns the node or large value with this digest from a quarantined state, or null if none is indexed. */
         default @Nullable Bytes saved(Digest digest, boolean value) {
             return null;
         }
 
-        /** Whether there are some that are still being read. */
+        /** Returns whether quarantined states are still being indexed. */
         default boolean readsCopies() {
             return false;
         }
 
-        /** Changes when more copies can be looked into. */
+        /** Returns a number that changes whenever more quarantined states become searchable. */
         default int copies() {
             return 0;
         }
 
-        /** Keeps the content of a node that belongs to the certified tree. */
+        /** Stores a verified node of the certified tree in the staging area. */
         void stage(Bytes path, Bytes content);
 
-        /** Whether the disk keeps up with what is staged. */
+        /** Returns whether the disk keeps up with the staged nodes. */
         boolean keepsUp();
 
-        /** Whether no checkpoint is on its way to the disk: its completion would change the local tree. */
+        /** Returns whether no checkpoint is in flight. A completing checkpoint would change the local tree. */
         boolean settled();
 
         /** Replaces the state, and calls {@link TreeInstall#ended}. */
@@ -96,9 +95,9 @@ public final class TreeInstall implements StateInstall {
     }
 
     /**
-     * What the node at a path must be.
+     * The expected content at a path.
      *
-     * @param entries of the state below it; 0 where nobody says
+     * @param entries the number of entries below the node, or 0 if it is unknown
      */
     private record Expected(Digest digest, int valueBytes, long entries) {
         static final int NODE = -1;
@@ -115,7 +114,7 @@ public final class TreeInstall implements StateInstall {
         }
     }
 
-    /** A node that is here, and how many of its children are not, or not as a whole. */
+    /** An available node, with the number of its children whose subtrees are incomplete. */
     private static final class Open {
         final Digest digest;
         final boolean inner;
@@ -141,10 +140,10 @@ public final class TreeInstall implements StateInstall {
     private final TreeMap<Bytes, Expected> missing = new TreeMap<>();
     private final TreeMap<Bytes, Open> open = new TreeMap<>();
 
-    /** Inner nodes whose subtrees are here, in the local tree or staged. */
+    /** The inner nodes whose subtrees are complete, in the local tree or the staging area. */
     private final TreeMap<Bytes, Digest> whole;
 
-    /** Of one's own that were looked into for all that is missing. */
+    /** The number of quarantined states that have been searched for the missing nodes. */
     private int copies;
 
     private Phase phase = Phase.FETCHING;
@@ -154,7 +153,11 @@ public final class TreeInstall implements StateInstall {
     private long entriesMissing;
     private long entries;
 
-    /** @param before the transfer that this one replaces, null where the state has changed since */
+    /**
+     * Starts a transfer.
+     *
+     * @param before the transfer that this one replaces, or null if there is none or the state has changed since
+     */
     public TreeInstall(long seq, Digest root, Local local, @Nullable TreeInstall before) {
         this.seq = seq;
         this.root = root;
@@ -163,7 +166,7 @@ public final class TreeInstall implements StateInstall {
         plan();
     }
 
-    /** Works out anew what is missing: for when the local tree has changed meanwhile. */
+    /** Recomputes the missing nodes after the local tree has changed. */
     public void replan() {
         whole.clear();
         plan();
@@ -249,7 +252,7 @@ public final class TreeInstall implements StateInstall {
         }
     }
 
-    /** A node that nobody waits for is ignored, and not wrong: a source may answer twice. */
+    /** Accepts a node. An unexpected node is ignored and not rejected, because a source may respond twice. */
     @Override
     public boolean offer(StateNodes.Node node) {
         requirePhase(Phase.FETCHING);
@@ -308,10 +311,7 @@ public final class TreeInstall implements StateInstall {
                 .orElse("a large value");
     }
 
-    /**
-     * The node at {@code path}, for others that fetch the same checkpoint: only where all above it is here too, since that
-     * says what it must be.
-     */
+    /** Returns a node for peers that fetch the same checkpoint, if its ancestors are available to verify it. */
     public Optional<StateNodes.Node> arrived(long wantedSeq, Bytes path) {
         boolean isValue = StateTree.isValuePath(path);
         int depth = path.size() - (isValue ? 2 : 0);
@@ -375,7 +375,7 @@ public final class TreeInstall implements StateInstall {
         local.install(this);
     }
 
-    /** The store says how {@link #commit} ended. */
+    /** Called by the store with the outcome of {@link #commit}. */
     public void ended(boolean installed) {
         requirePhase(Phase.COMMITTING);
         phase = installed ? Phase.OVER : Phase.FETCHING;
@@ -418,20 +418,20 @@ public final class TreeInstall implements StateInstall {
         }
     }
 
-    /** Whether the content can be looked into: right digest or not, nothing that comes from outside is trusted in form. */
+    /** Returns whether the content is well-formed. External input is validated even if its digest matches. */
     private static boolean fits(Bytes path, Bytes content, Expected expected) {
         if (!expected.isNode()) {
             return true;
         }
         try {
-            // An inner node's children, and their values, must have paths that a message can carry.
+            // The paths of an inner node's children and their values must fit in a message.
             return TreeNode.decode(content) instanceof Leaf || path.size() + 3 <= Limits.STATE_PATH_BYTES_MAX;
         } catch (MalformedNode e) {
             return false;
         }
     }
 
-    /** Expects what the node says is below it; the entries that stand in it. */
+    /** Adds a node's children to the expected nodes, and returns the number of entries in the node itself. */
     private int descend(Bytes path, Bytes content, Expected expected) {
         if (!expected.isNode()) {
             finished(path);
@@ -485,7 +485,7 @@ public final class TreeInstall implements StateInstall {
         }
     }
 
-    /** The node with all below it is here: perhaps its parent's subtree is, too. */
+    /** Marks a subtree as complete, which may also complete its parent. */
     private void finishedNode(Bytes path) {
         Open node = open.remove(path);
         if (node != null && node.inner) {
@@ -505,7 +505,7 @@ public final class TreeInstall implements StateInstall {
         }
     }
 
-    /** The node whose content was found to be well-formed before. */
+    /** Decodes content that was already validated. */
     public static TreeNode decodeChecked(Bytes content) {
         try {
             return TreeNode.decode(content);

@@ -11,17 +11,17 @@ import org.jspecify.annotations.Nullable;
 /**
  * A node of the {@link StateTree}: a leaf with entries or an inner node with children. Immutable and thread-safe.
  *
- * <p>Its content is what travels and what is hashed; integers are big-endian:
+ * <p>The same encoding is used for transfer and hashing. Integers are big-endian:
  *
  * <pre>
- *   leaf    0x00, number of entries (1 byte), then for each entry, in ascending order of SHA-256(key):
- *           size of the key (2), key, size of the value (4), and the value itself when it has at most
- *           {@link StateTree#INLINE_VALUE_BYTES_MAX} bytes, otherwise its digest (32)
- *   inner   0x01, which of the 16 children there are, a bit each (2), then for each: entries below it (8), its digest (32)
- *   value   the bytes of a value that is too large for its leaf; hashed with 0x02 before it
+ * leaf    0x00, number of entries (1 byte), then for each entry, in ascending order of SHA-256(key):
+ *         key size (2), key, value size (4), and the value if it has at most
+ *         {@link StateTree#INLINE_VALUE_BYTES_MAX} bytes, otherwise its digest (32)
+ * inner   0x01, bitmap of the 16 children (2), then for each present child: entry count (8), digest (32)
+ * value   the bytes of a value that is too large for its leaf, hashed with the prefix 0x02
  * </pre>
  *
- * <p>The first byte tells leaf, inner node and value apart under the hash, so that none can pass for another.
+ * <p>The first byte provides domain separation between the hashes of leaves, inner nodes and values.
  */
 public abstract sealed class TreeNode permits TreeNode.Leaf, TreeNode.Inner {
     private static final byte LEAF_TAG = 0x00;
@@ -30,13 +30,13 @@ public abstract sealed class TreeNode permits TreeNode.Leaf, TreeNode.Inner {
 
     private static final int CHILD_BYTES = Long.BYTES + Digest.SIZE;
 
-    /** Entries in this subtree. */
+    /** Returns the number of entries in this subtree. */
     public abstract long count();
 
-    /** Once asked for; two threads that ask at once find the same. */
+    /** Computed lazily. The race is benign, because all threads compute the same value. */
     private @Nullable Digest digest;
 
-    /** The SHA-256 of {@link #encode}. */
+    /** Returns the SHA-256 of {@link #encode}. */
     public final Digest digest() {
         Digest known = digest;
         if (known == null) {
@@ -52,7 +52,7 @@ public abstract sealed class TreeNode permits TreeNode.Leaf, TreeNode.Inner {
         return Digest.ofTagged(VALUE_TAG, value);
     }
 
-    /** The bytes are not the content of a node. */
+    /** Thrown if bytes are not a valid node encoding. */
     public static final class MalformedNode extends Exception {
         private static final long serialVersionUID = 1L;
 
@@ -64,9 +64,9 @@ public abstract sealed class TreeNode permits TreeNode.Leaf, TreeNode.Inner {
     /**
      * An entry of a leaf.
      *
-     * @param hash SHA-256(key): its place in the tree
-     * @param valueDigest of a value too large to stand in the leaf; null: it stands there
-     * @param value null when it is large and not at hand
+     * @param hash SHA-256(key), which determines the position in the tree
+     * @param valueDigest the digest of a large value, or null if the value is inline
+     * @param value the value, or null if it is large and not loaded
      */
     public record LeafEntry(
             Bytes hash,
@@ -83,7 +83,7 @@ public abstract sealed class TreeNode permits TreeNode.Leaf, TreeNode.Inner {
             return valueDigest != null;
         }
 
-        /** Whether both have the same key and value, as far as digests can tell. */
+        /** Returns whether both entries have the same key and value. Large values are compared by digest. */
         public boolean sameAs(LeafEntry other) {
             if (valueBytes != other.valueBytes || !key.equals(other.key)) {
                 return false;
@@ -131,7 +131,7 @@ public abstract sealed class TreeNode permits TreeNode.Leaf, TreeNode.Inner {
         }
     }
 
-    /** At most {@link StateTree#LEAF_ENTRIES_MAX} entries, in ascending order of their hashes. */
+    /** A node with at most {@link StateTree#LEAF_ENTRIES_MAX} entries, in ascending hash order. */
     public static final class Leaf extends TreeNode {
         public static final Leaf EMPTY = new Leaf(List.of());
 
@@ -164,19 +164,15 @@ public abstract sealed class TreeNode permits TreeNode.Leaf, TreeNode.Inner {
         }
     }
 
-    /**
-     * What a parent knows of a child.
-     *
-     * @param node null when it is not in memory
-     */
+    /** A parent's reference to a child. The {@code node} is null if it is not in memory. */
     public record Child(long count, Digest digest, @Nullable TreeNode node) {}
 
-    /** More than {@link StateTree#LEAF_ENTRIES_MAX} entries, told apart by the next four bits of their hashes. */
+    /** A node with more than {@link StateTree#LEAF_ENTRIES_MAX} entries, partitioned by the next four hash bits. */
     public static final class Inner extends TreeNode {
         private final @Nullable Child[] children;
         private final long count;
 
-        /** @param children {@link StateTree#FANOUT} of them, null where there is none; handed over */
+        /** Takes ownership of an array of {@link StateTree#FANOUT} children, in which absent children are null. */
         public Inner(@Nullable Child[] children) {
             this.children = children;
             long sum = 0;
@@ -219,9 +215,9 @@ public abstract sealed class TreeNode permits TreeNode.Leaf, TreeNode.Inner {
     }
 
     /**
-     * The node whose content this is. Form alone is checked: whether it is the right one is for its digest to say.
+     * Decodes a node. Only the format is checked, so the caller must verify the digest.
      *
-     * @throws MalformedNode when it is the content of no node
+     * @throws MalformedNode if the encoding is invalid
      */
     public static TreeNode decode(Bytes content) throws MalformedNode {
         ByteBuffer in = content.asReadOnlyBuffer();

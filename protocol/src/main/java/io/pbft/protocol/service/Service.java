@@ -4,17 +4,17 @@ import io.pbft.crypto.Bytes;
 import java.util.regex.Pattern;
 
 /**
- * A service as its state machine and its clients both know it.
+ * The definition of a service, shared by its state machine and its clients.
  *
  * <pre>{@code
- *   Service<Move, Board> CHESS = Service.of(Format.json(Move.class), Format.json(Board.class));
+ * Service<Move, Board> CHESS = Service.of(Format.json(Move.class), Format.json(Board.class));
  * }</pre>
  *
- * @param <Q> what it is asked
- * @param <R> what it answers
+ * @param <Q> the type of the operations
+ * @param <R> the type of the results
  */
 public final class Service<Q, R> {
-    /** The first byte of operations for a service with a name, and of its keys. No key-value operation begins with it. */
+    /** The first byte of the operations and keys of a named service. No key-value operation starts with it. */
     public static final byte NAMED = (byte) 0xFF;
 
     private static final int NAME_CHARS_MAX = 32;
@@ -32,26 +32,26 @@ public final class Service<Q, R> {
         this.results = results;
     }
 
-    /** The only service of its cluster, or the one without a name. */
+    /** Defines an unnamed service. A cluster has at most one. */
     public static <Q, R> Service<Q, R> of(Format<Q> operations, Format<R> results) {
         return new Service<>("", operations, results);
     }
 
     /**
-     * The same service under a name, beside others on one cluster.
+     * Returns this service with a name, so that it can share a cluster with other services.
      *
-     * @param other 1 to 32 letters from a to z, digits and hyphens
+     * @param other the name, which consists of 1 to 32 letters from a to z, digits and hyphens
      */
     public Service<Q, R> named(String other) {
         return new Service<>(other, operations, results);
     }
 
-    /** Empty where it has none. */
+    /** Returns the name, or an empty string for an unnamed service. */
     public String name() {
         return name;
     }
 
-    /** An operation as it is submitted, with the name in front where there is one. */
+    /** Encodes an operation for submission, including the prefix of a named service. */
     public Bytes encode(Q operation) {
         return prefix.concat(operations.encode(operation));
     }
@@ -76,9 +76,9 @@ public final class Service<Q, R> {
     }
 
     /**
-     * What stands in front of everything that belongs to the service of a name.
+     * Returns the prefix of all operations and keys of the service with this name.
      *
-     * @throws IllegalArgumentException when it is no name
+     * @throws IllegalArgumentException if the name is invalid
      */
     public static Bytes prefix(String name) {
         if (!NAME.matcher(name).matches()) {

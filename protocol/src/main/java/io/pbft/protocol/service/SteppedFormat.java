@@ -2,7 +2,7 @@ package io.pbft.protocol.service;
 
 import io.pbft.crypto.Bytes;
 
-/** A format made of two functions. */
+/** A format that consists of an encoding function and a decoding function. */
 record SteppedFormat<T>(String what, Format.Step<T, Bytes> encoder, Format.Step<Bytes, T> decoder)
         implements Format<T> {
     @Override
@@ -19,7 +19,7 @@ record SteppedFormat<T>(String what, Format.Step<T, Bytes> encoder, Format.Step<
         try {
             return step.apply(from);
         } catch (Exception e) {
-            // Whose words are a library's, and may be another version's on the next replica.
+            // Omit the cause's message, because it may come from a library whose version differs between replicas.
             throw new IllegalArgumentException("this is no " + what, e);
         }
     }

@@ -8,28 +8,28 @@ import io.pbft.protocol.wire.WireWriter;
 import java.time.Duration;
 
 /**
- * What is asked of the layer {@code Timers}: operations that are executed later, by the agreed time. A timer belongs to the
- * client that set it and has a name there. To set it again puts it off, so that one that is put off again and again is a lease:
- * its operation says what happens when the client falls silent.
+ * An operation for the {@code Timers} layer, which executes operations at a later agreed time. A timer belongs to the
+ * client that set it, and its name is local to that client. Setting a timer again postpones it. A client can use this
+ * as a lease, whose operation runs if the client stops renewing it.
  *
  * <pre>{@code
- *   ServiceClient<Timer, Timer.Standing> timers = new ServiceClient<>(client, Timer.SERVICE);
- *   timers.call(new Timer.Set("rent", Duration.ofDays(30), BANK.encode(new Transfer("alice", "bob", 5))));
+ * ServiceClient<Timer, Timer.Standing> timers = new ServiceClient<>(client, Timer.SERVICE);
+ * timers.call(new Timer.Set("rent", Duration.ofDays(30), BANK.encode(new Transfer("alice", "bob", 5))));
  * }</pre>
  */
 public sealed interface Timer {
-    /** For a client; the replicas have the layer. */
+    /** The service definition for clients. The replicas must run the {@code Timers} layer. */
     Service<Timer, Standing> SERVICE =
             Service.of(new SteppedFormat<>("timer", Timer::encode, Timer::decode), Format.json(Standing.class));
 
-    /** What operations for timers begin with: no text in UTF-8, no JSON and no message of Protocol Buffers does. */
+    /** The first byte of timer operations. No UTF-8 text, JSON or Protocol Buffers message starts with it. */
     byte MARK = (byte) 0xF7;
 
     int NAME_BYTES_MAX = 256;
 
     String name();
 
-    /** Executes an operation when the agreed time has moved on by this much. Replaces what the name stood for. */
+    /** Executes an operation once the agreed time has advanced by {@code after}. Replaces a timer of that name. */
     record Set(String name, Duration after, Bytes operation) implements Timer {
         public Set {
             requireName(name);
@@ -39,34 +39,34 @@ public sealed interface Timer {
         }
     }
 
-    /** Forgets a timer, or how it failed. Answered with what it was. */
+    /** Deletes a timer or its failure record, and returns its previous status. */
     record Cancel(String name) implements Timer {
         public Cancel {
             requireName(name);
         }
     }
 
-    /** Asks for a timer; a query. */
+    /** Queries the status of a timer. */
     record Ask(String name) implements Timer {
         public Ask {
             requireName(name);
         }
     }
 
-    /** How it stands with a name. */
+    /** The phase of a timer. */
     enum Phase {
-        /** There is no timer, or its operation was executed. */
+        /** The timer does not exist, or its operation succeeded. */
         NONE,
         WAITING,
-        /** Its operation failed, and was undone. */
+        /** The timer's operation failed and was rolled back. */
         FAILED
     }
 
     /**
-     * How it stands with a timer.
+     * The status of a timer.
      *
-     * @param timeMillis when it goes off, or went off, in agreed time; 0 where there is none
-     * @param failure what its operation failed with; empty otherwise
+     * @param timeMillis the agreed time at which the timer fires or fired, or 0 if there is no timer
+     * @param failure the error text if the operation failed, and otherwise empty
      */
     record Standing(Phase phase, long timeMillis, String failure) {
         public static final Standing NONE = new Standing(Phase.NONE, 0, "");

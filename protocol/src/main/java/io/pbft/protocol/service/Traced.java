@@ -10,15 +10,15 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * An operation with the trace that it belongs to, for replicas that take part in it: {@code pbft-micrometer} wraps operations,
- * and has the layer that unwraps them.
+ * An operation with its distributed tracing headers. {@code pbft-micrometer} wraps operations on the client and
+ * provides the layer that unwraps them on the replicas.
  *
  * <pre>
- *   0xF6, count, then for each header of the trace its name and value; the operation
+ * 0xF6, count, the name and value of each header, the operation
  * </pre>
  */
 public record Traced(Map<String, String> headers, Bytes operation) {
-    /** No text in UTF-8, no JSON and no message of Protocol Buffers begins with it. */
+    /** No UTF-8 text, JSON document or Protocol Buffers message starts with this byte. */
     private static final byte MARK = (byte) 0xF6;
 
     private static final int HEADERS_MAX = 16;
@@ -32,7 +32,7 @@ public record Traced(Map<String, String> headers, Bytes operation) {
         return !operation.isEmpty() && operation.get(0) == MARK;
     }
 
-    /** As it is sent; the operation alone where the two are too long together. */
+    /** Encodes the traced operation. Returns the bare operation if the headers would exceed a limit. */
     public Bytes encode() {
         WireWriter out = new WireWriter();
         out.raw(MARK);
@@ -48,7 +48,11 @@ public record Traced(Map<String, String> headers, Bytes operation) {
         return fits ? out.toBytes() : operation;
     }
 
-    /** @throws IllegalArgumentException when it is none */
+    /**
+     * Decodes a traced operation.
+     *
+     * @throws IllegalArgumentException if {@code bytes} is malformed
+     */
     public static Traced decode(Bytes bytes) {
         try {
             WireReader in = new WireReader(bytes);

@@ -1,2 +1,4 @@
-/** A service described once, for its state machine and its client: which values it takes and gives, and how they become bytes. */
+/**
+ * Service definitions that a state machine and its clients share: the operation and result types and their encodings.
+ */
 package io.pbft.protocol.service;

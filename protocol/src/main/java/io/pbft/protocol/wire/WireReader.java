@@ -9,19 +9,18 @@ import java.util.Objects;
 import java.util.Optional;
 
 /**
- * Reads what {@link WireWriter} wrote, from bytes that anybody may have made up. Every count and length is held
- * against its limit and against the bytes that are left before anything is allocated for it, so that what a frame
- * makes the reader allocate is a small multiple of the frame's size. Throws {@link MalformedMessage} and nothing
- * else. NOT thread-safe.
+ * Reads the output of {@link WireWriter} from untrusted bytes. Every count and length is checked against its limit and
+ * the remaining input before any allocation, so a frame causes allocations of only a small multiple of its size.
+ * Invalid input causes only {@link MalformedMessage}. Not thread-safe.
  */
 public final class WireReader {
-    /** What of the source's memory may be shared by what is read. */
+    /** How decoded values may share memory with the source. */
     private enum Sharing {
-        /** Somebody may write to it later. */
+        /** Always copy, because the source may be modified later. */
         NOTHING,
-        /** Where that is most of it. */
+        /** Share if the value occupies most of the source. */
         SLICES,
-        /** Whatever is read does not outlive it. */
+        /** Always share, because the values do not outlive the source. */
         VIEWS
     }
 
@@ -32,22 +31,24 @@ public final class WireReader {
     private final int end;
     private int position;
 
-    /** What is read shares the memory of {@code source} where it is most of it. */
+    /** Creates a reader whose values share memory with {@code source} if they occupy most of it. */
     public WireReader(Bytes source) {
         this(source, Sharing.SLICES, 0, source.size());
     }
 
-    /** What is read keeps all of {@code source} in memory, and is never copied: for what does not outlive it. */
+    /**
+     * Creates a reader that never copies. Its values keep all of {@code source} in memory and should not outlive it.
+     */
     public static WireReader ofViews(Bytes source) {
         return new WireReader(source, Sharing.VIEWS, 0, source.size());
     }
 
-    /** Reads {@code source}, to which nobody writes meanwhile; what is read is copied. */
+    /** Creates a reader that copies its values. The array must not change while it is being read. */
     public WireReader(byte[] source) {
         this(source, 0, source.length);
     }
 
-    /** Reads {@code source} from {@code from} to before {@code to}; nobody writes to it meanwhile. */
+    /** Creates a copying reader for a range of an array, which must not change while it is being read. */
     public WireReader(byte[] source, int from, int to) {
         this(Bytes.wrap(source), Sharing.NOTHING, Objects.checkFromToIndex(from, to, source.length), to);
     }
@@ -67,13 +68,13 @@ public final class WireReader {
         return end - position;
     }
 
-    /** Any byte. */
+    /** Reads any byte. */
     public byte raw(String field) {
         need(1, field);
         return source.get(position++);
     }
 
-    /** A byte from 0 to {@code max}. */
+    /** Reads an unsigned byte of at most {@code max}. */
     public int u8(String field, int max) {
         int value = raw(field) & 0xff;
         if (value > max) {
@@ -82,7 +83,7 @@ public final class WireReader {
         return value;
     }
 
-    /** 0 or 1. */
+    /** Reads a flag, which must be 0 or 1. */
     public boolean bool(String field) {
         byte value = raw(field);
         if (value != 0 && value != 1) {
@@ -91,7 +92,7 @@ public final class WireReader {
         return value == 1;
     }
 
-    /** A u32 from 0 to {@code max}. */
+    /** Reads a u32 of at most {@code max}. */
     public int u32(String field, int max) {
         int value = int32(field);
         if (value < 0 || value > max) {
@@ -100,7 +101,7 @@ public final class WireReader {
         return value;
     }
 
-    /** An i64 that is not negative. */
+    /** Reads a non-negative i64. */
     public long i64(String field) {
         long value = anyI64(field);
         if (value < 0) {
@@ -109,7 +110,7 @@ public final class WireReader {
         return value;
     }
 
-    /** Any i64. */
+    /** Reads any i64. */
     public long anyI64(String field) {
         need(Long.BYTES, field);
         long value = source.getLong(position);
@@ -118,9 +119,9 @@ public final class WireReader {
     }
 
     /**
-     * How many elements follow: at most {@code max}, and no more than could fit in what is left.
+     * Reads an element count of at most {@code max}, and checks that the elements can fit in the remaining input.
      *
-     * @param elementBytesMin the size of the smallest element
+     * @param elementBytesMin the minimum size of an element
      */
     public int count(String field, int max, int elementBytesMin) {
         int value = int32(field);
@@ -140,7 +141,7 @@ public final class WireReader {
         return digest;
     }
 
-    /** The same; {@code likely} itself, and no copy, where that is what follows. */
+    /** Reads a digest. Returns {@code likely} instead of a copy if the two are equal. */
     public Digest digest(String field, Digest likely) {
         need(Digest.SIZE, field);
         if (!likely.isAt(source, position)) {
@@ -157,14 +158,14 @@ public final class WireReader {
         return signature;
     }
 
-    /** A u32 length of at most {@code max}, and as many bytes. */
+    /** Reads a u32 length of at most {@code max}, followed by that many bytes. */
     public Bytes bytes(String field, int max) {
         int length = skipBytes(field, max);
         Bytes found = since(position - length);
         return sharing == Sharing.SLICES ? found.compact() : found;
     }
 
-    /** Passes over what {@link #bytes} would read, and says how many bytes there are. */
+    /** Skips the field that {@link #bytes} would read, and returns its length. */
     public int skipBytes(String field, int max) {
         int length = int32(field);
         if (length < 0 || length > max) {
@@ -176,20 +177,20 @@ public final class WireReader {
     }
 
     /**
-     * What has been read since {@code from}, an earlier {@link #position}: a {@link Bytes#view} of the source, or a copy where
-     * that may be written to later.
+     * Returns the bytes read since {@code from}, an earlier {@link #position}. The result is a {@link Bytes#view} of
+     * the source, or a copy if the source is mutable.
      */
     public Bytes since(int from) {
         Bytes read = source.view(from, position);
         return sharing == Sharing.NOTHING ? Bytes.wrap(read.toByteArray()) : read;
     }
 
-    /** All of the source; empty where it may be written to later. */
+    /** Returns the whole source, or empty if it is mutable. */
     public Optional<Bytes> whole() {
         return sharing == Sharing.NOTHING ? Optional.empty() : Optional.of(source);
     }
 
-    /** That everything has been read. */
+    /** Checks that all input has been read. */
     public void end() {
         if (position != end) {
             throw new MalformedMessage(
@@ -197,7 +198,7 @@ public final class WireReader {
         }
     }
 
-    /** The complaint about {@code field}, which has just been read. */
+    /** Creates the exception for an invalid {@code field} that has just been read. */
     public MalformedMessage malformed(Reason reason, String field, String expected, Object found) {
         return new MalformedMessage(
                 reason, field + " before byte " + position + ": expected " + expected + ", found " + found);

@@ -10,17 +10,17 @@ import java.nio.ByteOrder;
 import java.util.Arrays;
 
 /**
- * Writes fixed-width big-endian fields into an array that grows. NOT thread-safe.
+ * Writes fixed-width big-endian fields into a growing array. Not thread-safe.
  *
- * <p>{@link #scratch} lends each thread one writer that keeps its array: an encoding then costs one copy of its size
- * and no garbage besides the result. Its user must finish with it before anything else on that thread asks for it.
+ * <p>{@link #scratch} returns a reusable per-thread writer, so that encoding needs one copy and allocates only the
+ * result. The caller must finish with that writer before other code on the same thread calls {@code scratch}.
  */
 public final class WireWriter {
     private static final VarHandle I64 = MethodHandles.byteArrayViewVarHandle(long[].class, ByteOrder.BIG_ENDIAN);
     private static final VarHandle U32 = MethodHandles.byteArrayViewVarHandle(int[].class, ByteOrder.BIG_ENDIAN);
     private static final int INITIAL_BYTES = 64;
 
-    /** An array that has grown beyond this is dropped after use. */
+    /** An array larger than this is not reused. */
     private static final int KEPT_BYTES_MAX = 2 << 20;
 
     private static final ThreadLocal<WireWriter> SCRATCH = ThreadLocal.withInitial(WireWriter::new);
@@ -28,14 +28,14 @@ public final class WireWriter {
     private byte[] buffer = new byte[INITIAL_BYTES];
     private int size;
 
-    /** This thread's writer, empty. */
+    /** Clears and returns this thread's writer. */
     public static WireWriter scratch() {
         WireWriter writer = SCRATCH.get();
         writer.clear();
         return writer;
     }
 
-    /** Begins anew, in the same array unless that is very large. */
+    /** Discards the contents. The array is reused unless it is very large. */
     public void clear() {
         size = 0;
         if (buffer.length > KEPT_BYTES_MAX) {
@@ -55,17 +55,21 @@ public final class WireWriter {
         return Bytes.copyOf(buffer, 0, size);
     }
 
-    /** What has been written, to be read before anything else is. */
+    /** Returns a view of the contents, which is valid until the next write. */
     public ByteBuffer written() {
         return ByteBuffer.wrap(buffer, 0, size).asReadOnlyBuffer();
     }
 
-    /** The SHA-256 of what has been written. */
+    /** Returns the SHA-256 of the contents. */
     public Digest digest() {
         return Digest.of(buffer, 0, size);
     }
 
-    /** @throws IllegalArgumentException when {@code value} is not from 0 to 255 */
+    /**
+     * Writes an unsigned byte.
+     *
+     * @throws IllegalArgumentException if {@code value} is not between 0 and 255
+     */
     public void u8(int value) {
         if (value < 0 || value > 0xff) {
             throw new IllegalArgumentException("not a byte: " + value);
@@ -79,7 +83,7 @@ public final class WireWriter {
         buffer[size++] = value;
     }
 
-    /** {@code content} without its length. */
+    /** Writes {@code content} without a length prefix. */
     public void raw(Bytes content) {
         room(content.size());
         content.copyTo(buffer, size);
@@ -92,7 +96,7 @@ public final class WireWriter {
         size += content.length;
     }
 
-    /** What {@code other} holds from {@code from} on. */
+    /** Appends the contents of {@code other}, starting at offset {@code from}. */
     public void append(WireWriter other, int from) {
         int bytes = other.size - from;
         room(bytes);
@@ -104,7 +108,11 @@ public final class WireWriter {
         raw((byte) (value ? 1 : 0));
     }
 
-    /** @throws IllegalArgumentException when {@code value} is negative */
+    /**
+     * Writes a u32.
+     *
+     * @throws IllegalArgumentException if {@code value} is negative
+     */
     public void u32(int value) {
         if (value < 0) {
             throw new IllegalArgumentException("negative: " + value);
@@ -132,7 +140,7 @@ public final class WireWriter {
         size += Signature.SIZE;
     }
 
-    /** The length of {@code content} as a u32, then {@code content}. */
+    /** Writes {@code content} with a u32 length prefix. */
     public void bytes(Bytes content) {
         u32(content.size());
         room(content.size());

@@ -1,0 +1,5 @@
+/**
+ * Internal: the state store on LMDB, including rollback, installation of transferred states, scrubbing, repair and
+ * quarantine.
+ */
+package io.pbft.checkpoint.durable;

@@ -1,0 +1,2 @@
+/** Internal: bounds-checked reading and writing of binary fields, and the formatting of network addresses. */
+package io.pbft.protocol.wire;
