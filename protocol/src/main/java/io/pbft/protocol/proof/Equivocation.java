@@ -112,7 +112,7 @@ public record Equivocation(Signed<?> first, Signed<?> second) {
     /**
      * Decodes an evidence file.
      *
-     * @throws io.pbft.protocol.wire.MalformedMessage if {@code file} does not encode two conflicting statements
+     * @throws io.pbft.protocol.MalformedMessage if {@code file} does not encode two conflicting statements
      */
     public static Equivocation decode(Bytes file) {
         WireReader in = new WireReader(file);

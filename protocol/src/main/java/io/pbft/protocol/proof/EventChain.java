@@ -74,7 +74,7 @@ public final class EventChain {
     /**
      * Decodes a chain and recomputes its digests.
      *
-     * @throws io.pbft.protocol.wire.MalformedMessage if {@code content} is invalid
+     * @throws io.pbft.protocol.MalformedMessage if {@code content} is invalid
      */
     public static List<Link> links(Bytes content) {
         WireReader in = new WireReader(content);
@@ -141,7 +141,7 @@ public final class EventChain {
     /**
      * Reads a link that {@link #put} wrote.
      *
-     * @throws io.pbft.protocol.wire.MalformedMessage if the encoding is invalid
+     * @throws io.pbft.protocol.MalformedMessage if the encoding is invalid
      */
     public static List<Emitted> get(WireReader in) {
         long seq = in.i64("seq");
