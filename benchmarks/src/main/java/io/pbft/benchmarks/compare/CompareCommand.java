@@ -31,7 +31,7 @@ import picocli.CommandLine.Option;
 public final class CompareCommand implements Callable<Integer> {
     private static final int OUTSTANDING_MAX = 16_384;
 
-    /** What the other aims of docs/explanation/performance.md compare. Explicit options win over what a preset says. */
+    /** The workloads reported in benchmarks/README.md. Explicit options override the values of a preset. */
     enum Preset {
         /** 100 clients with a key of their own and one operation outstanding each. */
         IDENTITIES,

@@ -13,7 +13,7 @@ import picocli.CommandLine.Parameters;
         mixinStandardHelpOptions = true,
         description = {
             "Reads flight recordings (JFR) of replicas or clients, and prints the shares of threads and methods.",
-            "docs/explanation/performance.md says how to record."
+            "See benchmarks/README.md for how to record a profile."
         },
         footer = {"Example:", "  benchmarks/run profile recordings/*.jfr"})
 public final class ProfileCommand implements Callable<Integer> {
