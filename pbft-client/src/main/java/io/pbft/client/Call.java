@@ -4,9 +4,8 @@ import io.pbft.crypto.Bytes;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 
-/** One operation or read of the application, from the call to its end: the future that the application holds. */
+/** An operation or read in progress. It is also the future that is returned to the application. */
 final class Call extends CompletableFuture<Reply> {
-    /** What was asked. */
     enum Kind {
         OPERATION,
         FAST_READ,
@@ -18,14 +17,14 @@ final class Call extends CompletableFuture<Reply> {
     final long deadlineNanos;
 
     /**
-     * Whether a thread of the application's waits for it and nothing else depends on it: to complete it wakes that thread and
-     * runs nobody's code, and so needs no other thread.
+     * Whether the only dependent is a blocked application thread. Completing such a call runs no application code, so
+     * it can bypass the callback executor.
      */
     final boolean waitedFor;
 
     private final Consumer<Call> onCancel;
 
-    /** Given by the loop, and known to it alone. */
+    /** Assigned and accessed only by the loop thread. */
     long ticket;
 
     Call(Bytes operation, Kind kind, long deadlineNanos, boolean waitedFor, Consumer<Call> onCancel) {
@@ -36,7 +35,7 @@ final class Call extends CompletableFuture<Reply> {
         this.onCancel = onCancel;
     }
 
-    /** Nobody waits any longer; an operation that was sent may be executed all the same, once. */
+    /** Stops waiting for the result. An operation that was already sent may still be executed, at most once. */
     @Override
     public boolean cancel(boolean mayInterruptIfRunning) {
         boolean cancelled = super.cancel(mayInterruptIfRunning);
@@ -46,7 +45,7 @@ final class Call extends CompletableFuture<Reply> {
         return cancelled;
     }
 
-    /** What {@code thenApply} and the like return is an ordinary future: to cancel that cancels nothing here. */
+    /** Makes dependent stages ordinary futures, so that cancelling one does not cancel this call. */
     @Override
     public <U> CompletableFuture<U> newIncompleteFuture() {
         return new CompletableFuture<>();

@@ -3,30 +3,30 @@ package io.pbft.client;
 import io.pbft.crypto.Bytes;
 
 /**
- * Is told of each operation and read that a client is asked for, and of its end: for measurements and traces. The artifact
- * {@code pbft-micrometer} has one. A client gets it by {@link ClientConfig#withListener}.
+ * Observes the start and completion of every operation and read, for metrics and tracing. Install a listener with
+ * {@link ClientConfig#withListener}. The {@code pbft-micrometer} artifact provides an implementation.
  *
- * <p>Many threads call it, also the client's own, so it must not wait.
+ * <p>Implementations must be thread-safe and must not block, because the client's own thread may call them.
  */
 @FunctionalInterface
 public interface CallListener {
-    /** Hears nothing. */
+    /** A listener that does nothing. */
     CallListener NONE = asked -> new Ongoing() {};
 
     /**
-     * What a client is asked for.
+     * Describes a call that is starting.
      *
-     * @param client its place in the configuration
-     * @param mode {@link ReadMode#ORDERED} for whatever is not a read
-     * @param operationBytes the size of what is sent
+     * @param client the client ID
+     * @param mode the read mode, or {@link ReadMode#ORDERED} if the call is not a read
+     * @param operationBytes the size of the operation in bytes
      */
     record Asked(int client, ReadMode mode, int operationBytes) {}
 
-    /** One that has begun; the end is told once. */
+    /** Observes a single call. Its completion is reported once. */
     interface Ongoing {
         /**
-         * What is sent for the operation, before anything else is told: as it is, unless the replicas have a layer that unwraps
-         * something around it. Receipts then show what was sent.
+         * Returns the bytes to send for the operation. This method is called first. Return the operation unchanged,
+         * unless the replicas run a layer that removes the wrapper that you add. Receipts contain the returned bytes.
          */
         default Bytes sent(Bytes operation) {
             return operation;
@@ -34,10 +34,14 @@ public interface CallListener {
 
         default void answered(Reply reply) {}
 
-        /** @param why what the future fails with: a {@link PbftException}, or that it was cancelled */
+        /**
+         * Reports that the call failed.
+         *
+         * @param why a {@link PbftException}, or a cancellation exception if the future was cancelled
+         */
         default void failed(Throwable why) {}
     }
 
-    /** Called by the thread that asks, before anything is sent. What this throws reaches the caller. */
+    /** Reports a new call on the calling thread, before anything is sent. Exceptions propagate to the caller. */
     Ongoing begins(Asked asked);
 }

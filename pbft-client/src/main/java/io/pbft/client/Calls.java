@@ -19,9 +19,11 @@ import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The application's calls, and what becomes of them: each ends with a reply, or with the exception that says what is known of
- * it. One whose outcome is unknown may end a second time, in the future that its exception holds. NOT thread-safe:
- * {@link ClientLoop} owns it. Futures are completed on the executor of callbacks.
+ * Tracks the application's calls and completes each with a reply or an exception. If the outcome of a call is unknown,
+ * its exception carries a second future that can be completed later.
+ *
+ * <p>Not thread-safe; owned by {@link ClientLoop}. Futures are completed on the callback executor, except for blocking
+ * calls.
  */
 final class Calls {
     static final String KEY_REJECTED = "the replicas reject this client's key, because the client was revoked, its key"
@@ -33,18 +35,18 @@ final class Calls {
     /** Whether a quorum of replicas currently rejects this client's key. */
     private final BooleanSupplier keyRejected;
 
-    /** By ticket. */
+    /** Open calls by ticket. */
     private final Map<Long, Call> open = new HashMap<>();
 
     private final TreeSet<Call> deadlines = new TreeSet<>(
             Comparator.<Call>comparingLong(call -> call.deadlineNanos).thenComparingLong(call -> call.ticket));
 
-    /** Operations that nobody waits for, and whose outcome may still become known. */
+    /** Abandoned operations whose outcome may still become known, by ticket. */
     private final Map<Long, Late> late = new HashMap<>();
 
     private record Late(Bytes operation, CompletableFuture<Reply> future) {}
 
-    /** Answers given to the callbacks' executor since they were last counted. */
+    /** The number of completions handed to the callback executor since {@link #takeAnswersGiven} last ran. */
     private int answersGiven;
 
     private boolean closing;
@@ -56,7 +58,7 @@ final class Calls {
         this.outstanding = outstanding;
     }
 
-    /** Whether no outcome is waited for. */
+    /** Returns whether there are neither open calls nor abandoned operations. */
     boolean isIdle() {
         return open.isEmpty() && late.isEmpty();
     }
@@ -79,12 +81,12 @@ final class Calls {
         return given;
     }
 
-    /** From now on it is the client's end, and not a deadline, that ends calls without an answer. */
+    /** Attributes all further abandoned calls to the closing of the client instead of a deadline. */
     void closing() {
         closing = true;
     }
 
-    /** Takes a call that was admitted. Returns what the core is to be told; nothing where it was cancelled already. */
+    /** Registers an admitted call and returns the input for the core, or empty if the call is already cancelled. */
     Optional<Input> begin(Call call, long ticket) {
         call.ticket = ticket;
         if (call.isDone()) {
@@ -101,7 +103,7 @@ final class Calls {
                 });
     }
 
-    /** The next call whose deadline has passed: the core is to give it up. Null: there is none. */
+    /** Removes and returns the next expired call, which the core must abandon, or null if there is none. */
     @Nullable
     Call pollExpired(long nowNanos) {
         return deadlines.isEmpty() || deadlines.first().deadlineNanos - nowNanos > 0 ? null : deadlines.pollFirst();
@@ -135,8 +137,8 @@ final class Calls {
                         future,
                         rejected(
                                 RejectedException.Reason.SESSION_EXPIRED,
-                                "the replicas have forgotten this client's session: its key has begun more others since"
-                                        + " than they remember, or another process with it has a clock that is ahead",
+                                "the session was evicted, because this client's key has started too many newer sessions"
+                                    + " or another process with the same key has a clock that is ahead",
                                 proof));
             case SESSION_IN_FUTURE ->
                 fail(
@@ -151,15 +153,15 @@ final class Calls {
                         future,
                         rejected(
                                 RejectedException.Reason.OUT_OF_WINDOW,
-                                "operation " + leaf.number() + " lies beyond the session's window",
+                                "operation " + leaf.number() + " is outside the session's window",
                                 proof));
             case RESULTS_FULL ->
                 fail(
                         future,
                         rejected(
                                 RejectedException.Reason.RESULTS_FULL,
-                                "its result finds no room beside those that this client has not acknowledged yet;"
-                                        + " submit it again once others are answered",
+                                "its result does not fit next to this client's unacknowledged results."
+                                    + " Resubmit it after other operations have completed",
                                 proof));
         }
     }
@@ -185,7 +187,7 @@ final class Calls {
         if (failure == Failure.GIVEN_UP || (failure == Failure.SESSION_LOST && late.containsKey(ticket))) {
             Late operation = late.remove(ticket);
             if (operation != null) {
-                fail(operation.future(), unknown("it was given up for good", operation.future()));
+                fail(operation.future(), unknown("the client stopped retransmitting it", operation.future()));
             }
             return;
         }
@@ -200,7 +202,7 @@ final class Calls {
                         closing
                                 ? new ClosedException("the client was closed before the operation could be sent")
                                 : notSent());
-            case OVERLOADED -> fail(call, new OverloadedException("too many operations wait to be sent"));
+            case OVERLOADED -> fail(call, new OverloadedException("too many operations are waiting to be sent"));
             case READ_UNANSWERED ->
                 fail(
                         call,
@@ -211,11 +213,11 @@ final class Calls {
             case UNKNOWN -> {
                 Late operation = new Late(call.operation, new CompletableFuture<>());
                 late.put(ticket, operation);
-                // What the application gave up itself, the end of the client does not take from it.
+                // Calls that the application cancelled are not counted in the result of close().
                 unknownAtClose += closing && !call.isDone() ? 1 : 0;
                 fail(call, unknown(closing ? "the client was closed" : "the deadline passed", operation.future()));
             }
-            case SESSION_LOST -> fail(call, unknown("the replicas forgot the session", call));
+            case SESSION_LOST -> fail(call, unknown("the replicas evicted the session", call));
             case GIVEN_UP -> throw new IllegalStateException("given up without having been abandoned: " + ticket);
         }
     }
@@ -223,14 +225,13 @@ final class Calls {
     private NotSentException notSent() {
         String cause = keyRejected.getAsBoolean()
                 ? KEY_REJECTED
-                : "no replica can be reached, or earlier operations are not answered";
+                : "no replica can be reached, or earlier operations have not completed";
         return new NotSentException("the deadline passed before the operation could be sent: " + cause);
     }
 
     private static OutcomeUnknownException unknown(String why, CompletableFuture<Reply> later) {
         return new OutcomeUnknownException(
-                "the operation was sent, and then " + why + ": it is executed once at most, and may not be at all",
-                later);
+                "the operation was sent, and then " + why + ". Its outcome is unknown; it executes at most once", later);
     }
 
     private @Nullable Call remove(long ticket) {
@@ -255,16 +256,16 @@ final class Calls {
             config.callbacks().execute(completion);
             answersGiven++;
         } catch (RejectedExecutionException e) {
-            // The application shut its executor down before the client: better on this thread than never.
+            // The application shut down its executor before closing the client. The future must still complete.
             completion.run();
         }
     }
 
     /**
-     * Ends whatever is left.
+     * Fails all remaining calls.
      *
-     * @param cause what stopped the client; null: it was closed
-     * @return how many operations ended without a known outcome since the client was closed
+     * @param cause the error that stopped the client, or null if it was closed
+     * @return the number of operations that ended with an unknown outcome since closing began
      */
     int endAll(@Nullable Throwable cause) {
         for (Call call : List.copyOf(open.values())) {

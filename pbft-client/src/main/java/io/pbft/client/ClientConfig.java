@@ -15,18 +15,19 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.ForkJoinPool;
 
 /**
- * Which cluster, as which client, and within which bounds. Immutable; the {@code with} methods return changed copies.
+ * The cluster, identity and limits of a {@link PbftClient}. Instances are immutable; the {@code with} methods return
+ * modified copies.
  *
- * @param cluster the cluster, as in {@code cluster.json}
- * @param clientId the client's place in it
- * @param privateKey the client's private key (seed), {@link Ed25519#PRIVATE_KEY_SIZE} bytes
- * @param outstandingMax operations and reads that may be outstanding at the same time
- * @param outstandingBytesMax the bytes of them together, at least one operation of the largest size
- * @param whenFull what a call does while so much is outstanding
- * @param deadline how long an operation or a read may take, where the call does not say
- * @param closeTimeout how long {@link PbftClient#close} waits for what is outstanding
- * @param callbacks runs what depends on the futures, so that it cannot hold up the client's own thread
- * @param listener is told of each operation and read
+ * @param cluster the cluster configuration from {@code cluster.json}
+ * @param clientId the client's ID in that configuration
+ * @param privateKey the client's private key (seed) of {@link Ed25519#PRIVATE_KEY_SIZE} bytes
+ * @param outstandingMax the maximum number of outstanding operations and reads
+ * @param outstandingBytesMax their maximum total size in bytes, which must fit an operation of the largest size
+ * @param whenFull the behavior of a call when either limit is reached
+ * @param deadline the timeout for operations and reads that do not specify one
+ * @param closeTimeout how long {@link PbftClient#close} waits for outstanding calls
+ * @param callbacks the executor that completes futures, so that dependent stages cannot block the client's thread
+ * @param listener observes every operation and read
  * @param spreadBytes see {@link #withSpreadBytes}
  */
 public record ClientConfig(
@@ -42,33 +43,33 @@ public record ClientConfig(
         CallListener listener,
         int spreadBytes) {
 
-    /** What a call does while as much is outstanding as is allowed. */
+    /** The behavior of a call when the limit on outstanding operations or bytes is reached. */
     public enum WhenFull {
-        /** Waits for room, until the operation's deadline. */
+        /** Blocks until capacity is available or the operation's deadline passes. */
         WAIT,
-        /** Fails at once with an {@link OverloadedException}. */
+        /** Fails immediately with an {@link OverloadedException}. */
         FAIL_FAST
     }
 
-    /** {@link #outstandingMax()} where nothing else is said: as many numbers as a session has by default. */
+    /** The default for {@link #outstandingMax()}, equal to the default size of a session's window. */
     public static final int OUTSTANDING_MAX = 4_096;
 
-    /** {@link #outstandingBytesMax()} where nothing else is said, in bytes. */
+    /** The default for {@link #outstandingBytesMax()}, in bytes. */
     public static final int OUTSTANDING_BYTES_MAX = 64 << 20;
 
-    /** {@link #deadline()} where nothing else is said: enough for several view changes. */
+    /** The default for {@link #deadline()}, long enough for several view changes. */
     public static final Duration DEADLINE = Duration.ofSeconds(30);
 
-    /** {@link #closeTimeout()} where nothing else is said. */
+    /** The default for {@link #closeTimeout()}. */
     public static final Duration CLOSE_TIMEOUT = Duration.ofSeconds(10);
 
-    /** The file of a client's private key, in its folder. */
+    /** The name of the private key file in a client's directory. */
     public static final String KEY_FILE = "key.pem";
 
-    /** For what is done once: it loads nothing. */
+    /** Used for one-off validation, because it loads no native library. */
     private static final SignatureScheme SCHEME = new Ed25519();
 
-    /** For all clients of a process, loaded with the first of them. */
+    /** Lazily loads the native implementation, which all clients in the process share. */
     private static final class Accelerated {
         static final SignatureScheme SCHEME = Ed25519.accelerated();
     }
@@ -80,30 +81,30 @@ public record ClientConfig(
                 "outstandingBytesMax",
                 Limits.OPERATION_BYTES_MAX + " to 1073741824",
                 outstandingBytesMax);
-        require(isPositive(deadline), "deadline", "a time above 0 and below 292 years", deadline);
-        require(isPositive(closeTimeout), "closeTimeout", "a time above 0 and below 292 years", closeTimeout);
+        require(isPositive(deadline), "deadline", "a positive duration below 292 years", deadline);
+        require(isPositive(closeTimeout), "closeTimeout", "a positive duration below 292 years", closeTimeout);
         require(
                 spreadBytes >= 0 && spreadBytes <= Limits.REQUEST_BYTES_MAX,
                 "spreadBytes",
                 "0 to " + Limits.REQUEST_BYTES_MAX,
                 spreadBytes);
         if (spreadBytes > 0 && !cluster.administrators().exist()) {
-            throw new ConfigException("requests cannot be spread in a cluster of protocol version 1, whose cluster.json"
-                    + " names no administrators; \"pbft upgrade\" brings it to version 2");
+            throw new ConfigException("spreadBytes requires protocol version 2, but cluster.json"
+                    + " names no administrators. Run \"pbft upgrade\" to upgrade the cluster");
         }
         NodeId self = NodeId.client(clientId);
         if (clientId < 0 || !cluster.has(self)) {
             throw new NotAuthorisedException(
-                    "client " + clientId + " is not in the cluster's configuration, which knows "
-                            + cluster.clients().size() + " clients, from 0 on");
+                    "client " + clientId + " is not in the cluster's configuration, which has "
+                            + cluster.clients().size() + " clients (IDs start at 0)");
         }
         if (!signer(privateKey).publicKey().equals(cluster.key(self))) {
             throw new NotAuthorisedException("the private key given for client " + clientId
-                    + " does not belong to the public key by which the cluster's configuration knows that client");
+                    + " does not match that client's public key in the cluster's configuration");
         }
     }
 
-    /** With {@link CallListener#NONE}. See {@link #of} and {@link #fromDirectory}. */
+    /** Creates a configuration with {@link CallListener#NONE}. See also {@link #of} and {@link #fromDirectory}. */
     public ClientConfig(
             ClusterConfig cluster,
             int clientId,
@@ -128,7 +129,7 @@ public record ClientConfig(
                 0);
     }
 
-    /** A configuration with the bounds that are the constants of this class. */
+    /** Creates a configuration with the default limits. */
     public static ClientConfig of(ClusterConfig cluster, int clientId, Bytes privateKey) {
         return new ClientConfig(
                 cluster,
@@ -143,9 +144,9 @@ public record ClientConfig(
     }
 
     /**
-     * The same with the key from a file.
+     * Creates a configuration with the default limits and reads the private key from a file.
      *
-     * @throws ConfigException when the file is missing, is open to others, or holds no private key
+     * @throws ConfigException if the file is missing, is accessible to other users, or contains no private key
      */
     public static ClientConfig of(ClusterConfig cluster, int clientId, Path keyFile) {
         try {
@@ -156,15 +157,15 @@ public record ClientConfig(
     }
 
     /**
-     * Reads {@code cluster.json} and {@code client-J/key.pem} from a cluster's directory.
+     * Reads {@code cluster.json} and {@code client-J/key.pem} from a cluster directory, where J is the client ID.
      *
-     * @throws ConfigException when one of them is missing or wrong
-     * @throws NotAuthorisedException when the cluster does not know the client, or not by this key
+     * @throws ConfigException if either file is missing or invalid
+     * @throws NotAuthorisedException if the client is not in {@code cluster.json} or has a different key there
      */
     public static ClientConfig fromDirectory(Path directory, int clientId) {
         if (!Files.isDirectory(directory)) {
             throw new ConfigException(
-                    directory + " is not a directory; \"pbft init --dir " + directory + "\" makes one");
+                    directory + " is not a directory; \"pbft init --dir " + directory + "\" creates one");
         }
         ClusterConfig cluster;
         try {
@@ -174,12 +175,12 @@ public record ClientConfig(
         }
         if (!cluster.has(NodeId.client(clientId))) {
             throw new NotAuthorisedException("client " + clientId + " is not in " + directory.resolve("cluster.json")
-                    + ", which knows " + cluster.clients().size() + " clients, from 0 on");
+                    + ", which has " + cluster.clients().size() + " clients (IDs start at 0)");
         }
         return of(cluster, clientId, directory.resolve("client-" + clientId).resolve(KEY_FILE));
     }
 
-    /** The same with other bounds: see {@link #outstandingMax()} and {@link #outstandingBytesMax()}. */
+    /** Returns a copy with the given {@link #outstandingMax()} and {@link #outstandingBytesMax()}. */
     public ClientConfig withOutstandingMax(int operations, int bytes) {
         return new ClientConfig(
                 cluster,
@@ -195,7 +196,7 @@ public record ClientConfig(
                 spreadBytes);
     }
 
-    /** The same, waiting or failing at once when it is full: see {@link #whenFull()}. */
+    /** Returns a copy with the given {@link #whenFull()} behavior. */
     public ClientConfig withWhenFull(WhenFull choice) {
         return new ClientConfig(
                 cluster,
@@ -211,7 +212,7 @@ public record ClientConfig(
                 spreadBytes);
     }
 
-    /** The same with another {@link #deadline()}. */
+    /** Returns a copy with the given {@link #deadline()}. */
     public ClientConfig withDeadline(Duration time) {
         return new ClientConfig(
                 cluster,
@@ -227,7 +228,7 @@ public record ClientConfig(
                 spreadBytes);
     }
 
-    /** The same with another {@link #closeTimeout()}. */
+    /** Returns a copy with the given {@link #closeTimeout()}. */
     public ClientConfig withCloseTimeout(Duration time) {
         return new ClientConfig(
                 cluster,
@@ -243,7 +244,7 @@ public record ClientConfig(
                 spreadBytes);
     }
 
-    /** The same with another executor for what depends on the futures: see {@link #callbacks()}. */
+    /** Returns a copy with the given {@link #callbacks()} executor. */
     public ClientConfig withCallbacks(Executor executor) {
         return new ClientConfig(
                 cluster,
@@ -259,7 +260,7 @@ public record ClientConfig(
                 spreadBytes);
     }
 
-    /** The same with another {@link #listener()}. */
+    /** Returns a copy with the given {@link #listener()}. */
     public ClientConfig withListener(CallListener other) {
         return new ClientConfig(
                 cluster,
@@ -276,12 +277,13 @@ public record ClientConfig(
     }
 
     /**
-     * The same, sending requests to all replicas where the operations that share one have so many bytes, or more. The primary
-     * then need not pass them on. That pays where the primary's network is the limit, and clients on several machines write
-     * large values: each of them sends n times as much.
+     * Returns a copy that broadcasts large requests to all replicas, so that the primary does not have to forward them.
+     * This helps if the primary's bandwidth is the bottleneck and clients on several machines write large values. Each
+     * client then sends n times as much data.
      *
-     * @param bytes such as 16,384; 0, the default: none are spread
-     * @throws ConfigException where the cluster has no administrators: it may have replicas that do not understand this
+     * @param bytes the total size of a request's operations at which it is broadcast, for example 16,384. The default,
+     *     0, disables the feature
+     * @throws ConfigException if the cluster has no administrators, because its replicas may not support the feature
      */
     public ClientConfig withSpreadBytes(int bytes) {
         return new ClientConfig(
@@ -306,7 +308,7 @@ public record ClientConfig(
         return Accelerated.SCHEME;
     }
 
-    /** Names the cluster and the client; never the key. */
+    /** Returns the client and cluster IDs. The private key is deliberately omitted. */
     @Override
     public String toString() {
         return "client " + clientId + " of cluster " + cluster.clusterId();

@@ -38,24 +38,24 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Owns a {@link ClientCore}: feeds it with calls, frames and ticks, and carries its effects out, all on the one thread of
- * {@link Network#executor}, which other clients may share. Everybody else talks to it through its inbox. What is in the inbox
- * is bounded: calls by {@link OutstandingLimit}, at most one cancellation for each; frames by {@link FrameBacklog} for each
- * replica, whose connection pauses then. So one that sends without end delays the others' frames by so many of its own, and no
- * more.
+ * Drives a {@link ClientCore}: feeds it calls, frames and ticks, and executes its effects. All of this happens on the
+ * single thread of {@link Network#executor}, which other clients may share. Other threads communicate with the loop
+ * through its inbox.
  *
- * <p>Work is done in passes. Whoever puts something into the inbox asks for one, unless one has been asked for already; so what
- * comes together is handled together, and clients that share the thread take turns. While nothing is outstanding there are no
- * ticks.
+ * <p>The inbox is bounded. {@link OutstandingLimit} limits calls, and each call has at most one cancellation. A {@link
+ * FrameBacklog} per replica limits frames by pausing the connection, so a flooding replica can delay the frames of its
+ * peers by at most one backlog.
+ *
+ * <p>The loop works in passes. Adding an event schedules a pass unless one is already scheduled. Events that arrive
+ * together are therefore handled together, and clients on the same thread alternate. An idle client has no ticks.
  */
 final class ClientLoop implements Network.Listener, Following.Loop {
-    /** Inputs taken from the inbox before effects are carried out. */
+    /** The maximum number of inbox events in one pass. */
     private static final int DRAIN_MAX = 1_024;
 
     /**
-     * After so long without anything outstanding the next operation begins a new session. The replicas forget the
-     * session that was unused for longest when a client has begun too many: without this, other processes with the same
-     * key, one after the other, could expire the session of one that pauses.
+     * The idle time after which the next operation starts a new session. Replicas evict the least recently used session
+     * of a client that has too many, so other processes with the same key could otherwise expire an idle session.
      */
     private static final long SESSION_PAUSE_NANOS_MAX = TimeUnit.SECONDS.toNanos(1);
 
@@ -74,10 +74,10 @@ final class ClientLoop implements Network.Listener, Following.Loop {
 
         record Close(long deadlineNanos) implements Event {}
 
-        /** Something for the thread to do; the other thing where it has ended. */
+        /** Runs {@code work} on the loop thread, or {@code otherwise} if the loop has ended. */
         record Work(Runnable work, Runnable otherwise) implements Event {}
 
-        /** The callbacks of answers have run that were given to their executor before. */
+        /** Signals that the callback executor has reached the end of the completions submitted before it. */
         record AnswersTaken() implements Event {}
     }
 
@@ -97,16 +97,16 @@ final class ClientLoop implements Network.Listener, Following.Loop {
     private final CompletableFuture<Integer> closed = new CompletableFuture<>();
     private volatile boolean ended;
 
-    // From here on: the thread's own.
+    // The remaining fields are confined to the loop thread.
     private final Effects effects = new Effects();
     private final Calls calls;
     private final Map<Long, Signed<Request>> signedRequests = new HashMap<>();
-    /** Calls that the core does not know yet: see {@link #mayGather}. */
+    /** Calls that have not been passed to the core yet. See {@link #mayGather}. */
     private final List<Input> gathered = new ArrayList<>();
 
     private final Followings followings = new Followings(this::step);
 
-    /** How often the callbacks' executor was asked to say that it is through with the answers given to it. */
+    /** The number of {@link Event.AnswersTaken} markers that are still in the callback executor. */
     private int answersUntaken;
 
     private long tickets;
@@ -121,7 +121,7 @@ final class ClientLoop implements Network.Listener, Following.Loop {
     private long refusedSessions;
     private Optional<Long> closeByNanos = Optional.empty();
 
-    /** @param verifiers for the replicas of a cluster */
+    /** @param verifiers creates the verifier for a cluster configuration */
     ClientLoop(
             ClientConfig config,
             Network network,
@@ -158,7 +158,7 @@ final class ClientLoop implements Network.Listener, Following.Loop {
         network.start(this);
     }
 
-    /** Takes a call that was admitted. */
+    /** Enqueues a call that {@link OutstandingLimit} has admitted. */
     void begin(Call call) {
         put(new Event.Begin(call));
     }
@@ -196,9 +196,7 @@ final class ClientLoop implements Network.Listener, Following.Loop {
         return report;
     }
 
-    /**
-     * Ends the loop once nothing is outstanding, or when the time has passed; the result counts the unknown outcomes.
-     */
+    /** Ends the loop when no call is open or the deadline passes. The future yields the number of unknown outcomes. */
     CompletableFuture<Integer> close(long deadlineNanos) {
         put(new Event.Close(deadlineNanos));
         return closed;
@@ -243,15 +241,15 @@ final class ClientLoop implements Network.Listener, Following.Loop {
             try {
                 network.executor().execute(() -> guarded(this::pass));
             } catch (RejectedExecutionException e) {
-                // The threads end after the loop has: whoever put something in takes it out again.
+                // The executor shuts down only after the loop has ended, so put() discards the event.
                 LOG.debug("{}: no more passes, the client is closed", config);
             }
         }
     }
 
-    // ---- the thread ----
+    // ---- loop thread ----
 
-    /** A defect in here ends the client, and not its thread, which may be that of others too. */
+    /** Runs work so that a bug stops only this client, because other clients may share the thread. */
     private void guarded(Runnable work) {
         if (ended) {
             return;
@@ -268,13 +266,13 @@ final class ClientLoop implements Network.Listener, Following.Loop {
                 askForTick();
             }
         } catch (RuntimeException | Error e) {
-            LOG.error("{}: the client stops, as its own state is wrong", config, e);
+            LOG.error("{}: stopping the client after an internal error", config, e);
             end(e);
         }
     }
 
     private void pass() {
-        // Cleared first: what is put in from here on asks for another pass.
+        // Clear the flag first, so that any event added from now on schedules a new pass.
         passAsked.set(false);
         List<Event> events = new ArrayList<>();
         Event event = inbox.poll();
@@ -289,8 +287,8 @@ final class ClientLoop implements Network.Listener, Following.Loop {
     }
 
     /**
-     * Ticks come at multiples of their length, so that clients that share the thread wake it up together. A tick that comes
-     * late, as the process slept, is one tick all the same.
+     * Schedules the next tick at a multiple of the tick length, so that clients on the same thread wake it together. A
+     * late tick, for example after the process was suspended, counts as only one tick.
      */
     private void askForTick() {
         if (tickAsked || (calls.isIdle() && !core.follows() && closeByNanos.isEmpty())) {
@@ -309,7 +307,7 @@ final class ClientLoop implements Network.Listener, Following.Loop {
         expireDeadlines(System.nanoTime());
     }
 
-    /** Calls first and together, so that they share a signature. */
+    /** Handles the new calls first and together, so that they share a signature. */
     private void take(List<Event> events) {
         boolean wasIdle = calls.isIdle();
         for (Event event : events) {
@@ -332,8 +330,8 @@ final class ClientLoop implements Network.Listener, Following.Loop {
     }
 
     /**
-     * Whoever got an answer often has the next call ready: while the callbacks of several answers run, calls gather, so
-     * that they share a request instead of following each other in several. A tick ends the waiting in any case.
+     * Returns whether to hold new calls back. Callbacks often submit the next call, so collecting calls while a group
+     * of callbacks runs lets them share one request. The next tick always ends the wait.
      */
     private boolean mayGather() {
         return answersUntaken > 0 && closeByNanos.isEmpty();
@@ -345,12 +343,12 @@ final class ClientLoop implements Network.Listener, Following.Loop {
                 config.callbacks().execute(() -> put(new Event.AnswersTaken()));
                 answersUntaken++;
             } catch (RejectedExecutionException e) {
-                LOG.debug("{}: the executor of callbacks is shut down", config);
+                LOG.debug("{}: the callback executor is shut down", config);
             }
         }
     }
 
-    /** Tells the core of the calls that gathered. */
+    /** Passes the collected calls to the core. */
     private void begin() {
         if (!gathered.isEmpty()) {
             core.step(gathered, effects);
@@ -363,8 +361,9 @@ final class ClientLoop implements Network.Listener, Following.Loop {
         boolean paused = System.nanoTime() - idleSinceNanos > SESSION_PAUSE_NANOS_MAX;
         if (paused && core.report().pending() == 0) {
             long epoch = epochs.next();
-            // What the replicas refuse as being in the future they might execute later. So no operation is sent in a
-            // session that may be; nor in one that they may have forgotten, after this machine's clock was set back.
+            // A request that is rejected as being in the future could still be executed later. The core must therefore
+            // probe a session before use if it may be in the future, or if it may already be expired because the local
+            // clock was set back.
             long aheadMillisMax = 2L * cluster().parameters().clockSkewMillis();
             boolean fits = epoch >>> Input.SessionBegan.RANDOM_BITS <= core.agreedMillis() + aheadMillisMax;
             step(new Input.SessionBegan(epoch, !fits || epochs.hasClockStepped()));
@@ -376,7 +375,7 @@ final class ClientLoop implements Network.Listener, Following.Loop {
             backlogs.get(frame.replica()).take(frame.frame());
             onFrameTaken(frame.replica(), frame.frame());
         } else if (event instanceof Event.Connection connection) {
-            LOG.debug("{}: replica {} is {}", config, connection.replica(), connection.up() ? "connected" : "gone");
+            LOG.debug("{}: replica {} is {}", config, connection.replica(), connection.up() ? "connected" : "disconnected");
             step(new Input.Connection(connection.replica(), connection.up()));
             if (connection.up()) {
                 replayIfConfirmed();
@@ -399,7 +398,7 @@ final class ClientLoop implements Network.Listener, Following.Loop {
         }
     }
 
-    /** A reply that says nothing new is not verified: the signatures of f + 1 replicas are enough. */
+    /** Skips verification of replies that add no information, because f + 1 signatures are enough. */
     private void onFrameTaken(int replica, Bytes frame) {
         if (EraProofChain.isAnswer(frame)) {
             KnownCluster.Learned learned = known.learn(replica, frame);
@@ -409,7 +408,7 @@ final class ClientLoop implements Network.Listener, Following.Loop {
             return;
         }
         if (!cluster().has(NodeId.replica(replica))) {
-            // It has left, and its connection ends soon.
+            // The replica was removed from the cluster, and its connection is about to close.
             return;
         }
         Message message;
@@ -444,7 +443,7 @@ final class ClientLoop implements Network.Listener, Following.Loop {
         }
     }
 
-    /** What is outstanding goes on, with the same requests, among the replicas of today. */
+    /** Switches to a new membership. Outstanding operations continue with the same requests. */
     private void regroup(ClusterConfig next) {
         verifier = verifiers.apply(next);
         step(new Input.Regrouped(next.era().members(), next.era().number(), next.parameters()));
@@ -456,17 +455,17 @@ final class ClientLoop implements Network.Listener, Following.Loop {
         return core.isKeyRejected();
     }
 
-    /** The cluster as far as it is known. Any thread may ask. */
+    /** Returns the latest known cluster configuration. Thread-safe. */
     ClusterConfig cluster() {
         return known.now();
     }
 
-    /** A replica that sends nonsense is faulty; it is said at powers of two, so that it cannot fill the log. */
+    /** Logs an invalid frame, but only at powers of two, so that a faulty replica cannot flood the log. */
     private void badFrame(int replica, String why) {
         badFrames++;
         if (Long.bitCount(badFrames) == 1) {
             LOG.warn(
-                    "{}: replica {} sent what is not valid ({} such messages so far): {}",
+                    "{}: replica {} sent an invalid message ({} so far): {}",
                     config,
                     replica,
                     badFrames,
@@ -516,9 +515,8 @@ final class ClientLoop implements Network.Listener, Following.Loop {
             refusedSessions++;
             if (Long.bitCount(refusedSessions) == 1) {
                 LOG.warn(
-                        "{}: the replicas refuse the session ({}, {} so far); another one begins. Either this machine's"
-                                + " clock or that of another process with the same key is wrong, or there are many such"
-                                + " processes",
+                        "{}: the replicas rejected the session ({}, {} so far); starting a new one. Check the clocks"
+                                + " of all machines that use this client's key, and that few processes share the key",
                         config,
                         begin.reason(),
                         refusedSessions);
@@ -539,7 +537,7 @@ final class ClientLoop implements Network.Listener, Following.Loop {
                 request.first(), first -> sealer.seal(request).message());
     }
 
-    // ---- the end ----
+    // ---- shutdown ----
 
     private boolean mayEnd() {
         return closeByNanos.isPresent() && (calls.noneOpen() || System.nanoTime() - closeByNanos.get() >= 0);
@@ -564,10 +562,7 @@ final class ClientLoop implements Network.Listener, Following.Loop {
         }
     }
 
-    /**
-     * What came after the end. Whoever takes an event out of the inbox, the loop or who put it there too late, does
-     * this.
-     */
+    /** Rejects an event that arrived after the loop ended. Runs on the thread that removed it from the inbox. */
     private void discard(Event event) {
         if (event instanceof Event.Begin begin) {
             outstanding.leave(begin.call().operation.size());

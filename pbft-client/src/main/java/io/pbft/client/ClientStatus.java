@@ -5,7 +5,7 @@ import io.pbft.protocol.Era;
 import java.util.Map;
 import java.util.TreeMap;
 
-/** Where a client stands, for whoever watches it: what {@link PbftClient#status} copies. */
+/** A snapshot of a client's state for monitoring, returned by {@link PbftClient#status}. */
 public final class ClientStatus {
     private final ClientReport report;
 
@@ -13,32 +13,32 @@ public final class ClientStatus {
         this.report = report;
     }
 
-    /** The view that the client believes the replicas to be in. */
+    /** Returns the client's estimate of the current view. */
     public long view() {
         return report.view();
     }
 
-    /** Operations and reads that wait to be sent. */
+    /** Returns the number of operations and reads that are waiting to be sent. */
     public int waiting() {
         return report.queued();
     }
 
-    /** Operations and reads that were sent and are not answered yet. */
+    /** Returns the number of operations and reads that were sent and have not completed. */
     public int outstanding() {
         return report.pending() + report.reads();
     }
 
-    /** How often a request was sent again. */
+    /** Returns the number of request retransmissions. */
     public long retransmissions() {
         return report.retransmissions();
     }
 
-    /** Reads that had to be ordered, since replicas did not answer them alike. */
+    /** Returns the number of reads that fell back to ordering because too few replicas sent matching replies. */
     public long orderedReads() {
         return report.readFallbacks();
     }
 
-    /** How much of what replicas sent changed nothing, by reason; only reasons that occurred. */
+    /** Returns the number of ignored replica messages by reason. Reasons that never occurred are omitted. */
     public Map<String, Long> ignored() {
         Map<String, Long> byName = new TreeMap<>();
         report.ignored().forEach((reason, count) -> byName.put(reason.name(), count));

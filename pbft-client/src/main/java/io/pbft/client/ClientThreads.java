@@ -11,22 +11,22 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 
 /**
- * Threads for many clients in one process, such as a gateway that speaks for a thousand identities. Each client runs on one of
- * them, with its connections. Clients of one cluster share verified signatures, since replicas sign for many clients at a
- * time.
+ * A thread pool shared by many clients in one process, such as a gateway that acts for a thousand identities. Each
+ * client and its connections run on one thread of the pool. Clients of the same cluster also share a cache of verified
+ * signatures, because one replica signature covers the replies to many clients.
  *
  * <pre>{@code
- *   try (ClientThreads threads = ClientThreads.of(2)) {
- *       PbftClient one = PbftClient.connect(config0, threads);
- *       PbftClient other = PbftClient.connect(config1, threads);
- *   }
+ * try (ClientThreads threads = ClientThreads.of(2)) {
+ *     PbftClient first = PbftClient.connect(config0, threads);
+ *     PbftClient second = PbftClient.connect(config1, threads);
+ * }
  * }</pre>
  *
- * <p>A process with one client does not need this: {@link PbftClient#connect(ClientConfig)} gives it a thread of its own.
- * Thread-safe.
+ * <p>A process with a single client can use {@link PbftClient#connect(ClientConfig)}, which creates a dedicated thread.
+ * This class is thread-safe.
  */
 public final class ClientThreads implements AutoCloseable {
-    /** Signatures that are remembered for each cluster, some 250 bytes each. */
+    /** The capacity of each cluster's cache of verified signatures. An entry uses about 250 bytes. */
     private static final int SIGNATURES_REMEMBERED = 16_384;
 
     private final TransportThreads transport;
@@ -40,7 +40,11 @@ public final class ClientThreads implements AutoCloseable {
         this.transport = new TransportThreads("pbft-clients", threads);
     }
 
-    /** @param threads 1 to 256; more than there are processors are of no use */
+    /**
+     * Creates a thread pool.
+     *
+     * @param threads the number of threads, from 1 to 256. More threads than CPUs bring no benefit
+     */
     public static ClientThreads of(int threads) {
         if (threads < 1 || threads > 256) {
             throw new ConfigException("threads: expected 1 to 256, found " + threads);
@@ -67,7 +71,7 @@ public final class ClientThreads implements AutoCloseable {
 
     synchronized void enter(PbftClient client) {
         if (closed) {
-            throw new ClosedException("the threads that the client was to run on are closed");
+            throw new ClosedException("cannot create the client because its ClientThreads are closed");
         }
         clients.add(client);
     }
@@ -77,8 +81,8 @@ public final class ClientThreads implements AutoCloseable {
     }
 
     /**
-     * Closes the clients that still run on these threads, each within its {@link ClientConfig#closeTimeout()}, and then the
-     * threads. Not to be called from a callback on one of them.
+     * Closes the remaining clients, each within its {@link ClientConfig#closeTimeout()}, and then stops the threads. Do
+     * not call this method from a callback that runs on one of these threads.
      */
     @Override
     public void close() {

@@ -1,6 +1,6 @@
 package io.pbft.client;
 
-/** The configuration, or a key file, is missing or wrong; the message says which one, where, and what to do. */
+/** Reports a missing or invalid configuration or key file. The message identifies the setting or file. */
 public final class ConfigException extends PbftException {
     private static final long serialVersionUID = 1L;
 

@@ -6,14 +6,14 @@ import io.pbft.protocol.Place;
 public final class EventsEndedException extends PbftException {
     private static final long serialVersionUID = 1L;
 
-    /** Why there is not. */
+    /** The reason why the subscription ended. */
     public enum Reason {
         /**
          * The log does not contain the requested position. Either later events were already discarded, or the position
          * is from before a restore or from a different cluster. Read the state again and follow from that read.
          */
         GONE,
-        /** This cluster keeps no events. */
+        /** The cluster is configured not to store events. */
         NOT_KEPT,
         /** The client's permissions do not cover the prefix, the client was revoked, or its key was rotated. */
         NOT_ALLOWED
@@ -32,7 +32,7 @@ public final class EventsEndedException extends PbftException {
         return reason;
     }
 
-    /** With {@link Reason#GONE}, what lies behind this place is still there. */
+    /** Returns a position in the event log. For {@link Reason#GONE}, the log can still be followed from there. */
     public Place place() {
         return place;
     }

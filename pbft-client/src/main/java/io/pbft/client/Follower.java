@@ -5,35 +5,34 @@ import java.time.Instant;
 import java.util.List;
 
 /**
- * Is told what happens to a service: each event once, in the order in which it happened, and nothing that f + 1
- * replicas do not agree on; through view changes, restarts of replicas and broken connections.
+ * Receives the events of a replicated service. Each event is delivered once, in order, and only after f + 1 replicas
+ * agree on it. These guarantees hold across view changes, replica restarts and reconnections.
  *
- * <p>Its methods are called one after the other, by {@link ClientConfig#callbacks()}. They may take their time: then
- * events wait at the replicas. One that throws is told nothing more, but for {@link #onEnd} where it is a
- * {@link PbftException}.
+ * <p>Methods are called one at a time on the {@link ClientConfig#callbacks()} executor. They may block, in which case
+ * events wait at the replicas. If a method throws, the subscription ends; {@link #onEnd} is called only if the
+ * exception is a {@link PbftException}.
  *
- * @param <E> an event
+ * @param <E> the event type
  */
 public interface Follower<E> {
     /**
-     * Something happened.
+     * Receives new events.
      *
-     * @param events of one batch, in order, at least one; those of a very large batch come in several parts
+     * @param events one or more events from the same batch, in order. A very large batch is delivered in several calls
      */
     void onEvents(List<E> events);
 
     /**
-     * Everything that had been finished at {@code asOf} has been told, and all of it up to {@code place}. Comes some
-     * twice a second, also where nothing happens. Where it stays away, events are held back, or the cluster cannot be
-     * reached.
+     * Reports that all events up to {@code place} have been delivered, including those of every operation that had
+     * completed at {@code asOf}. This method is called about twice a second, even if there are no events. If the calls
+     * stop, events are being delayed or the cluster is unreachable.
      */
     default void onQuiet(Place place, Instant asOf) {}
 
     /**
-     * Nothing more will be told.
+     * Reports that the subscription has ended. This method is not called after {@link Following#close}.
      *
-     * @param why {@link EventsEndedException}, which says from where one can follow again, or {@link ClosedException}.
-     *     Not called after {@link Following#close}
+     * @param why an {@link EventsEndedException}, which has the position to resume from, or a {@link ClosedException}
      */
     void onEnd(PbftException why);
 }

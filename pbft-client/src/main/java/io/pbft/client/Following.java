@@ -15,14 +15,14 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** A {@link Follower} at work. Thread-safe. */
+/** An active subscription that delivers events to a {@link Follower}. Thread-safe. */
 public final class Following implements AutoCloseable {
-    /** Taken by the follower before the client's thread hears of it. */
+    /** The number of bytes that the subscriber consumes before they are acknowledged to the client's thread. */
     private static final long TAKEN_BYTES_TOLD = 256 << 10;
 
     private static final Logger LOG = LoggerFactory.getLogger(Following.class);
 
-    /** What of the client's loop this needs; each of them returns at once. */
+    /** The operations of the client loop that a subscription uses. None of them blocks. */
     interface Loop {
         void taken(Following following, long bytes);
 
@@ -31,7 +31,7 @@ public final class Following implements AutoCloseable {
         void unfollow(Following following);
     }
 
-    /** What is to be followed. */
+    /** The key range and start position of a subscription. */
     record Wanted(Bytes prefix, Bytes below, Place after) {}
 
     private enum Kind {
@@ -40,7 +40,7 @@ public final class Following implements AutoCloseable {
         SYNCED
     }
 
-    /** Something that the follower, or who waits for it, is to be told. */
+    /** A queued call to the subscriber, or the queued completion of a {@link #sync}. */
     private record Told(Kind kind, Runnable call) {}
 
     final Wanted wanted;
@@ -56,7 +56,7 @@ public final class Following implements AutoCloseable {
 
     private volatile boolean closed;
 
-    /** Only touched by the follower's calls, of which there is one at a time. */
+    /** Accessed only from subscriber callbacks, which run one at a time. */
     private long takenBytes;
 
     Following(Wanted wanted, Follower<Emitted> follower, Executor callbacks, Loop loop) {
@@ -67,10 +67,11 @@ public final class Following implements AutoCloseable {
     }
 
     /**
-     * Completes, behind the follower's calls, once it has been told of everything that was finished when this was
-     * called: by anybody, not by this client alone.
+     * Returns a future that completes once the subscriber has received the events of all operations, by any client,
+     * that completed before this call. The future completes in order with the subscriber's callbacks.
      *
-     * @return where it stands then; fails with what {@link Follower#onEnd} is told, or with {@link ClosedException}
+     * @return the position reached. The future fails with the exception passed to {@link Follower#onEnd}, or with a
+     *     {@link ClosedException}
      */
     public CompletableFuture<Place> sync() {
         CompletableFuture<Place> seen = new CompletableFuture<>();
@@ -78,14 +79,14 @@ public final class Following implements AutoCloseable {
         return seen;
     }
 
-    /** Nothing more is told, but for a call that is under way. To close again does nothing. */
+    /** Ends the subscription. A callback that is already running may finish. This method is idempotent. */
     @Override
     public void close() {
         closed = true;
         loop.unfollow(this);
     }
 
-    // By the client's thread
+    // The following methods are called on the client's thread.
 
     void events(List<Emitted> events) {
         tell(Kind.EVENTS, () -> {
@@ -105,7 +106,7 @@ public final class Following implements AutoCloseable {
     void synced(CompletableFuture<Place> seen, Place place) {
         tell(Kind.SYNCED, () -> {
             if (closed) {
-                seen.completeExceptionally(new ClosedException("nobody follows any longer"));
+                seen.completeExceptionally(new ClosedException("the subscription is closed"));
             } else {
                 seen.complete(place);
             }
@@ -123,7 +124,7 @@ public final class Following implements AutoCloseable {
         synchronized (queue) {
             Told last = queue.peekLast();
             if (kind == Kind.QUIET && last != null && last.kind() == Kind.QUIET) {
-                // A follower that takes its time need not hear of each moment at which nothing happened.
+                // A slow subscriber needs only the latest progress notification.
                 queue.removeLast();
             }
             queue.add(new Told(kind, call));
@@ -135,7 +136,7 @@ public final class Following implements AutoCloseable {
         try {
             callbacks.execute(this::run);
         } catch (RejectedExecutionException e) {
-            LOG.debug("the executor of callbacks is shut down, and nobody follows any longer");
+            LOG.debug("closing the subscription because the callback executor is shut down");
             close();
             run();
         }
@@ -152,7 +153,7 @@ public final class Following implements AutoCloseable {
                 close();
                 follower.onEnd(e);
             } catch (RuntimeException e) {
-                LOG.error("a follower of events failed, and is told nothing more", e);
+                LOG.error("closing the subscription because its Follower threw an exception", e);
                 close();
             }
         }

@@ -14,9 +14,9 @@ import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The followers of one client, on its thread: between {@link Following} and the client's core. NOT thread-safe. */
+/** Connects a client's {@link Following} instances to its core. Confined to the client's thread. */
 final class Followings {
-    /** Moments that are remembered until the followers have come that far. */
+    /** The maximum number of horizon query timestamps that are retained until subscribers catch up with them. */
     private static final int MOMENTS_MAX = 64;
 
     private static final Logger LOG = LoggerFactory.getLogger(Followings.class);
@@ -51,23 +51,23 @@ final class Followings {
     void sync(Following following, CompletableFuture<Place> seen, long syncTicket) {
         Long ticket = tickets.get(following);
         if (ticket == null) {
-            seen.completeExceptionally(new ClosedException("nobody follows any longer"));
+            seen.completeExceptionally(new ClosedException("the subscription is closed"));
             return;
         }
         syncs.put(syncTicket, new Sync(following, seen));
         core.accept(new Input.Sync(ticket, syncTicket));
     }
 
-    /** It was closed. */
+    /** Removes a subscription that was closed. */
     void end(Following following) {
         Long ticket = tickets.get(following);
         if (ticket != null) {
             core.accept(new Input.Unfollow(ticket));
-            forget(ticket, new ClosedException("nobody follows any longer"));
+            forget(ticket, new ClosedException("the subscription is closed"));
         }
     }
 
-    /** The client ends. */
+    /** Fails all subscriptions when the client stops. */
     void endAll(PbftException why) {
         for (long ticket : List.copyOf(byTicket.keySet())) {
             fail(ticket, why);
@@ -98,7 +98,7 @@ final class Followings {
             moments.put(asks.question(), Instant.now());
             forgetMoments();
         } else if (effect instanceof Effect.Quiet quiet) {
-            // Where its own moment is forgotten, the one before is as true.
+            // If this query's timestamp was discarded, an earlier one is still a valid lower bound.
             Map.Entry<Long, Instant> asked = moments.floorEntry(quiet.question());
             if (asked != null) {
                 of(quiet.ticket()).quiet(quiet.place(), asked.getValue());
@@ -123,14 +123,16 @@ final class Followings {
             distrusted++;
             if (Long.bitCount(distrusted) == 1) {
                 LOG.warn(
-                        "replica {} sent other events than f + 1 replicas have ({} such answers so far)",
+                        "replica {} sent events that differ from those of f + 1 replicas ({} such replies so far)",
                         distrust.replica(),
                         distrusted);
             }
         }
     }
 
-    /** Every second one goes where they are too many: a replica, or a follower, may be slow, and speak of an old one. */
+    /**
+     * Discards every second timestamp. Some old ones must remain, because a slow replica or subscriber may need them.
+     */
     private void forgetMoments() {
         if (moments.size() > MOMENTS_MAX) {
             boolean stays = false;
@@ -146,7 +148,7 @@ final class Followings {
     private Following of(long ticket) {
         Following following = byTicket.get(ticket);
         if (following == null) {
-            throw new IllegalStateException("the core tells a follower that it was told is gone: " + ticket);
+            throw new IllegalStateException("the core produced an effect for a removed subscription: " + ticket);
         }
         return following;
     }
@@ -166,20 +168,20 @@ final class Followings {
                 new EventsEndedException(
                         EventsEndedException.Reason.GONE,
                         place,
-                        "events behind the place asked for are not kept any more: read the state anew, and follow from"
-                                + " where that was read; the log begins behind " + place);
+                        "Cannot follow events: the requested position is no longer in the log, which starts after "
+                                + place + ". Read the state again and follow from the position of that read.");
             case NONE ->
                 new EventsEndedException(
                         EventsEndedException.Reason.NOT_KEPT,
                         place,
-                        "this cluster keeps no events: its parameter eventBytesMax is 0. To change that, stop all"
-                                + " replicas, and then: pbft params set --dir D eventBytesMax=16777216");
+                        "this cluster stores no events, because eventBytesMax is 0. To enable events, stop all"
+                                + " replicas and run: pbft params set --dir D eventBytesMax=16777216");
             case REFUSED ->
                 new EventsEndedException(
                         EventsEndedException.Reason.NOT_ALLOWED,
                         place,
                         "Cannot follow events: this client was revoked, or its permissions do not cover the prefix.");
-            case KEPT -> throw new IllegalStateException("events that are kept can be followed");
+            case KEPT -> throw new IllegalStateException("KEPT is not a reason to end a subscription");
         };
     }
 }

@@ -3,14 +3,14 @@ package io.pbft.client;
 import io.pbft.crypto.Bytes;
 
 /**
- * Bounds the frames of one replica that wait in a client's inbox: while they are too many, its connection is not read. Frames are
- * put by the network's thread and taken by the client's. Thread-safe.
+ * Limits the frames from one replica in a client's inbox by pausing reads from its connection. The network thread adds
+ * frames and the client's thread removes them. Thread-safe.
  */
 final class FrameBacklog {
-    /** Frames that wait to be looked at: some tens of milliseconds of work, if each costs a signature. */
+    /** The frame limit. It amounts to tens of milliseconds of work if every frame needs a signature verification. */
     static final int FRAMES_MAX = 256;
 
-    /** Their bytes, and those of one frame more. */
+    /** The byte limit, which one frame may exceed. */
     static final long BYTES_MAX = 4 << 20;
 
     private final Network network;
@@ -24,7 +24,7 @@ final class FrameBacklog {
         this.replica = replica;
     }
 
-    /** Pauses the connection where this frame leaves no room for another. */
+    /** Counts a frame, and pauses the connection if a limit is reached. */
     synchronized void put(Bytes frame) {
         frames++;
         bytes += frame.size();
@@ -34,7 +34,7 @@ final class FrameBacklog {
         }
     }
 
-    /** Goes on reading once half of the room is free again. */
+    /** Releases a frame, and resumes reading once the backlog has shrunk to half of both limits. */
     synchronized void take(Bytes frame) {
         frames--;
         bytes -= frame.size();

@@ -21,9 +21,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The cluster as a client knows it: at first by its {@code cluster.json}, and then by what replicas prove to it, link by link.
- * A replica is asked when it is connected, and when an answer shows that the cluster is further on. NOT thread-safe, but for
- * {@link #now}.
+ * Tracks the client's knowledge of the cluster configuration. It starts from {@code cluster.json} and advances through
+ * the era transition proofs that replicas send. The client requests proofs when a replica connects and when a reply
+ * comes from a later era. Only {@link #now} is thread-safe.
  */
 final class KnownCluster {
     private static final Logger LOG = LoggerFactory.getLogger(KnownCluster.class);
@@ -33,20 +33,26 @@ final class KnownCluster {
     private volatile ClusterConfig now;
     private long unproven;
 
-    /** Those of the {@code cluster.json} that this client began with. */
+    /** The administrators in the {@code cluster.json} that this client started with. */
     private final Administrators given;
 
     /**
-     * Replicas that were asked how the administrators came to their keys from {@link #given} on. Whoever led from there to
-     * {@link #now} may have left a change out, and what was signed with the key that it hid seems to be nobody's. To
-     * misuse it takes the keys of those first administrators and of a quorum of the replicas of {@link #now}.
+     * Replicas that were asked for the administrator key changes starting from {@link #given}. The replica that
+     * supplied the proofs up to {@link #now} may have omitted a change, so that signatures by the omitted key appear
+     * invalid. Abusing this fallback requires the keys of the original administrators and of a quorum of the current
+     * replicas.
      */
     private final Set<Integer> askedAnew = new TreeSet<>();
 
-    /** The last era that an answer of each replica showed: each is asked for it once, since one alone may say nothing. */
+    /**
+     * The latest era seen in each replica's replies. Every replica is queried once per era, since some may not reply.
+     */
     private final Map<Integer, Long> seen = new TreeMap<>();
 
-    /** Where a replica is asked to go on whose last answer did not reach the next link: {@link EraProofChain.Reached#next}. */
+    /**
+     * The point to resume from for each replica whose last reply ended before the next era transition. See {@link
+     * EraProofChain.Reached#next}.
+     */
     private final Map<Integer, ClusterConfig> partly = new TreeMap<>();
 
     /** The era that each replica announced in a handshake with its key of {@link #now}. */
@@ -54,7 +60,7 @@ final class KnownCluster {
 
     private boolean confirmed;
 
-    /** @param client whoever changes the cluster, an administrator, decides itself which era it speaks to */
+    /** @param client the client ID. Administrators do not follow era changes, because they choose the era themselves */
     KnownCluster(ClusterConfig cluster, SignatureScheme scheme, int client) {
         this.follows = cluster.administrators().exist() && client < Administrators.FIRST_ID;
         this.now = cluster;
@@ -62,7 +68,7 @@ final class KnownCluster {
         this.scheme = scheme;
     }
 
-    /** Any thread may ask. */
+    /** Returns the latest proven configuration. Thread-safe. */
     ClusterConfig now() {
         return now;
     }
@@ -95,34 +101,34 @@ final class KnownCluster {
         return confirmed || !follows;
     }
 
-    /** What a replica that was just connected is asked; nothing where the replicas of a cluster do not change. */
+    /** Returns the proof request for a newly connected replica, or empty if this client does not follow era changes. */
     Optional<Bytes> question(int replica) {
         partly.remove(replica);
         askedAnew.remove(replica);
         return follows ? Optional.of(EraProofChain.question(now)) : Optional.empty();
     }
 
-    /** What {@code replica} is asked that has sent this. */
+    /** Returns a proof request if the message shows that the replica has reached a new, unknown era. */
     Optional<Bytes> questionAfter(int replica, Message message) {
         boolean asks = isLater(message) && !Objects.equals(seen.put(replica, era(message)), era(message));
         return asks ? question(replica) : Optional.empty();
     }
 
-    /** Whether it is from an era that this client does not know yet, where its sender may have another key. */
+    /** Returns whether the message is from an unknown later era, in which its sender may have a different key. */
     boolean isLater(Message message) {
         return follows && era(message) > now.era().number();
     }
 
-    /** 0 where it does not say. */
+    /** Returns the era of the message, or 0 if the message does not carry one. */
     private static long era(Message message) {
         return message instanceof Reply reply ? Era.of(reply.root().statement().view()) : 0;
     }
 
     /**
-     * What came of an answer.
+     * The result of processing a reply to a proof request.
      *
-     * @param next the cluster that it proves, where that is a newer one: all replicas are asked for what follows
-     * @param question what its sender is asked now, where the answer ended before the next link was proven
+     * @param next the newer configuration that the reply proves, if any. All replicas are then asked for later proofs
+     * @param question the follow-up request for the sender, if the reply ended before the next transition was proven
      */
     record Learned(Optional<ClusterConfig> next, Optional<Bytes> question) {
         static final Learned NOTHING = new Learned(Optional.empty(), Optional.empty());
@@ -134,8 +140,8 @@ final class KnownCluster {
             EraProofChain.Answer shown = EraProofChain.readAnswer(answer);
             if (shown.links().stream()
                     .allMatch(link -> link.plan().plan().era() <= now.era().number())) {
-                // Another replica was faster, or only administrators have changed: who they are counts with the next
-                // link.
+                // A different replica replied first, or only the administrators changed. Administrator changes are
+                // applied with the next era transition.
                 return Learned.NOTHING;
             }
             EraProofChain.Reached reached = EraProofChain.follow(from, shown, scheme);
@@ -149,15 +155,15 @@ final class KnownCluster {
                 return goOn(replica, now.with(given));
             }
         } catch (MalformedMessage | ConfigException e) {
-            LOG.debug("replica {} shows no chain: {}", replica, e.getMessage());
+            LOG.debug("replica {} sent an invalid era transition proof: {}", replica, e.getMessage());
         }
         // A later era that cannot be proven must not block the client for ever.
         announced.replace(replica, now.era().number());
         unproven++;
         if (Long.bitCount(unproven) == 1) {
             LOG.warn(
-                    "replica {} says that the cluster has other replicas now, and does not prove it ({} such answers so"
-                            + " far): it lies, or this client's cluster.json is of another cluster",
+                    "replica {} reported a reconfiguration without a valid proof ({} such replies so far). The"
+                            + " replica is faulty, or this client's cluster.json belongs to a different cluster",
                     replica,
                     unproven);
         }
@@ -177,7 +183,7 @@ final class KnownCluster {
                     next.era().number());
         }
         LOG.info(
-                "the cluster has changed: its replicas are {} now, in era {}",
+                "the cluster was reconfigured and now has replicas {} in era {}",
                 next.era().members().ids(),
                 next.era().number());
         announced.keySet().removeIf(replica -> !hasSameKey(replica, now, next));

@@ -7,13 +7,14 @@ import java.util.Deque;
 import java.util.List;
 
 /**
- * What replicas of a later era have answered before this client knew them. They answer once: asked again they would answer again,
- * but nobody asks before a timeout. The oldest go first where there are too many. NOT thread-safe.
+ * Buffers replies that the client cannot use until it has proven or confirmed the current era. Dropping them would
+ * delay their operations until the next retransmission. If the buffer is full, the oldest replies are discarded. Not
+ * thread-safe.
  */
 final class LaterReplies {
     static final long BYTES_MAX = 4 << 20;
 
-    /** A frame and who sent it. */
+    /** A buffered frame and its sender. */
     record Kept(int replica, Bytes frame) {}
 
     private final Deque<Kept> kept = new ArrayDeque<>();
@@ -27,7 +28,7 @@ final class LaterReplies {
         }
     }
 
-    /** All of them, in the order in which they came. */
+    /** Removes and returns all frames in arrival order. */
     List<Kept> drain() {
         List<Kept> all = new ArrayList<>(kept);
         kept.clear();

@@ -17,7 +17,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
-/** The real network: a {@link Transport} that dials every replica. Thread-safe. */
+/** The production {@link Network}, backed by a {@link Transport} that dials every replica. Thread-safe. */
 final class NettyNetwork implements Network, FrameHandler {
     private static final Pattern ERA_LINE = Pattern.compile("^era=([0-9]{1,18})$", Pattern.MULTILINE);
 
@@ -26,12 +26,12 @@ final class NettyNetwork implements Network, FrameHandler {
     private final boolean ownThreads;
     private final Transport transport;
 
-    /** The connection over which each replica was heard last. */
+    /** The connection that delivered each replica's most recent frame. */
     private final AtomicReferenceArray<@Nullable Inbound> heard = new AtomicReferenceArray<>(Limits.REPLICAS_MAX);
 
     private volatile Listener listener = new Nobody();
 
-    /** @param shared threads that others use as well; empty: threads of its own */
+    /** @param shared the shared thread pool, or empty to create dedicated threads */
     NettyNetwork(ClientConfig config, Optional<ClientThreads> shared) {
         this.config = config;
         TransportConfig wanted = wanted(config.cluster());
@@ -82,7 +82,7 @@ final class NettyNetwork implements Network, FrameHandler {
     @Override
     public void regroup(ClusterConfig next) {
         transport.goOn(wanted(next));
-        // So that it is told who is there already.
+        // Registering the handler again reports the replicas that are already connected.
         transport.handle(this);
     }
 
@@ -126,7 +126,7 @@ final class NettyNetwork implements Network, FrameHandler {
         }
     }
 
-    /** Who listens before the start and after the end. */
+    /** The no-op listener that is used before start and after close. */
     private static final class Nobody implements Listener {
         @Override
         public void onFrame(int replica, Bytes frame) {}

@@ -4,12 +4,9 @@ import io.pbft.crypto.Bytes;
 import io.pbft.protocol.ClusterConfig;
 import java.util.concurrent.ScheduledExecutorService;
 
-/**
- * The way to the replicas: connections to all of them, made and kept by the network itself, each authenticated as that replica.
- * Thread-safe.
- */
+/** Establishes and maintains an authenticated connection to every replica. Thread-safe. */
 interface Network extends AutoCloseable {
-    /** What comes from the replicas. Called by any thread; returns at once. */
+    /** Receives frames and connection changes. Methods may be called on any thread and must not block. */
     interface Listener {
         void onFrame(int replica, Bytes frame);
 
@@ -22,36 +19,36 @@ interface Network extends AutoCloseable {
         default void onKeyRejected(int replica) {}
     }
 
-    /** Begins to connect. Called once; until told otherwise the listener takes every connection for down. */
+    /** Starts connecting. Called once. Every connection counts as down until the listener is notified. */
     void start(Listener listener);
 
-    /** Queues a frame for a replica. It may be lost; false: it certainly is. */
+    /** Queues a frame for a replica and returns false if it was dropped. A queued frame may still be lost. */
     boolean send(int replica, Bytes frame);
 
     /**
-     * Stops handing over what {@code replica} sends, after the frame that is being handed over where the listener calls. What it
-     * goes on sending fills its own queue. Does nothing while nothing is heard from it.
+     * Stops delivering frames from a replica, so that further frames fill that replica's send queue. If the listener
+     * calls this method, it takes effect after the current frame. It does nothing if the replica has not sent a frame.
      */
     void pause(int replica);
 
-    /** Goes on; does nothing where nothing was paused. */
+    /** Resumes delivering frames from a replica, if delivery was paused. */
     void resume(int replica);
 
     /**
-     * Connects to the replicas of {@code next}, and to no others. Connections with those that keep their keys and addresses stay.
-     * The listener takes all for down until told otherwise, which it is anew for each that is connected.
+     * Switches to the replicas of {@code next}, and retains the connections to replicas whose key and address are
+     * unchanged. The listener must treat all replicas as down; each connected replica is then reported again.
      */
     void regroup(ClusterConfig next);
 
-    /** One thread, of the network's: the client runs on it too, so that what comes is handled where it was read. */
+    /** Returns a single network thread. The client also runs on it, so that frames need no thread handoff. */
     ScheduledExecutorService executor();
 
-    /** Whether the caller is the thread of {@link #executor}. */
+    /** Returns whether the calling thread is the thread of {@link #executor}. */
     boolean isOnExecutor();
 
     /**
-     * Closes the connections; the listener hears nothing any more once this has returned. Waits until they are closed, unless
-     * {@link #executor} calls. May be called twice.
+     * Closes the connections. The listener is not called after this method returns. The method is idempotent, and waits
+     * for the connections to close unless it is called on {@link #executor}.
      */
     @Override
     void close();

@@ -1,6 +1,6 @@
 package io.pbft.client;
 
-/** This client is not one that the cluster knows, or its key is not the one that the cluster knows it by. */
+/** Reports that the cluster configuration does not contain this client, or has a different key for it. */
 public final class NotAuthorisedException extends PbftException {
     private static final long serialVersionUID = 1L;
 

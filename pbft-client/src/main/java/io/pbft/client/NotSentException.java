@@ -1,8 +1,8 @@
 package io.pbft.client;
 
 /**
- * The deadline passed before the operation could be sent, as no replica could be reached or earlier operations were not
- * answered. It is certain that it was not executed and never will be: to submit it again is safe.
+ * Reports that the deadline passed before the operation could be sent, because no replica was reachable or earlier
+ * operations had not completed. The operation will never be executed, so it is safe to resubmit.
  */
 public final class NotSentException extends PbftException {
     private static final long serialVersionUID = 1L;

@@ -3,8 +3,8 @@ package io.pbft.client;
 import java.util.Optional;
 
 /**
- * The state machine refused the operation with an error, and its changes were undone; the message is the state machine's. The
- * replicas agree on this as they agree on results.
+ * Reports that the state machine failed the operation and its changes were rolled back. The message comes from the
+ * state machine. Replicas agree on a failure in the same way as on a result.
  */
 public final class OperationFailedException extends PbftException {
     private static final long serialVersionUID = 1L;
@@ -16,7 +16,7 @@ public final class OperationFailedException extends PbftException {
         this.receipt = receipt;
     }
 
-    /** The proof that it failed; nothing for a read that was not ordered. */
+    /** Returns the proof of the failure, or empty for an unordered read. */
     public Optional<Receipt> receipt() {
         return receipt;
     }

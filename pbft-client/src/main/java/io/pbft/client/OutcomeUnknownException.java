@@ -3,11 +3,12 @@ package io.pbft.client;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * The operation was sent, and then its deadline passed: it may have been executed, it may yet be, or never. It is executed once
- * at most in any case.
+ * Reports that the operation was sent but its outcome is unknown, typically because the deadline passed. It may have
+ * been executed, may be executed later, or may never be executed. It is executed at most once.
  *
- * <p>Do not submit the operation again to make sure: that would be a second operation. Wait for {@link #later()} instead: as long
- * as nobody else needs its place, the client goes on sending it under the same number, which no replica executes twice.
+ * <p>Do not resubmit the operation, because that would create a second operation. Wait for {@link #later()} instead.
+ * Until newer operations need its slot, the client retransmits the operation under the same number, which replicas
+ * never execute twice.
  */
 public final class OutcomeUnknownException extends PbftException {
     private static final long serialVersionUID = 1L;
@@ -20,8 +21,8 @@ public final class OutcomeUnknownException extends PbftException {
     }
 
     /**
-     * Completes like the operation's own future would have, when its outcome becomes known after all; fails with an
-     * {@link OutcomeUnknownException} when the client gives it up for good or is closed.
+     * Returns a future that completes with the operation's outcome if that becomes known. It fails with an {@link
+     * OutcomeUnknownException} if the client stops retransmitting the operation or is closed.
      */
     public CompletableFuture<Reply> later() {
         return later;

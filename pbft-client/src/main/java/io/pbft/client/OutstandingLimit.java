@@ -3,12 +3,9 @@ package io.pbft.client;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 
-/**
- * Bounds what is outstanding: operations and their bytes. Callers that wait enter in the order in which they came.
- * Thread-safe.
- */
+/** Limits the number and total size of outstanding operations. Waiters are admitted in FIFO order. Thread-safe. */
 final class OutstandingLimit {
-    /** How an attempt ended. */
+    /** The result of {@link #enter}. */
     enum Entry {
         ADMITTED,
         FULL,
@@ -20,16 +17,16 @@ final class OutstandingLimit {
     private final Semaphore bytes;
     private volatile boolean closed;
 
-    /** @param bytesMax at least the size of one operation: otherwise that one would wait for ever */
+    /** @param bytesMax must be at least the size of the largest operation, which could otherwise never be admitted */
     OutstandingLimit(int operationsMax, int bytesMax) {
         this.operations = new Semaphore(operationsMax, true);
         this.bytes = new Semaphore(bytesMax, true);
     }
 
     /**
-     * Takes room for one operation, to be given back by {@link #leave}.
+     * Acquires capacity for one operation. Release it with {@link #leave}.
      *
-     * @param waitNanos how long to wait for room at most; 0: not at all
+     * @param waitNanos the maximum time to wait, or 0 to return immediately
      */
     Entry enter(int size, long waitNanos) {
         long start = System.nanoTime();
@@ -58,7 +55,7 @@ final class OutstandingLimit {
         bytes.release(size);
     }
 
-    /** Lets nobody in any more, and ends the waiting. */
+    /** Rejects all further operations and wakes the waiting threads. */
     void close() {
         if (!closed) {
             closed = true;

@@ -1,8 +1,8 @@
 package io.pbft.client;
 
 /**
- * Too much is outstanding, see {@link ClientConfig#outstandingMax()}. The operation was not sent and never will be: to submit it
- * again, later, is safe.
+ * Reports that too many operations are outstanding; see {@link ClientConfig#outstandingMax()}. The operation was not
+ * sent, so it is safe to resubmit later.
  */
 public final class OverloadedException extends PbftException {
     private static final long serialVersionUID = 1L;

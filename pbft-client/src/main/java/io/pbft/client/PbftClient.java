@@ -21,33 +21,40 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A client of a replicated service that f faulty replicas cannot lie to: it believes what f + 1 replicas have signed.
+ * A client of a replicated service. It accepts a result only if at least f + 1 replicas agree on it, so up to f faulty
+ * replicas cannot forge one.
  *
  * <pre>{@code
- *   try (PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(dir, 0))) {
- *       CompletableFuture<Reply> reply = client.submit(operation);    // asynchronous
- *       Reply done = client.call(operation);                          // the same, waiting
- *       Reply seen = client.query(question, ReadMode.FAST);
- *   }
+ * try (PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(dir, 0))) {
+ *     CompletableFuture<Reply> reply = client.submit(operation);    // asynchronous
+ *     Reply done = client.call(operation);                          // blocking
+ *     Reply seen = client.query(question, ReadMode.FAST);
+ * }
  * }</pre>
  *
- * <p>A client is one identity of the cluster's. A process that has many lets them share {@link ClientThreads}.
+ * <p>Each client has one identity in the cluster. A process with many identities can run its clients on shared {@link
+ * ClientThreads}.
  *
- * <p>Thread-safe: one client serves a whole process, and operations of many threads that wait at the same time share one
- * signature. Operations that are outstanding at the same time may be executed in any order; to keep an order, wait for the
- * first result before the second call.
+ * <p>The client is thread-safe, and one instance can serve a whole process. Operations that are queued at the same time
+ * share one signature. Concurrent operations may be executed in any order. To enforce an order, wait for the first
+ * result before submitting the next operation.
  *
- * <p><b>Retries.</b> Every operation is executed once at most. The client itself resends it, under the same number, as long as
- * it has no answer: there is never a need to submit it twice. When its deadline passes, the error says what is certain:
- * {@link NotSentException}, it was not executed and will not be; {@link OutcomeUnknownException}, it was sent, and
- * {@link OutcomeUnknownException#later()} has the outcome if it becomes known.
+ * <p><b>Retries.</b> Every operation is executed at most once. The client retransmits it under the same number until a
+ * reply arrives, so the application does not need to retry. If the deadline passes, the exception type describes the
+ * state of the operation. After a {@link NotSentException}, it will never be executed. After an {@link
+ * OutcomeUnknownException}, it may be executed, and {@link OutcomeUnknownException#later()} delivers the outcome if
+ * that becomes known.
  *
- * <p>Futures fail with a {@link PbftException}: {@link OperationFailedException}, {@link RejectedException},
- * {@link OverloadedException}, {@link NotSentException}, {@link OutcomeUnknownException}, {@link ReadTimeoutException} or
- * {@link ClosedException}. To cancel a future means that nobody waits any longer; what was sent may still be executed.
+ * <p>Futures fail with a {@link PbftException}: {@link OperationFailedException}, {@link RejectedException}, {@link
+ * OverloadedException}, {@link NotSentException}, {@link OutcomeUnknownException}, {@link ReadTimeoutException} or
+ * {@link ClosedException}. Cancelling a future stops the wait, but an operation that was already sent may still be
+ * executed.
  */
 public final class PbftClient implements AutoCloseable {
-    /** Signatures that are remembered: one comes again with each retransmitted or fetched result. Some 250 bytes each. */
+    /**
+     * The capacity of the cache of verified signatures, at about 250 bytes per entry. Retransmitted and fetched results
+     * repeat earlier signatures.
+     */
     private static final int SIGNATURES_REMEMBERED = 4_096;
 
     private static final Logger LOG = LoggerFactory.getLogger(PbftClient.class);
@@ -75,19 +82,20 @@ public final class PbftClient implements AutoCloseable {
     }
 
     /**
-     * Makes a client. It connects by itself, and again whenever a connection breaks; what is submitted meanwhile waits.
+     * Creates a client. It connects in the background and reconnects automatically. Operations that are submitted while
+     * it is disconnected are queued.
      *
-     * @throws ConfigException when the configuration cannot be used, with the field
+     * @throws ConfigException if the configuration is invalid; the message names the field
      */
     public static PbftClient connect(ClientConfig config) {
         return connect(config, new NettyNetwork(config, Optional.empty()));
     }
 
     /**
-     * Makes a client that shares its threads with others: for processes that have many identities.
+     * Creates a client that runs on shared threads, for processes with many identities.
      *
-     * @throws ConfigException when the configuration cannot be used, with the field
-     * @throws ClosedException when the threads are closed
+     * @throws ConfigException if the configuration is invalid; the message names the field
+     * @throws ClosedException if {@code threads} is closed
      */
     public static PbftClient connect(ClientConfig config, ClientThreads threads) {
         Optional<ClientThreads> shared = Optional.of(threads);
@@ -96,17 +104,17 @@ public final class PbftClient implements AutoCloseable {
     }
 
     /**
-     * Makes a client with the default bounds.
+     * Creates a client with the default limits.
      *
-     * @param keyFile the client's private key, as {@code pbft init} writes it
-     * @throws ConfigException when the key file cannot be used
-     * @throws NotAuthorisedException when the cluster does not know the client, or not by this key
+     * @param keyFile the client's private key file, as written by {@code pbft init}
+     * @throws ConfigException if the key file cannot be used
+     * @throws NotAuthorisedException if the client is not in the configuration or has a different key there
      */
     public static PbftClient connect(ClusterConfig cluster, int clientId, Path keyFile) {
         return connect(ClientConfig.of(cluster, clientId, keyFile));
     }
 
-    /** Makes a client on a network of the caller's. */
+    /** Creates a client that uses the given network. */
     static PbftClient connect(ClientConfig config, Network network) {
         NodeId self = NodeId.client(config.clientId());
         return new PbftClient(
@@ -117,32 +125,34 @@ public final class PbftClient implements AutoCloseable {
                 Optional.empty());
     }
 
-    /** Submits an operation, to be answered within {@link ClientConfig#deadline()}. */
+    /** Submits an operation with the default {@link ClientConfig#deadline()}. */
     public CompletableFuture<Reply> submit(Bytes operation) {
         return submit(operation, config.deadline());
     }
 
     /**
-     * Submits an operation: it is ordered, executed on all replicas, and its result is what f + 1 of them agree on.
+     * Submits an operation for ordering and execution on all replicas. The future completes once f + 1 replicas agree
+     * on the result.
      *
-     * @param operation at most {@link Limits#OPERATION_BYTES_MAX} bytes
-     * @param deadline how long to wait for the outcome, and, with {@link ClientConfig.WhenFull#WAIT}, for room
-     * @throws IllegalArgumentException when the operation is too large, or the deadline is not positive
+     * @param operation the operation, at most {@link Limits#OPERATION_BYTES_MAX} bytes
+     * @param deadline the maximum time to wait for the outcome. With {@link ClientConfig.WhenFull#WAIT}, it includes
+     *     the time spent waiting for capacity
+     * @throws IllegalArgumentException if the operation is too large or the deadline is not positive
      */
     public CompletableFuture<Reply> submit(Bytes operation, Duration deadline) {
         return begin(operation, Call.Kind.OPERATION, deadline, false);
     }
 
-    /** Reads, to be answered within {@link ClientConfig#deadline()}. */
+    /** Submits a read with the default {@link ClientConfig#deadline()}. */
     public CompletableFuture<Reply> read(Bytes operation, ReadMode mode) {
         return read(operation, mode, config.deadline());
     }
 
     /**
-     * Asks for the result of an operation that changes nothing. Where it has to be ordered, the service's state machine runs it
-     * like any other operation.
+     * Submits a read-only operation. If the read has to be ordered, the state machine executes it like any other
+     * operation.
      *
-     * @throws IllegalArgumentException when the operation is too large, or the deadline is not positive
+     * @throws IllegalArgumentException if the operation is too large or the deadline is not positive
      */
     public CompletableFuture<Reply> read(Bytes operation, ReadMode mode, Duration deadline) {
         return begin(operation, kind(mode), deadline, false);
@@ -159,16 +169,16 @@ public final class PbftClient implements AutoCloseable {
     /**
      * Submits an operation and waits for its result.
      *
-     * @throws PbftException as the future would; interrupted, it throws {@link OutcomeUnknownException}
+     * @throws PbftException if the operation fails, or {@link OutcomeUnknownException} if the thread is interrupted
      */
     public Reply call(Bytes operation) {
         return beginAndWait(operation, Call.Kind.OPERATION);
     }
 
     /**
-     * Reads and waits for the result.
+     * Submits a read and waits for its result.
      *
-     * @throws PbftException as the future would; interrupted, it throws {@link OutcomeUnknownException}
+     * @throws PbftException if the read fails, or {@link OutcomeUnknownException} if the thread is interrupted
      */
     public Reply query(Bytes operation, ReadMode mode) {
         return beginAndWait(operation, kind(mode));
@@ -188,11 +198,11 @@ public final class PbftClient implements AutoCloseable {
     }
 
     /**
-     * Waits for a future of this client, or for one that was derived from it, so that its failure is thrown as it is.
+     * Waits for a client's future, or a future derived from it, and throws its failure unwrapped.
      *
-     * @throws PbftException the future's; {@link OutcomeUnknownException} when this thread is interrupted: the future is still
-     *     there to be waited for
-     * @throws CancellationException when the future was cancelled
+     * @throws PbftException if the future fails. If the thread is interrupted, this is an {@link
+     *     OutcomeUnknownException} and the future remains usable
+     * @throws CancellationException if the future was cancelled
      */
     public static <T> T await(CompletableFuture<T> future) {
         try {
@@ -203,7 +213,7 @@ public final class PbftClient implements AutoCloseable {
                 if (result instanceof Reply reply) {
                     return reply;
                 }
-                throw new IllegalStateException("the future that was waited for has the outcome");
+                throw new IllegalStateException("the outcome is not a Reply; get it from the original future");
             }));
         } catch (ExecutionException e) {
             throw unwrapped(e);
@@ -219,10 +229,10 @@ public final class PbftClient implements AutoCloseable {
     private CompletableFuture<Reply> begin(Bytes operation, Call.Kind kind, Duration deadline, boolean waitedFor) {
         if (operation.size() > Limits.OPERATION_BYTES_MAX) {
             throw new IllegalArgumentException(
-                    "an operation has at most " + Limits.OPERATION_BYTES_MAX + " bytes, not " + operation.size());
+                    "an operation may have at most " + Limits.OPERATION_BYTES_MAX + " bytes, not " + operation.size());
         }
         if (deadline.isNegative() || deadline.isZero()) {
-            throw new IllegalArgumentException("a deadline lies in the future, not " + deadline);
+            throw new IllegalArgumentException("the deadline must be positive, but is " + deadline);
         }
         if (config.listener() == CallListener.NONE) {
             return admit(operation, kind, deadline, waitedFor);
@@ -231,7 +241,8 @@ public final class PbftClient implements AutoCloseable {
                 config.listener().begins(new CallListener.Asked(config.clientId(), mode(kind), operation.size()));
         CompletableFuture<Reply> future = admit(ongoing.sent(operation), kind, deadline, waitedFor);
         CompletableFuture<Reply> heard = future.whenComplete((reply, failure) -> tell(ongoing, reply, failure));
-        // The listener is told before the caller goes on. A caller may cancel the future that it holds: the first one.
+        // Blocking calls return only after the listener has run. Asynchronous callers get the original future, because
+        // cancelling a dependent stage would not cancel the call.
         return waitedFor ? heard : future;
     }
 
@@ -243,8 +254,8 @@ public final class PbftClient implements AutoCloseable {
                 ongoing.failed(failure);
             }
         } catch (RuntimeException e) {
-            // The operation is what it is, whatever becomes of its measurement.
-            LOG.warn("the listener of a client failed", e);
+            // A listener failure must not change the outcome of the operation.
+            LOG.warn("the CallListener threw an exception", e);
         }
     }
 
@@ -267,41 +278,42 @@ public final class PbftClient implements AutoCloseable {
                 yield call;
             }
             case FULL ->
-                CompletableFuture.failedFuture(new OverloadedException("the client has as much outstanding as it may: "
-                        + config.outstandingMax() + " operations or " + config.outstandingBytesMax() + " bytes"));
+                CompletableFuture.failedFuture(new OverloadedException("the client reached its limit of "
+                        + config.outstandingMax() + " outstanding operations or " + config.outstandingBytesMax() + " bytes"));
             case CLOSED -> CompletableFuture.failedFuture(new ClosedException("the client is closed"));
             case INTERRUPTED ->
                 CompletableFuture.failedFuture(
-                        new NotSentException("interrupted while waiting for room; the operation was not sent"));
+                        new NotSentException("interrupted while waiting for capacity; the operation was not sent"));
         };
     }
 
     /**
-     * Follows what the service's state machine emits.
+     * Subscribes to the events that the state machine emits.
      *
      * <pre>{@code
-     *   Reply seen = client.query(question, ReadMode.FAST);
-     *   Following following = client.follow(prefix, Place.endOf(seen.seq()), follower);    // nothing is missed between the two
+     * Reply seen = client.query(question, ReadMode.FAST);
+     * // No event between the read and the subscription is missed.
+     * Following following = client.follow(prefix, Place.endOf(seen.seq()), follower);
      * }</pre>
      *
-     * @param prefix with which the keys of its events begin; empty: all, those of services with a name included; for such a
-     *     service, {@link io.pbft.protocol.service.Service#prefix} and what else is wanted
-     * @param after the place behind which to begin: that of the last event that the application has dealt with,
-     *     {@link Place#START} or {@link Place#NOW}
+     * @param prefix the key prefix of the events to receive. An empty prefix matches all events, including those of
+     *     named services. For a named service, start the prefix with {@link io.pbft.protocol.service.Service#prefix}
+     * @param after the position to start after: the position of the last event that the application processed, {@link
+     *     Place#START} or {@link Place#NOW}
      */
     public Following follow(Bytes prefix, Place after, Follower<Emitted> follower) {
         return follow(prefix, Bytes.EMPTY, after, follower);
     }
 
     /**
-     * The same for fewer keys.
+     * Subscribes to the events whose keys have a prefix and sort before an upper bound.
      *
-     * @param below a key that they come before; empty: none
+     * @param below the exclusive upper bound for keys, or empty for no bound
      */
     public Following follow(Bytes prefix, Bytes below, Place after, Follower<Emitted> follower) {
         if (prefix.size() > Limits.KEY_BYTES_MAX || below.size() > Limits.KEY_BYTES_MAX) {
             throw new IllegalArgumentException(
-                    "a key has at most " + Limits.KEY_BYTES_MAX + " bytes, and so has what it begins with");
+                    "the prefix and the upper bound may have at most " + Limits.KEY_BYTES_MAX + " bytes each");
         }
         Following following =
                 new Following(new Following.Wanted(prefix, below, after), follower, config.callbacks(), loop);
@@ -309,34 +321,34 @@ public final class PbftClient implements AutoCloseable {
         return following;
     }
 
-    /** With callbacks that run on the client's own thread, to wait there would be to wait for ever. */
+    /** Prevents the deadlock that would occur if a callback on the client's thread waited for the client. */
     private void requireAnotherThread() {
         if (loop.isOwnThread()) {
             throw new IllegalStateException("a callback on the client's own thread cannot wait for the client;"
-                    + " give the client an executor for callbacks, or do not wait");
+                    + " configure a callback executor, or use the asynchronous methods");
         }
     }
 
-    /** Half of what a long holds at most, so that sums of times do not overflow. */
+    /** Converts to nanoseconds, capped at half of the range of a long so that sums do not overflow. */
     private static long nanos(Duration time) {
         return time.toSeconds() > 4_000_000_000L ? Long.MAX_VALUE / 2 : time.toNanos();
     }
 
     /**
-     * The cluster as this client knows it now: as it was configured, and with other replicas or parameters where these have
-     * changed since and the replicas have proven it. A {@link Receipt} that comes now is checked with this; written to {@code
-     * cluster.json} it saves the next start from following the changes again.
+     * Returns the latest known cluster configuration, including the changes to members and parameters that the replicas
+     * have proven. Use it to verify a new {@link Receipt}. Saving it as {@code cluster.json} spares the next start from
+     * replaying those changes.
      */
     public ClusterConfig cluster() {
         return loop.cluster();
     }
 
-    /** Where the client stands. Fails with a {@link ClosedException} once it is closed. */
+    /** Returns a snapshot of the client's state. The future fails with a {@link ClosedException} after closing. */
     public CompletableFuture<ClientStatus> status() {
         return loop.report().thenApply(ClientStatus::new);
     }
 
-    /** The same with what may change from version to version: {@link #status} is for applications. */
+    /** Returns a detailed snapshot that may change between releases. Applications should use {@link #status}. */
     public CompletableFuture<ClientReport> report() {
         return loop.report();
     }
@@ -348,12 +360,12 @@ public final class PbftClient implements AutoCloseable {
     }
 
     /**
-     * Takes nothing new, waits for what is outstanding, and closes the connections. What has not been answered when the time has
-     * passed fails: with {@link ClosedException} what was not sent, with {@link OutcomeUnknownException} what was. To close
-     * again does nothing.
+     * Stops accepting calls, waits for the outstanding ones and closes the connections. When the timeout expires,
+     * unsent operations fail with a {@link ClosedException} and sent operations with an {@link
+     * OutcomeUnknownException}. This method is idempotent.
      *
-     * @return how many operations ended with their outcome unknown; 0 when a callback on the client's own thread closes it, as
-     *     then nobody can wait
+     * @return the number of operations whose outcome is unknown, or 0 if a callback on the client's own thread calls
+     *     this method, because that thread cannot wait
      */
     public int close(Duration timeout) {
         CompletableFuture<Integer> unknown = beginToClose(timeout);
@@ -366,7 +378,7 @@ public final class PbftClient implements AutoCloseable {
         return count;
     }
 
-    /** Does not wait: for a caller that has many to close. */
+    /** Starts closing without waiting, so that many clients can be closed in parallel. */
     void beginToClose() {
         var unused = beginToClose(config.closeTimeout());
     }

@@ -3,8 +3,8 @@ package io.pbft.client;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What can go wrong for a user of this library, by type. Unchecked. Where one of these comes through a future, it is the cause
- * of the {@link java.util.concurrent.ExecutionException} or {@link java.util.concurrent.CompletionException}.
+ * The base class of the client's unchecked exceptions. If a future fails, this exception is the cause of the {@link
+ * java.util.concurrent.ExecutionException} or {@link java.util.concurrent.CompletionException}.
  */
 public abstract sealed class PbftException extends RuntimeException
         permits ClosedException,

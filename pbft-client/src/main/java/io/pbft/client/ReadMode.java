@@ -1,17 +1,18 @@
 package io.pbft.client;
 
-/** What a read promises. */
+/** The consistency guarantee of a read. */
 public enum ReadMode {
-    /** Ordered and executed like a write: linearizable, and it comes with a {@link Receipt}. */
+    /** The read is ordered and executed like a write. It is linearizable and has a {@link Receipt}. */
     ORDERED,
     /**
-     * Answered by a quorum of replicas from their committed state: linearizable, in one round trip, without a receipt. When the
-     * answers differ, or do not come in time, it is ordered instead.
+     * A quorum of replicas replies from committed state. The read is linearizable, needs one round trip and has no
+     * receipt. If the replies differ or arrive too late, the read falls back to ordering.
      */
     FAST,
     /**
-     * Answered by f + 1 replicas, one of which is correct, from their committed state: true at some moment, but it may be old,
-     * and a later read may be older. {@link Reply#seq()} says how old at most. Ordered when f + 1 equal answers do not come.
+     * At least f + 1 replicas, and therefore one correct replica, reply from committed state. The result was current at
+     * some point, but it may be stale, and a later read may return an older state. {@link Reply#seq()} is a lower bound
+     * for the state that was read. Without f + 1 matching replies, the read falls back to ordering.
      */
     STALE
 }

@@ -1,6 +1,6 @@
 package io.pbft.client;
 
-/** A read was not answered before its deadline. It changes nothing: to ask again is safe. */
+/** Reports that a read did not complete before its deadline. Reads have no effect, so it is safe to retry. */
 public final class ReadTimeoutException extends PbftException {
     private static final long serialVersionUID = 1L;
 

@@ -26,16 +26,17 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * A portable proof of what became of an operation: the operation and its result in full, the leaf that f + 1 replicas vouch for,
- * and their signatures with the way from the leaf to what they signed. It convinces everybody who knows the replicas' public
- * keys, without asking anybody. The format is described byte by byte in {@code docs/reference/receipts.md}. Immutable and thread-safe.
+ * A portable proof of an operation's outcome. It contains the operation, its result, the Merkle leaf that records them,
+ * and the signatures of f + 1 replicas with the paths from the leaf to the signed roots. Verification works offline and
+ * needs only the replicas' public keys. {@code docs/reference/receipts.md} specifies the format. Instances are
+ * immutable and thread-safe.
  *
- * <p>A receipt proves nothing by existing: {@link #verify} does.
+ * <p>Do not trust a receipt until {@link #verify} has accepted it.
  *
- * @param trees the signed trees in which the leaf is found; replicas whose trees are equal share one
+ * @param trees the signed Merkle trees that contain the leaf. Replicas that signed the same tree share an entry
  */
 public record Receipt(Digest clusterId, ReplyLeaf leaf, Bytes operation, Bytes result, List<Tree> trees) {
-    /** Where the leaf lies in a tree, and who signed the tree's root. */
+    /** The leaf's position and inclusion path in a Merkle tree, with the signatures of that tree's root. */
     public record Tree(int leaves, int index, List<Digest> path, List<Signatory> signatories) {
         public Tree {
             path = List.copyOf(path);
@@ -43,17 +44,17 @@ public record Receipt(Digest clusterId, ReplyLeaf leaf, Bytes operation, Bytes r
         }
     }
 
-    /** A replica's signature under the tree's root. */
+    /** A replica's signature of a tree's root. */
     public record Signatory(int replica, long view, Signature signature) {}
 
-    /** What {@link #verify} found: {@code reason} says why it is not valid, and is empty when it is. */
+    /** The result of {@link #verify}. The {@code reason} explains a failure and is empty for a valid receipt. */
     public record Verdict(boolean valid, String reason) {
         private static Verdict not(String reason) {
             return new Verdict(false, reason);
         }
     }
 
-    /** The bytes are not those of a receipt. */
+    /** Reports that bytes cannot be decoded as a receipt. */
     public static final class MalformedReceipt extends RuntimeException {
         private static final long serialVersionUID = 1L;
 
@@ -97,7 +98,7 @@ public record Receipt(Digest clusterId, ReplyLeaf leaf, Bytes operation, Bytes r
         trees.add(one);
     }
 
-    /** The era of the cluster in which its replicas signed it: their keys of then prove it. */
+    /** Returns the era in which the receipt was signed. Verification needs the replica keys of that era. */
     public long era() {
         return trees.stream()
                 .flatMap(tree -> tree.signatories().stream())
@@ -106,7 +107,7 @@ public record Receipt(Digest clusterId, ReplyLeaf leaf, Bytes operation, Bytes r
                 .orElse(0);
     }
 
-    /** The receipt in its portable form. */
+    /** Encodes the receipt in its portable format. */
     public Bytes encode() {
         byte[] leafBytes = Codec.leafBytes(leaf);
         int size = MAGIC.length + 1 + Digest.SIZE + leafBytes.length + 8 + operation.size() + result.size() + 1;
@@ -132,19 +133,19 @@ public record Receipt(Digest clusterId, ReplyLeaf leaf, Bytes operation, Bytes r
     }
 
     /**
-     * Reads the portable form; says nothing of whether it is valid.
+     * Decodes a receipt without verifying it.
      *
-     * @throws MalformedReceipt when the bytes are not a receipt, with the reason
+     * @throws MalformedReceipt if the bytes are not a receipt
      */
     public static Receipt decode(Bytes encoding) {
         try {
             return new Reader(encoding.asReadOnlyBuffer()).receipt();
         } catch (BufferUnderflowException e) {
-            throw new MalformedReceipt("the receipt ends early: it has only " + encoding.size() + " bytes");
+            throw new MalformedReceipt("the receipt is truncated: it has only " + encoding.size() + " bytes");
         }
     }
 
-    /** Whether {@code encoding} proves what it says about the cluster of {@code config}, and if not, why. */
+    /** Decodes a receipt and verifies it against a cluster configuration. Malformed bytes yield an invalid verdict. */
     public static Verdict verify(ClusterConfig config, SignatureScheme scheme, Bytes encoding) {
         Receipt receipt;
         try {
@@ -155,12 +156,12 @@ public record Receipt(Digest clusterId, ReplyLeaf leaf, Bytes operation, Bytes r
         return receipt.verify(config, scheme);
     }
 
-    /** Whether this receipt proves what it says about the cluster of {@code config}, and if not, why. Asks nobody. */
+    /** Verifies this receipt against a cluster configuration, without contacting any replica. */
     public Verdict verify(ClusterConfig config) {
         return verify(config, new Ed25519());
     }
 
-    /** The same under another signature scheme than a cluster's own, Ed25519. */
+    /** Verifies this receipt with the given signature scheme instead of the default Ed25519 implementation. */
     public Verdict verify(ClusterConfig config, SignatureScheme scheme) {
         if (!clusterId.equals(config.clusterId())) {
             return Verdict.not("it is of cluster " + clusterId.toHex() + ", not of "
@@ -208,7 +209,7 @@ public record Receipt(Digest clusterId, ReplyLeaf leaf, Bytes operation, Bytes r
                 : new Verdict(true, "");
     }
 
-    /** Replicas and their keys may be others after a border. */
+    /** Returns a hint if the eras differ, because members and keys can change at an era boundary. */
     private static String otherEra(ClusterConfig config, long era) {
         return era == config.era().number()
                 ? ""
@@ -216,7 +217,7 @@ public record Receipt(Digest clusterId, ReplyLeaf leaf, Bytes operation, Bytes r
                         + config.era().number() + ": check it with the cluster.json of its era";
     }
 
-    /** Reads the portable form; every length is checked before anything is allocated. */
+    /** Parses the portable format. Every length is validated before memory is allocated for it. */
     private record Reader(ByteBuffer in) {
         private Receipt receipt() {
             byte[] magic = raw(MAGIC.length);

@@ -3,8 +3,8 @@ package io.pbft.client;
 import java.util.Optional;
 
 /**
- * The replicas agreed not to execute the operation where it stood in the order. The client begins a new session by
- * itself where the reason is the session. Whether it is safe to submit the operation again depends on the {@link #reason()}.
+ * Reports that the operation was ordered, but the replicas agreed not to execute it. If the session was the cause, the
+ * client starts a new one automatically. Check {@link #reason()} before resubmitting the operation.
  */
 public final class RejectedException extends PbftException {
     private static final long serialVersionUID = 1L;
@@ -12,31 +12,31 @@ public final class RejectedException extends PbftException {
     private final Reason reason;
     private final transient Optional<Receipt> receipt;
 
-    /** The reason that the replicas agreed on. */
+    /** The reason for the rejection, as agreed by the replicas. */
     public enum Reason {
         /**
-         * The session was forgotten, as this client's key has begun many others since, and is never served again. What was
-         * sent once is not executed; if it had to be sent several times, an earlier copy may have been executed before the
-         * session was forgotten.
+         * The session was permanently evicted, because this client's key has started too many newer sessions. An
+         * operation that was sent only once was not executed. If it was retransmitted, an earlier copy may have been
+         * executed before the eviction.
          */
         SESSION_EXPIRED,
         /**
-         * This machine's clock is further ahead of the cluster's agreed time than the cluster allows: set the clock. Nobody
-         * remembers the rejection: a faulty replica that kept the operation could have it executed, once, when the agreed time
-         * has come that far. Whoever submits it again accepts that both may be executed.
+         * This machine's clock is too far ahead of the cluster's agreed time and must be corrected. Replicas do not
+         * record the rejection, so a faulty replica could replay the operation, once, when the agreed time catches up.
+         * If you resubmit the operation, both copies may be executed.
          */
         SESSION_IN_FUTURE,
         /**
-         * The number lies beyond the session's window: the client's configuration is not the cluster's. Nobody remembers the
-         * rejection: a faulty replica that kept the operation could have it executed, once, when the window has moved. Who
-         * submits it again accepts that both may be executed.
+         * The operation's number is outside the session's window, because the client's configuration differs from the
+         * cluster's. Replicas do not record the rejection, so a faulty replica could replay the operation, once, after
+         * the window has moved. If you resubmit the operation, both copies may be executed.
          */
         OUT_OF_WINDOW,
         /**
-         * The operation had no effect and never will, as its result found no room beside those that the replicas keep for this
-         * client until it has them: see {@code resultBytesMax} in {@code io.pbft.protocol.ProtocolParameters}. It is
-         * safe to submit it again once others that are outstanding are answered; a client that meets this should have fewer
-         * large results outstanding.
+         * The result did not fit into the space that replicas reserve for this client's unacknowledged results; see
+         * {@code resultBytesMax} in {@code io.pbft.protocol.ProtocolParameters}. The operation had no effect and never
+         * will. It is safe to resubmit after other outstanding operations have completed. To avoid this error, run
+         * fewer operations with large results concurrently.
          */
         RESULTS_FULL
     }
@@ -51,7 +51,7 @@ public final class RejectedException extends PbftException {
         return reason;
     }
 
-    /** The proof that the replicas rejected it. */
+    /** Returns the proof of the rejection. */
     public Optional<Receipt> receipt() {
         return receipt;
     }

@@ -4,15 +4,15 @@ import io.pbft.crypto.Bytes;
 import java.util.Optional;
 
 /**
- * What an operation or a read returned, as at least f + 1 replicas say.
+ * The result of an operation or read, confirmed by at least f + 1 replicas.
  *
- * @param seq the sequence number at which the operation was executed; for a read that was not ordered: it is answered from the
- *     state after this sequence number or a later one
- * @param timeMillis the agreed time of it, in milliseconds since 1970
- * @param receipt the proof, for whatever was ordered
+ * @param seq the sequence number at which the operation was executed. An unordered read reflects the state after this
+ *     sequence number or a later one
+ * @param timeMillis the cluster's agreed time at that point, in milliseconds since the Unix epoch
+ * @param receipt the proof of execution, or empty for an unordered read
  */
 public record Reply(Bytes result, long seq, long timeMillis, Optional<Receipt> receipt) {
-    /** For tests of an application, without a cluster: as if it were the answer of the first operation. */
+    /** Creates a reply with sequence number 1 and no receipt, for application tests that run without a cluster. */
     public static Reply of(Bytes result) {
         return new Reply(result, 1, 0, Optional.empty());
     }

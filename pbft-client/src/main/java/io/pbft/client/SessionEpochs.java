@@ -7,12 +7,12 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 
 /**
- * Names for sessions: 44 bits of milliseconds since 1970 and 20 random bits, growing as long as the replicas take them. Two
- * processes with one key collide only if they begin a session in the same millisecond and draw the same of a million numbers.
- * NOT thread-safe.
+ * Generates session epochs from a 44-bit Unix timestamp in milliseconds and 20 random bits. Epochs increase unless the
+ * replicas reject one. Two processes with the same key collide only if they start a session in the same millisecond and
+ * draw the same 20 bits. Not thread-safe.
  */
 final class SessionEpochs {
-    /** A clock that differs by more from the time that passed was set, or stood still with the machine. */
+    /** A larger difference between the wall and monotonic clocks indicates a clock step or a suspended machine. */
     private static final long STEP_MILLIS_MIN = 1_000;
 
     private final SecureRandom random = new SecureRandom();
@@ -20,7 +20,7 @@ final class SessionEpochs {
     private final LongSupplier nanoTime;
     private long last;
 
-    /** How far the time that the replicas take is ahead of this machine's clock. */
+    /** The offset from the local clock to a time that the replicas accept. */
     private long aheadMillis;
 
     private long readMillis;
@@ -42,7 +42,7 @@ final class SessionEpochs {
         return last;
     }
 
-    /** One at a time that the replicas may take, after they refused the last one. */
+    /** Returns an epoch at the given time after the replicas rejected the previous one, and retains the offset. */
     long at(long millis) {
         aheadMillis = millis - wallMillis.getAsLong();
         long drawn = draw(millis);
@@ -54,7 +54,7 @@ final class SessionEpochs {
         return millis << RANDOM_BITS | random.nextInt(1 << RANDOM_BITS);
     }
 
-    /** Whether this machine's clock has been set since this was asked last. */
+    /** Returns whether the wall clock has been stepped since the previous call. */
     boolean hasClockStepped() {
         long nowMillis = wallMillis.getAsLong();
         long nowNanos = nanoTime.getAsLong();

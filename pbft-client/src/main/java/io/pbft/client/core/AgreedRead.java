@@ -4,10 +4,10 @@ import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Outcome;
 
 /**
- * The answer to a read that was not ordered.
+ * The agreed result of an unordered read.
  *
  * @param outcome {@link Outcome#EXECUTED} or {@link Outcome#FAILED}
- * @param seq at least one correct replica gave this answer from its state after this sequence number or a later one
- * @param timeMillis likewise, the agreed time of that state
+ * @param seq at least one correct replica computed the result from its state after this sequence number or a later one
+ * @param timeMillis the corresponding lower bound for the agreed time of that state
  */
 public record AgreedRead(Outcome outcome, Bytes result, long seq, long timeMillis) {}

@@ -8,10 +8,10 @@ import io.pbft.protocol.message.Signed;
 import java.util.List;
 
 /**
- * What became of an operation, with the proof.
+ * The outcome of an operation together with its proof.
  *
- * @param result the bytes whose digest the leaf carries
- * @param attestations f + 1 of them, in ascending order of replica, all for the same leaf
+ * @param result the result bytes, which match the digest in the leaf
+ * @param attestations f + 1 attestations of the same leaf, in ascending order of replica ID
  */
 public record AgreedReply(ReplyLeaf leaf, Bytes result, List<Attestation> attestations) {
     public AgreedReply {
@@ -19,9 +19,9 @@ public record AgreedReply(ReplyLeaf leaf, Bytes result, List<Attestation> attest
     }
 
     /**
-     * One replica's word for a leaf: its signed root, and the way from the leaf to the root.
+     * One replica's attestation of a leaf, consisting of its signed root and the path from the leaf to that root.
      *
-     * @param index the place of the leaf in the tree
+     * @param index the position of the leaf in the tree
      * @param path the inclusion path (RFC 9162, section 2.1.3)
      */
     public record Attestation(Signed<ReplyRoot> root, int index, List<Digest> path) {

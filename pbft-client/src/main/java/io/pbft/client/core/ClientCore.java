@@ -22,67 +22,85 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * The protocol of a client: a function of its inputs (TOCS'02, section 2.3.1). NOT thread-safe. The same state and input give
- * the same effects.
+ * The client protocol as a deterministic state machine (TOCS'02, section 2.3.1). The same state and input always
+ * produce the same effects. Not thread-safe.
  *
- * <h2>Sessions and numbers</h2>
- * A session is named by an epoch that the driver never uses twice for one key; its operations are numbered from 1. At most
- * {@link Config#window} numbers are outstanding. {@code lowest} is the lowest number whose outcome is still of interest; every
- * request carries it, so that replicas forget what lies below. A number is never given to two operations, so an operation is
- * executed once at most, however often its request is sent. If a reconfiguration reduces the window, requests that exceed it
- * are split and sent again under the same numbers.
+ * <h2>Sessions and operation numbers</h2>
  *
- * <h2>Requests</h2>
- * Everything that waits is sent as one request: at once while fewer than {@link #FEW_OPERATIONS} are in flight, otherwise as soon
- * as it is more than what is in flight and than {@link #WORTH_OPERATIONS}, or once a whole tick has passed without a request; but
- * not while {@link Config#requestsMax} requests are in flight.
- * So an idle client adds no delay, and a busy one pays one signature for many operations.
- * Operations that wait at the same time may be executed in any order: to keep an order, wait for the first result.
+ * A session is identified by an epoch, which the driver never reuses for a key. Its operations are numbered from 1, and
+ * at most {@link Config#window} numbers are outstanding. Every request carries {@code lowest}, the lowest number whose
+ * outcome the client still needs, so that replicas can discard earlier results. Numbers are never reused, so an
+ * operation is executed at most once however often it is retransmitted. If a reconfiguration reduces the window,
+ * requests that exceed it are split and sent again under the same numbers.
  *
- * <h2>Whom to ask</h2>
- * A request goes to the primary of the {@link ViewBelief}. When its answer is late, or the connection to the primary breaks, the
- * very same signed bytes go to all replicas, which makes the backups watch the primary. Late is four times what answers took of
- * late, within the bounds of {@link Config}, doubling each time. Once answers take as long as the lower of these bounds, one
- * request in {@link #TELL_ALL_EVERY} goes to all at once, so that the backups can tell whether it is the primary that is slow.
- * Where they take less, but some ticks still, one in {@link #SAMPLE_EVERY} does. A request of {@link Config#spreadBytes} or more
- * that would go to the primary is spread to all instead. That has nobody watch the primary, so it counts as sent to it alone.
+ * <h2>Batching</h2>
  *
- * <h2>What is believed</h2>
- * An outcome is believed once f + 1 replicas have signed the same leaf for it, about the very bytes that were submitted. The
- * result's bytes must have the digest in that leaf, whoever sent them. When results were large of late, a request names one
- * replica that sends them in full, in turn; if that one fails, the others are asked, one after the other.
+ * All queued operations are sent as one request. The request is sent immediately if fewer than {@link #FEW_OPERATIONS}
+ * are in flight. Otherwise it is sent when the queue exceeds both the number in flight and {@link #WORTH_OPERATIONS},
+ * or after a whole tick without a request. At most {@link Config#requestsMax} requests are in flight. An idle client
+ * therefore adds no delay, and a busy client signs many operations at a time. Concurrent operations may be executed in
+ * any order.
  *
- * <h2>Operations given up</h2>
- * An operation that was given up before it was sent will never be executed. One that was sent stays outstanding, and its request
- * is sent again under the same number, until its outcome is known or somebody else needs its place: then it is dropped and
- * {@code lowest} passes it. It may be executed once all the same.
+ * <h2>Routing and retransmission</h2>
  *
- * <h2>Memory</h2>
- * For n replicas: {@link Config#queueMax} waiting operations; {@link Config#window} outstanding ones with n leaves and paths
- * each (about 200 + 32 log2(batch) bytes); {@link Config#requestsMax} requests of at most {@link Limits#REQUEST_BYTES_MAX};
- * {@link Config#readsMax} reads with n answers each; n times {@link Config#heldBytesMax} of unproven results; and one proven
- * result for each outstanding operation that is handed out at once.
+ * A request goes to the primary that {@link ViewBelief} identifies. If the reply times out or the connection to the
+ * primary breaks, the same signed bytes are broadcast, which makes the backups monitor the primary. The timeout is four
+ * times the recent latency, within the bounds in {@link Config}, and doubles with each retransmission.
+ *
+ * <p>When latency reaches the lower bound, one request in {@link #TELL_ALL_EVERY} is broadcast immediately, so that the
+ * backups can detect a slow primary. At a lower latency of at least a few ticks, one in {@link #SAMPLE_EVERY} is
+ * broadcast. A request of at least {@link Config#spreadBytes} is spread to all replicas instead of being sent to the
+ * primary. Spreading does not make the backups monitor the primary, so it does not count as a broadcast.
+ *
+ * <h2>Accepting results</h2>
+ *
+ * The client accepts an outcome once f + 1 replicas have signed the same leaf for the exact bytes that it submitted.
+ * The result may come from any replica, but must match the digest in that leaf. If recent results were large, each
+ * request designates one replica, in rotation, to send full results. If that replica fails to do so, the client fetches
+ * them from the other replicas one at a time.
+ *
+ * <h2>Abandoned operations</h2>
+ *
+ * An operation that is abandoned before it is sent will never be executed. After it is sent, it remains outstanding and
+ * is retransmitted under the same number until its outcome is known or a new operation needs its slot. In that case it
+ * is dropped and {@code lowest} advances past it, but it may still be executed once.
+ *
+ * <h2>Memory bounds</h2>
+ *
+ * With n replicas, the core stores at most:
+ *
+ * <ul>
+ * <li>{@link Config#queueMax} queued operations
+ * <li>{@link Config#window} outstanding operations, with n leaves and paths each (about 200 + 32 log2(batch) bytes)
+ * <li>{@link Config#requestsMax} requests of at most {@link Limits#REQUEST_BYTES_MAX}
+ * <li>{@link Config#readsMax} reads with n replies each
+ * <li>n times {@link Config#heldBytesMax} of unproven results
+ * <li>one proven result per outstanding operation, which is delivered immediately
+ * </ul>
  */
 public final class ClientCore {
-    /** While fewer are in flight, none waits for others. */
+    /** While fewer operations are in flight, new ones are sent without batching delay. */
     static final int FEW_OPERATIONS = 8;
 
     /**
-     * A primary begins no second batch for fewer. They would wait there, and those that come after them would wait here, and miss
-     * their batch.
+     * The primary does not start a second batch for fewer operations. A smaller request would wait at the primary,
+     * while later operations would wait at the client and miss their batch.
      */
     static final int WORTH_OPERATIONS = 32;
 
-    /** While answers take long, one in so many requests goes to all replicas at once. */
+    /** While latency is at least the minimum retransmission timeout, one in this many requests is broadcast. */
     static final int TELL_ALL_EVERY = 4;
 
-    /** The same while they take this part of that time, and a few ticks at least: replicas notice no shorter delay. */
+    /**
+     * The broadcast interval while latency is at least 1/{@link #SAMPLE_DIVISOR} of that timeout and at least {@link
+     * #SAMPLE_TICKS_MIN} ticks. Replicas cannot detect shorter delays.
+     */
     static final int SAMPLE_EVERY = 16;
 
     private static final int SAMPLE_DIVISOR = 16;
     private static final int SAMPLE_TICKS_MIN = 3;
 
-    /** Larger requests are no such samples: to send them to all would cost too much. */
+    /** Larger requests are not sampled, because broadcasting them is too expensive. */
     static final int SAMPLE_BYTES_MAX = 64 << 10;
 
     /** Replaced when the cluster's parameters change. */
@@ -98,7 +116,7 @@ public final class ClientCore {
     private final Outstanding outstanding;
     private final OperationQueue queue = new OperationQueue();
 
-    /** Whether this step ends a whole tick without a request: what waits goes then. */
+    /** Whether this step ends a whole tick without a request, in which case the queue is flushed. */
     private boolean overdue;
 
     private long sentTick;
@@ -108,7 +126,7 @@ public final class ClientCore {
     private long lastTicket = Long.MIN_VALUE;
     private long tick;
 
-    /** Smoothed: eight times the ticks until an answer. */
+    /** The moving average of the reply latency in ticks, scaled by eight. */
     private long latencyTicks8;
 
     private long lateRequests;
@@ -116,8 +134,8 @@ public final class ClientCore {
     private long retransmissions;
 
     /**
-     * @param epoch the session's: greater than any that this client's key was used with before. Its upper 44 bits are the
-     *     milliseconds since 1970, its lower 20 random
+     * @param epoch the session's epoch, which must exceed every epoch used with this key before. The upper 44 bits are
+     *     a Unix timestamp in milliseconds, and the lower 20 bits are random
      */
     public ClientCore(Config config, long epoch) {
         this.config = config;
@@ -142,8 +160,8 @@ public final class ClientCore {
     }
 
     /**
-     * Where the nonces of reads begin. Replicas answer a client on all of its connections, so processes that share a key must not
-     * share nonces: they begin as far apart as their epochs' hashes (the finalizer of SplitMix64).
+     * Derives the initial nonce by hashing the epoch with the SplitMix64 finalizer. Replicas reply on all connections
+     * of a client, so processes that share a key must use different nonces.
      */
     static long nonceBefore(long epoch) {
         long mixed = (epoch ^ epoch >>> 30) * 0xbf58476d1ce4e5b9L;
@@ -151,13 +169,13 @@ public final class ClientCore {
         return (mixed ^ mixed >>> 31) >>> 2;
     }
 
-    /** Takes one input and appends what is to be done. */
+    /** Processes one input and appends the resulting effects. */
     public void step(Input input, Effects out) {
         apply(input, out);
         settle(out);
     }
 
-    /** Takes inputs that came together: operations among them share requests from the first one on. */
+    /** Processes several inputs in one step, so that their operations share requests. */
     public void step(List<? extends Input> inputs, Effects out) {
         for (Input input : inputs) {
             apply(input, out);
@@ -166,8 +184,8 @@ public final class ClientCore {
     }
 
     /**
-     * Whether a reply says something that is not known yet. What is of no interest need not be verified: of the n replies to an
-     * operation, f + 1 do.
+     * Returns whether a reply contains new information. Other replies need not be verified, because f + 1 of the n
+     * replies to an operation are enough.
      */
     public boolean wants(Reply reply) {
         for (Reply.Item item : reply.items()) {
@@ -182,7 +200,7 @@ public final class ClientCore {
         return false;
     }
 
-    /** An agreed time that the replicas have reached; 0 where none is known. */
+    /** Returns an agreed time that the replicas are known to have reached, or 0 if none is known. */
     public long agreedMillis() {
         return session.agreedMillis();
     }
@@ -226,7 +244,7 @@ public final class ClientCore {
         }
     }
 
-    /** Whether it needs its ticks although nothing is outstanding: somebody follows events. */
+    /** Returns whether there are event subscriptions, which need ticks even if no operation is outstanding. */
     public boolean follows() {
         return !followers.isEmpty();
     }
@@ -253,7 +271,7 @@ public final class ClientCore {
                 Collections.unmodifiableMap(new EnumMap<>(ignored)));
     }
 
-    // ---- what the application asks ----
+    // ---- application calls ----
 
     private boolean accept(long ticket, Bytes operation, Effects out) {
         if (ticket <= lastTicket) {
@@ -305,9 +323,9 @@ public final class ClientCore {
     }
 
     /**
-     * A request costs everybody the same signatures whatever is in it. While few operations are in flight, the next
-     * ones go at once. Beyond that another request is worth its cost when it carries more than is in flight, or as much
-     * as it may. So two halves that follow each other become one.
+     * Decides whether to send the queue now. Every request costs the same signature work regardless of its size. With
+     * few operations in flight, the queue is sent immediately. Otherwise the request must be full or carry more
+     * operations than are in flight, so that two alternating groups of operations merge into one.
      */
     private boolean isWorthARequest() {
         int inFlight = outstanding.awaited();
@@ -359,7 +377,7 @@ public final class ClientCore {
         if (latencyTicks >= config.retransmitTicks()) {
             return ++lateRequests % TELL_ALL_EVERY == 0;
         }
-        // Clients whose answers come together take turns.
+        // Offset by the client ID, so that clients running in lockstep do not all broadcast at the same time.
         return latencyTicks >= Math.max(SAMPLE_TICKS_MIN, config.retransmitTicks() / SAMPLE_DIVISOR)
                 && request.operationBytes() <= SAMPLE_BYTES_MAX
                 && (++slowRequests + config.client()) % SAMPLE_EVERY == 0;
@@ -377,7 +395,7 @@ public final class ClientCore {
         return Math.min(config.retransmitTicksMax(), Math.max(config.retransmitTicks(), latencyTicks8 / 2));
     }
 
-    // ---- what the replicas say ----
+    // ---- replica messages ----
 
     private void onMessage(Verified<?> message, Effects out) {
         NodeId from = message.from();
@@ -422,7 +440,7 @@ public final class ClientCore {
         }
     }
 
-    /** The signature under the root says whose word this is, not the connection that it came over. */
+    /** Attributes the reply to the replica that signed the root, regardless of the connection that delivered it. */
     private void onReply(Reply reply, Effects out) {
         Signed<ReplyRoot> root = reply.root();
         boolean viewChanged =
@@ -471,7 +489,7 @@ public final class ClientCore {
         }
     }
 
-    /** f + 1 replicas agree: the request need not be sent again for this operation's sake. */
+    /** Handles agreement by f + 1 replicas, after which this operation no longer needs retransmission. */
     private void onAgreed(PendingOperation operation, Effects out) {
         RequestInFlight inFlight = operation.inFlight;
         inFlight.open--;
@@ -501,7 +519,7 @@ public final class ClientCore {
         }
     }
 
-    /** Hints that nobody signs: what f + 1 replicas say, one correct replica says. */
+    /** Handles an unsigned hint. The client acts only on f + 1 matching hints, since one of those is correct. */
     private void onRefusal(int from, Refusal refusal, Effects out) {
         if (refusal.epoch() != session.epoch()) {
             ignore(Ignored.WRONG_SESSION);
@@ -563,7 +581,7 @@ public final class ClientCore {
         if (nowUp) {
             replicas.setRejectsKey(replica, false);
         }
-        // The connection with one that has left may end later.
+        // The connection to a removed replica may close after the reconfiguration.
         if (!replicas.members().has(replica) || replicas.up[replica] == nowUp) {
             return;
         }
@@ -575,7 +593,7 @@ public final class ClientCore {
         }
     }
 
-    /** A correct replica of the next era knows what was executed in the one before, so nothing is executed again. */
+    /** Switches to a new era. Its correct replicas know the earlier executions, so no operation is repeated. */
     private void onRegrouped(Input.Regrouped next, Effects out) {
         config = Config.of(config.client(), next.members(), next.era(), next.parameters(), config.spreadBytes());
         replicas.regroup(next.members(), next.era());
@@ -586,7 +604,7 @@ public final class ClientCore {
         followers.regroup(out);
     }
 
-    /** What was sent while the replica was away, or was lost with its connection, is sent to it again. */
+    /** Resends the messages that the replica may have missed while it was disconnected. */
     private void onUp(int replica, Effects out) {
         for (RequestInFlight inFlight : outstanding.requests()) {
             if (!inFlight.oversized && (inFlight.broadcast || replica == views.primary())) {
@@ -614,7 +632,7 @@ public final class ClientCore {
         reads.onDown();
     }
 
-    /** What only the old primary knows of goes to the new one; what all know of, the backups pass on. */
+    /** Redirects requests that only the old primary received. The backups forward those that were broadcast. */
     private void onNewPrimary(Effects out) {
         int primary = views.primary();
         for (RequestInFlight inFlight : outstanding.requests()) {

@@ -3,20 +3,20 @@ package io.pbft.client.core;
 import java.util.Map;
 
 /**
- * The status of a client: a copy for observers.
+ * A snapshot of the client core's state.
  *
- * @param view the view that the client believes in
- * @param lowest the lowest number whose outcome is still of interest
- * @param next the number that the next operation gets
- * @param queued operations and reads that wait to be sent
- * @param pending operations sent and not yet answered in full, those given up included
- * @param bundles requests in flight
- * @param reads reads in flight
- * @param heldBytes bytes of results kept before a digest is agreed on, of all replicas together
- * @param retransmissions how often a request was sent again
- * @param fetches how often a result was asked of another replica
- * @param readFallbacks reads that had to be ordered
- * @param ignored what was ignored and why, those that happened
+ * @param view the client's estimate of the current view
+ * @param lowest the lowest operation number whose outcome is still needed
+ * @param next the number of the next operation
+ * @param queued the number of operations and reads waiting to be sent
+ * @param pending the number of sent operations without a complete reply, including abandoned ones
+ * @param bundles the number of requests in flight
+ * @param reads the number of reads in flight
+ * @param heldBytes the total size of results that are buffered until a digest is agreed
+ * @param retransmissions the number of request retransmissions
+ * @param fetches the number of times that a result was fetched from a different replica
+ * @param readFallbacks the number of reads that fell back to ordering
+ * @param ignored the number of ignored messages for each reason that occurred
  */
 public record ClientReport(
         long epoch,
