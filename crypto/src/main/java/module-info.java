@@ -1,4 +1,4 @@
-/** Digests, signatures, key files. */
+/** Digests, signatures, Merkle trees and key files. */
 module io.pbft.crypto {
     requires org.bouncycastle.provider;
     requires static transitive org.jspecify;

@@ -1,4 +1,4 @@
-/** Clients of a replicated service. */
+/** The client library for replicated services. */
 module io.pbft.client {
     requires transitive io.pbft.protocol;
     requires io.pbft.transport;
@@ -10,6 +10,6 @@ module io.pbft.client {
     exports io.pbft.client.admin;
     exports io.pbft.client.kv;
     exports io.pbft.client.service;
-    // The type of PbftClient.report().
+    // Exported because it contains the result type of PbftClient.report().
     exports io.pbft.client.core;
 }

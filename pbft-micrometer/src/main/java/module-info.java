@@ -1,4 +1,4 @@
-/** Metrics and traces of clients and replicas in an application's own registries. */
+/** Micrometer metrics and tracing for clients and replicas. */
 module io.pbft.micrometer {
     requires transitive io.pbft.client;
     requires transitive micrometer.core;

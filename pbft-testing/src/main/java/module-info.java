@@ -1,10 +1,10 @@
-/** A real cluster inside a test. */
+/** Test support for applications, including an in-process cluster. */
 module io.pbft.testing {
     requires transitive io.pbft.client;
     requires transitive io.pbft.replica;
-    // Tests have SimulatedCluster at hand as well.
+    // Transitive, so that tests can also use SimulatedCluster.
     requires transitive io.pbft.simulator;
-    // For ClusterExtension alone.
+    // Needed only for ClusterExtension.
     requires static transitive org.junit.jupiter.api;
     requires static transitive org.jspecify;
 

@@ -1,4 +1,4 @@
-/** Connections between replicas and clients. */
+/** Authenticated connections between replicas and clients. */
 module io.pbft.transport {
     requires transitive io.pbft.protocol;
     requires io.netty.buffer;

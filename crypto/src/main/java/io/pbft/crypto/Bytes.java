@@ -12,10 +12,10 @@ import java.util.Objects;
 import java.util.zip.CRC32C;
 
 /**
- * An immutable string of bytes: what operations, results, keys and values are made of. Ordered as unsigned bytes,
- * lexicographically, a prefix before what it is a prefix of. Thread-safe.
+ * An immutable byte string, used for operations, results, keys and values. Instances are ordered lexicographically by
+ * unsigned byte, with a prefix sorting first. Thread-safe.
  *
- * <p>It may be a part of a larger one, and then share its memory: see {@link #slice} and {@link #view}.
+ * <p>An instance may share memory with a larger one; see {@link #slice} and {@link #view}.
  */
 public final class Bytes implements Comparable<Bytes> {
     public static final Bytes EMPTY = new Bytes(new byte[0]);
@@ -23,7 +23,7 @@ public final class Bytes implements Comparable<Bytes> {
     private static final VarHandle I64 = MethodHandles.byteArrayViewVarHandle(long[].class, ByteOrder.BIG_ENDIAN);
     private static final VarHandle I32 = MethodHandles.byteArrayViewVarHandle(int[].class, ByteOrder.BIG_ENDIAN);
 
-    /** Nobody writes to it any more. */
+    /** Never modified after construction. */
     private final byte[] bytes;
 
     private final int start;
@@ -47,7 +47,7 @@ public final class Bytes implements Comparable<Bytes> {
         return from == to ? EMPTY : new Bytes(Arrays.copyOfRange(source, from, to));
     }
 
-    /** Takes {@code bytes} over without copying it: the caller never writes to it again. */
+    /** Wraps an array without copying it. The caller must not modify the array afterwards. */
     public static Bytes wrap(byte[] bytes) {
         return bytes.length == 0 ? EMPTY : new Bytes(bytes);
     }
@@ -56,7 +56,11 @@ public final class Bytes implements Comparable<Bytes> {
         return wrap(text.getBytes(StandardCharsets.UTF_8));
     }
 
-    /** @throws IllegalArgumentException when {@code hex} is not an even number of hexadecimal digits */
+    /**
+     * Parses a hexadecimal string.
+     *
+     * @throws IllegalArgumentException if {@code hex} is not an even number of hexadecimal digits
+     */
     public static Bytes fromHex(String hex) {
         return wrap(HexFormat.of().parseHex(hex));
     }
@@ -69,7 +73,12 @@ public final class Bytes implements Comparable<Bytes> {
         return size == 0;
     }
 
-    /** @throws ArrayIndexOutOfBoundsException when there is none: what state machines throw is a part of the replicated state */
+    /**
+     * Returns the byte at {@code index}.
+     *
+     * @throws ArrayIndexOutOfBoundsException if the index is out of range. This exception must not change, because
+     *     exceptions in state machines become replicated state
+     */
     public byte get(int index) {
         if (index < 0 || index >= size) {
             throw new ArrayIndexOutOfBoundsException(index);
@@ -77,12 +86,12 @@ public final class Bytes implements Comparable<Bytes> {
         return bytes[start + index];
     }
 
-    /** The four bytes from {@code index} on as a big-endian number. */
+    /** Reads four bytes at {@code index} as a big-endian integer. */
     public int getInt(int index) {
         return (int) I32.get(bytes, start + Objects.checkFromIndexSize(index, Integer.BYTES, size));
     }
 
-    /** The eight bytes from {@code index} on as a big-endian number. */
+    /** Reads eight bytes at {@code index} as a big-endian integer. */
     public long getLong(int index) {
         return (long) I64.get(bytes, start + Objects.checkFromIndexSize(index, Long.BYTES, size));
     }
@@ -92,11 +101,12 @@ public final class Bytes implements Comparable<Bytes> {
     }
 
     /**
-     * The bytes from {@code from} to before {@code to}. They share the memory of these where they are three quarters of it or
-     * more, and are a copy otherwise: so whoever keeps a slice keeps at most a third more in memory than the slice has.
+     * Returns the bytes from {@code from}, inclusive, to {@code to}, exclusive. The slice shares the backing array if
+     * it covers at least three quarters of it, and is a copy otherwise. A slice therefore retains at most a third more
+     * memory than its size.
      *
-     * <p>Beyond these bytes it is what {@link Arrays#copyOfRange(byte[], int, int)} makes of them, with zeros behind their end:
-     * state machines may rest on that, and all replicas must come to the same.
+     * <p>Out-of-range arguments behave as in {@link Arrays#copyOfRange(byte[], int, int)}, including the zero padding
+     * past the end. State machines may rely on this, and all replicas must compute the same result.
      */
     public Bytes slice(int from, int to) {
         boolean within = from >= 0 && from <= to && to <= size;
@@ -104,8 +114,8 @@ public final class Bytes implements Comparable<Bytes> {
     }
 
     /**
-     * The same as {@link #slice}, never copied: it keeps all of these bytes in memory, however small it is. For what does not
-     * outlive them.
+     * Returns a range without copying. Unlike a {@link #slice}, a view always retains the whole backing array, so use
+     * it only for values that do not outlive this instance.
      */
     public Bytes view(int from, int to) {
         Objects.checkFromToIndex(from, to, size);
@@ -115,7 +125,9 @@ public final class Bytes implements Comparable<Bytes> {
         return to - from == size ? this : new Bytes(bytes, start + from, to - from);
     }
 
-    /** The same bytes; a copy, where these keep more than a third more in memory: for what outlives the {@link #view}. */
+    /**
+     * Returns a copy if the backing array is over a third larger than the content. Use it to retain a {@link #view}.
+     */
     public Bytes compact() {
         return size >= bytes.length - bytes.length / 4 ? this : wrap(toByteArray());
     }
@@ -138,34 +150,34 @@ public final class Bytes implements Comparable<Bytes> {
     }
 
     public ByteBuffer asReadOnlyBuffer() {
-        // A slice, since the buffer's positions begin at 0 and nobody is to see what else the array holds.
+        // Slice the buffer, so that positions start at 0 and the rest of the array is inaccessible.
         return size == bytes.length
                 ? ByteBuffer.wrap(bytes).asReadOnlyBuffer()
                 : ByteBuffer.wrap(bytes, start, size).slice().asReadOnlyBuffer();
     }
 
-    /** Goes on with {@code checksum} over these bytes: of a read-only buffer it would make a copy. */
+    /** Updates {@code checksum} with these bytes, avoiding the copy that it would make of a read-only buffer. */
     public void addTo(CRC32C checksum) {
         checksum.update(bytes, start, size);
     }
 
-    /** The bytes alone in an array, for the neighbours in this package that only read them. */
+    /** Returns an array with exactly these bytes. It may be the backing array and must not be modified. */
     byte[] unsafe() {
         return size == bytes.length ? bytes : toByteArray();
     }
 
-    /** Whether {@code part} stands here from {@code index} on, where there is room for it. */
+    /** Returns whether {@code part} occurs at {@code index}. The range must be within bounds. */
     boolean hasAt(int index, byte[] part) {
         int from = start + Objects.checkFromIndexSize(index, part.length, size);
         return Arrays.equals(bytes, from, from + part.length, part, 0, part.length);
     }
 
-    /** What it keeps in memory. */
+    /** Returns the size of the backing array. */
     int allocated() {
         return bytes.length;
     }
 
-    /** Goes on with {@code digest}, which is this package's own. */
+    /** Updates {@code digest}, which must be owned by this package because it sees the backing array. */
     void addTo(MessageDigest digest) {
         digest.update(bytes, start, size);
     }
@@ -189,7 +201,7 @@ public final class Bytes implements Comparable<Bytes> {
                 && Arrays.equals(bytes, start, start + size, that.bytes, that.start, that.start + that.size);
     }
 
-    /** That of an array with these bytes. */
+    /** Returns the same value as {@link Arrays#hashCode(byte[])} for these bytes. */
     @Override
     public int hashCode() {
         if (size == bytes.length) {
@@ -202,7 +214,7 @@ public final class Bytes implements Comparable<Bytes> {
         return hash;
     }
 
-    /** The first bytes in hexadecimal and the size: enough to tell values apart in a log line. */
+    /** Returns the bytes in hexadecimal for logging. Long values are abbreviated to a prefix and their size. */
     @Override
     public String toString() {
         return size <= 16 ? toHex() : HexFormat.of().formatHex(bytes, start, start + 8) + "..(" + size + " bytes)";

@@ -4,9 +4,9 @@ import java.security.MessageDigest;
 import java.util.Arrays;
 import java.util.HexFormat;
 
-/** A SHA-256 digest (FIPS 180-4): 32 bytes, immutable, ordered as unsigned bytes. Thread-safe. */
+/** An immutable, thread-safe SHA-256 digest (FIPS 180-4). Digests are ordered by unsigned byte. */
 public final class Digest implements Comparable<Digest> {
-    /** In bytes. */
+    /** The size of a digest in bytes. */
     public static final int SIZE = 32;
 
     public static final Digest ZERO = new Digest(new byte[SIZE]);
@@ -17,12 +17,12 @@ public final class Digest implements Comparable<Digest> {
         this.bytes = bytes;
     }
 
-    /** The digest of {@code content}. */
+    /** Hashes {@code content}. */
     public static Digest of(byte[] content) {
         return new Digest(Sha256.forBytes(content.length).digest(content));
     }
 
-    /** The digest of {@code length} bytes of {@code content} from {@code offset} on. */
+    /** Hashes {@code length} bytes of {@code content}, starting at {@code offset}. */
     public static Digest of(byte[] content, int offset, int length) {
         MessageDigest sha = Sha256.forBytes(length);
         sha.update(content, offset, length);
@@ -35,7 +35,7 @@ public final class Digest implements Comparable<Digest> {
         return new Digest(sha.digest());
     }
 
-    /** The digest of {@code head} and then {@code tail}, neither of which is copied. */
+    /** Hashes the concatenation of {@code head} and {@code tail} without copying them. */
     public static Digest ofBoth(Bytes head, Bytes tail) {
         MessageDigest sha = Sha256.forBytes((long) head.size() + tail.size());
         head.addTo(sha);
@@ -43,7 +43,7 @@ public final class Digest implements Comparable<Digest> {
         return new Digest(sha.digest());
     }
 
-    /** The digest of a tag byte and then {@code content}: how a leaf is told apart from an inner node. */
+    /** Hashes a tag byte followed by {@code content}. The tag distinguishes leaves from inner nodes. */
     public static Digest ofTagged(byte tag, byte[] content) {
         MessageDigest sha = Sha256.forBytes(content.length);
         sha.update(tag);
@@ -58,7 +58,7 @@ public final class Digest implements Comparable<Digest> {
         return new Digest(sha.digest());
     }
 
-    /** The digest of a tag byte and then {@code left} and {@code right}: how the trees of this project hash. */
+    /** Hashes an inner tree node as a tag byte followed by {@code left} and {@code right}. */
     public static Digest ofNode(byte tag, Digest left, Digest right) {
         MessageDigest sha = Sha256.forBytes(2 * SIZE);
         sha.update(tag);
@@ -68,9 +68,9 @@ public final class Digest implements Comparable<Digest> {
     }
 
     /**
-     * Takes 32 bytes that are a digest.
+     * Copies an existing digest from an array.
      *
-     * @throws IllegalArgumentException when they are not 32
+     * @throws IllegalArgumentException if {@code length} is not 32
      */
     public static Digest copyOf(byte[] source, int offset, int length) {
         if (length != SIZE) {
@@ -79,7 +79,7 @@ public final class Digest implements Comparable<Digest> {
         return new Digest(Arrays.copyOfRange(source, offset, offset + length));
     }
 
-    /** The digest that stands in {@code source} from {@code offset} on. */
+    /** Copies an existing digest from {@code source} at {@code offset}. */
     public static Digest copyOf(Bytes source, int offset) {
         return new Digest(source.view(offset, offset + SIZE).toByteArray());
     }
@@ -89,7 +89,7 @@ public final class Digest implements Comparable<Digest> {
         return copyOf(bytes, 0, bytes.length);
     }
 
-    /** Whether this digest stands in {@code source} from {@code offset} on, where there is room for one. */
+    /** Returns whether {@code source} contains this digest at {@code offset}. The range must be within bounds. */
     public boolean isAt(Bytes source, int offset) {
         return source.hasAt(offset, bytes);
     }
@@ -102,7 +102,7 @@ public final class Digest implements Comparable<Digest> {
         System.arraycopy(bytes, 0, target, offset, SIZE);
     }
 
-    /** The first eight bytes as a number: a cheap, well-spread key for tables and seeds. */
+    /** Returns the first eight bytes as a cheap, uniformly distributed value for hash tables and seeds. */
     public long prefix() {
         long value = 0;
         for (int i = 0; i < Long.BYTES; i++) {
@@ -130,7 +130,7 @@ public final class Digest implements Comparable<Digest> {
         return (int) prefix();
     }
 
-    /** The first eight hexadecimal digits: what a log line shows. */
+    /** Returns the first eight hexadecimal digits, for logging. */
     @Override
     public String toString() {
         return HexFormat.of().formatHex(bytes, 0, 4);

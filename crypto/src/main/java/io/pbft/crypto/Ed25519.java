@@ -7,45 +7,46 @@ import org.bouncycastle.math.ec.rfc8032.Ed25519.PublicPoint;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Ed25519 (RFC 8032, pure, no context) through Bouncy Castle's lightweight API. Thread-safe.
+ * Pure Ed25519 without a context (RFC 8032), implemented with Bouncy Castle's lightweight API. Thread-safe.
  *
- * <p>Libraries do not agree on what a valid Ed25519 signature is (Chalkias, Garillot and Nikolaenko, "Taming the many
- * EdDSAs", SSR 2020). Replicas that disagree about one signature can be driven apart by one Byzantine signer, so the
- * cluster has one predicate, and this is it. A signature (R, S) over M is valid under the key A if and only if
+ * <p>Libraries disagree on which Ed25519 signatures are valid (Chalkias, Garillot and Nikolaenko, "Taming the many
+ * EdDSAs", SSR 2020). A Byzantine signer could exploit such a disagreement to make replicas diverge, so this class
+ * defines the validity rule for the whole cluster. A signature (R, S) of message M is valid for key A if and only if:
+ *
  * <ol>
- *   <li>A is the canonical encoding of a point of the prime-order subgroup that is not the neutral element: not of
- *       small order, without a component of small order;
- *   <li>R is the canonical encoding of a point of the curve: its y is below 2^255 - 19. R may have a component of small
- *       order. The only encodings beyond RFC 8032's would be x = 0 with the sign bit set, which are rejected too;
- *   <li>S is below the order L of the subgroup, so that a signature cannot be turned into another one of the same
- *       message by adding L;
- *   <li>[8][S]B = [8]R + [8][k]A, with k = SHA-512(R, A, M): the <em>cofactored</em> equation of RFC 8032, section
- *   5.1.7.
+ * <li>A is the canonical encoding of a point in the prime-order subgroup other than the neutral element. It therefore
+ * has neither small order nor a small-order component.
+ * <li>R is the canonical encoding of a curve point: y is below 2^255 - 19, and x = 0 with the sign bit set is rejected.
+ * R may have a small-order component.
+ * <li>S is below the subgroup order L, so that adding L does not yield a second signature of the same message.
+ * <li>[8][S]B = [8]R + [8][k]A, with k = SHA-512(R, A, M). This is the <em>cofactored</em> equation of RFC 8032,
+ * section 5.1.7.
  * </ol>
- * A signer that adds a point of order 8 to its R passes here and fails in libraries that check the equation without the
- * cofactor. Another library may therefore only ever be put in front of this one as a fast accept: when it says yes the
- * answer is yes, when it says no the equation above is evaluated. {@link #accelerated} makes a scheme that does this with a
- * native library, where there is one: it accepts what this one accepts, and costs less than half.
  *
- * <p>Decoded keys are kept, because decoding and validating one costs about as much as verifying a signature.
+ * <p>If a signer adds a point of order 8 to R, the signature is valid here but fails in libraries that omit the
+ * cofactor. Such a library may serve only as a fast path: its acceptance is final, but its rejection must be rechecked
+ * with the equation above. {@link #accelerated} uses a native library in this way, if available. It accepts the same
+ * signatures at less than half the cost.
+ *
+ * <p>Decoded keys are cached, because decoding and validating a key costs about as much as verifying a signature.
  */
 public final class Ed25519 implements SignatureScheme {
-    /** The system property that says {@code off} where no native library is wanted. */
+    /** The system property that disables the native library if set to {@code off}. */
     public static final String ACCELERATOR = "pbft.accelerator";
 
-    /** A private key (the seed of RFC 8032, section 5.1.5), in bytes. */
+    /** The size of a private key in bytes (the seed of RFC 8032, section 5.1.5). */
     public static final int PRIVATE_KEY_SIZE = 32;
 
-    /** Decoded keys that are kept, about 250 bytes each; when there are more, the later ones are decoded each time. */
+    /** The capacity of the key cache, at about 250 bytes per entry. Further keys are decoded on every use. */
     static final int POINTS_KEPT_MAX = 1 << 17;
 
-    /** A public key, decoded and validated; for the native library, too, when there is one. */
+    /** A decoded and validated public key, with its native form if a native library is in use. */
     private record Known(PublicPoint point, java.security.@Nullable PublicKey translated) {}
 
     private final ConcurrentHashMap<PublicKey, Known> known = new ConcurrentHashMap<>();
     private final @Nullable NativeEd25519 accelerator;
 
-    /** In pure Java. */
+    /** Creates the pure Java implementation. */
     public Ed25519() {
         this(null);
     }
@@ -55,20 +56,21 @@ public final class Ed25519 implements SignatureScheme {
     }
 
     /**
-     * With the Amazon Corretto Crypto Provider in front of it, when that is on the class path and works here; otherwise as
-     * {@link #Ed25519()}. The same predicate and the same signatures. Loading the library takes some tenths of a second once: for
-     * processes that live long. The system property {@value #ACCELERATOR} with the value {@code off} leaves it out.
+     * Creates an implementation that uses the Amazon Corretto Crypto Provider if it is on the class path and works on
+     * this machine, and pure Java otherwise. Both accept and produce the same signatures. Loading the library costs a
+     * few tenths of a second once, so it suits long-running processes. Set the system property {@value #ACCELERATOR} to
+     * {@code off} to disable it.
      */
     public static Ed25519 accelerated() {
         return new Ed25519(NativeEd25519.find().orElse(null));
     }
 
-    /** The native library that is asked first, by name and version; empty in pure Java. */
+    /** Returns the name and version of the native library in use, or empty for pure Java. */
     public Optional<String> accelerator() {
         return Optional.ofNullable(accelerator).map(NativeEd25519::name);
     }
 
-    /** A fresh private key. */
+    /** Generates a private key. */
     public static Bytes newPrivateKey(SecureRandom random) {
         byte[] seed = new byte[PRIVATE_KEY_SIZE];
         org.bouncycastle.math.ec.rfc8032.Ed25519.generatePrivateKey(random, seed);
@@ -76,8 +78,10 @@ public final class Ed25519 implements SignatureScheme {
     }
 
     /**
-     * @throws IllegalArgumentException when {@code encoded} has not 32 bytes, or is not the canonical encoding of a
-     *     point of the prime-order subgroup
+     * Validates an encoded public key.
+     *
+     * @throws IllegalArgumentException if {@code encoded} is not 32 bytes long, or is not the canonical encoding of a
+     *     point in the prime-order subgroup
      */
     @Override
     public PublicKey publicKey(Bytes encoded) {
@@ -89,7 +93,11 @@ public final class Ed25519 implements SignatureScheme {
         return key;
     }
 
-    /** @throws IllegalArgumentException when {@code privateKey} has not 32 bytes */
+    /**
+     * Creates a signer for a private key.
+     *
+     * @throws IllegalArgumentException if {@code privateKey} is not 32 bytes long
+     */
     @Override
     public Signer signer(Bytes privateKey) {
         if (privateKey.size() != PRIVATE_KEY_SIZE) {
@@ -114,7 +122,7 @@ public final class Ed25519 implements SignatureScheme {
                 signature.unsafe(), 0, signatory.point(), payload, 0, payload.length);
     }
 
-    /** {@code key} decoded, or null when it fails full validation; a bad key is never kept. */
+    /** Returns the decoded key, or null if it fails full validation. Invalid keys are never cached. */
     private @Nullable Known known(PublicKey key) {
         Known kept = known.get(key);
         if (kept != null) {
@@ -133,9 +141,8 @@ public final class Ed25519 implements SignatureScheme {
     }
 
     /**
-     * Signs deterministically (RFC 8032, section 5.1.6). The public key that goes into the hash is derived here from
-     * the seed and never taken from a caller: two signatures of one message under two claimed public keys would reveal
-     * the private key.
+     * Signs deterministically (RFC 8032, section 5.1.6). The public key in the hash is always derived from the seed,
+     * because signing one message with two different claimed public keys would reveal the private key.
      */
     private static final class SeedSigner implements Signer {
         private final byte[] seed;
@@ -161,7 +168,7 @@ public final class Ed25519 implements SignatureScheme {
             return Signature.copyOf(signature, 0, Signature.SIZE);
         }
 
-        /** Names the public key; nothing prints the private one. */
+        /** Returns the public key. The private key is deliberately omitted. */
         @Override
         public String toString() {
             return "signer of " + publicKey;

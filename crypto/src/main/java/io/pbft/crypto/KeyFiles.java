@@ -26,20 +26,20 @@ import org.bouncycastle.asn1.x509.SubjectPublicKeyInfo;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Ed25519 keys in PEM files: private ones as PKCS#8, public ones as SubjectPublicKeyInfo (RFC 8410, RFC 7468), so that
- * {@code openssl pkey} reads and writes them too. Stateless and thread-safe.
+ * Reads and writes Ed25519 keys as PEM files that are compatible with {@code openssl pkey}. Private keys use PKCS#8 and
+ * public keys use SubjectPublicKeyInfo (RFC 8410, RFC 7468). Stateless and thread-safe.
  *
- * <p>A private key file is born with mode 0600: it is written whole under a temporary name, made durable, and then
- * linked to its own name, so that it is at no moment readable by others, never half written, and never overwrites a key
- * that is there. It is refused when its mode gives its group or others any right to it. On Windows, which can read but
- * not write private key files, the file's access control list is checked instead.
+ * <p>A private key is written to a temporary file with mode 0600, fsynced, and then linked to its final name. The file
+ * is therefore never readable by other users or partially written, and it never replaces an existing key. Reading fails
+ * if the mode grants any permission to the group or to others. On Windows, private key files can be read but not
+ * written, and the access control list is checked instead of the mode.
  */
 public final class KeyFiles {
     private static final ASN1ObjectIdentifier ED25519 = new ASN1ObjectIdentifier("1.3.101.112");
     private static final String PRIVATE_LABEL = "PRIVATE KEY";
     private static final String PUBLIC_LABEL = "PUBLIC KEY";
 
-    /** No key file is larger, in bytes; one that claims to be is not read. */
+    /** The maximum size of a key file in bytes. Larger files are rejected. */
     private static final int FILE_BYTES_MAX = 16 << 10;
 
     private static final Set<PosixFilePermission> OWNER_ONLY =
@@ -47,7 +47,7 @@ public final class KeyFiles {
 
     private KeyFiles() {}
 
-    /** A key file cannot be written, read or trusted; the message says which one, why, and what to do. */
+    /** Reports that a key file cannot be written, read or trusted. The message names the file and the cause. */
     public static final class KeyFileException extends RuntimeException {
         KeyFileException(String message) {
             super(message);
@@ -59,9 +59,9 @@ public final class KeyFiles {
     }
 
     /**
-     * Creates {@code file} with mode 0600; it, and its name in its directory, are durable on return.
+     * Creates {@code file} with mode 0600. The content and the directory entry are durable when this method returns.
      *
-     * @throws KeyFileException when the file exists or cannot be written
+     * @throws KeyFileException if the file exists or cannot be written
      */
     public static void writePrivate(Path file, Bytes privateKey) {
         Path target = file.toAbsolutePath();
@@ -82,15 +82,15 @@ public final class KeyFiles {
         } catch (IOException | UnsupportedOperationException e) {
             throw new KeyFileException(
                     "cannot write the private key file " + file + ": " + describe(e)
-                            + "; its directory must exist, be writable, and on a file system with POSIX permissions",
+                            + "; its directory must exist, be writable and be on a file system with POSIX permissions",
                     e);
         }
     }
 
     /**
-     * Writes {@code file}, replacing it, readable by everyone whom the process's umask lets.
+     * Creates or replaces {@code file}, with the default permissions of the process's umask.
      *
-     * @throws KeyFileException when it cannot be written
+     * @throws KeyFileException if the file cannot be written
      */
     public static void writePublic(Path file, PublicKey key) {
         try {
@@ -101,9 +101,9 @@ public final class KeyFiles {
     }
 
     /**
-     * The private key (seed) in {@code file}.
+     * Reads a private key (seed).
      *
-     * @throws KeyFileException when the file is missing, is open to others than its owner, or holds no such key
+     * @throws KeyFileException if the file is missing, is accessible to other users, or contains no Ed25519 private key
      */
     public static Bytes readPrivate(Path file) {
         refuseWhenOpenToOthers(file);
@@ -111,15 +111,15 @@ public final class KeyFiles {
     }
 
     /**
-     * The public key in {@code file}, checked by {@code scheme}.
+     * Reads a public key and validates it with {@code scheme}.
      *
-     * @throws KeyFileException when the file is missing or holds no key that the scheme trusts
+     * @throws KeyFileException if the file is missing or contains no valid key
      */
     public static PublicKey readPublic(Path file, SignatureScheme scheme) {
         return publicFromPem(readBounded(file, "public"), file.toString(), scheme);
     }
 
-    /** The PEM text of a private key. */
+    /** Encodes a private key as PEM. */
     public static String privatePem(Bytes privateKey) {
         if (privateKey.size() != Ed25519.PRIVATE_KEY_SIZE) {
             throw new IllegalArgumentException(
@@ -128,18 +128,18 @@ public final class KeyFiles {
         return pem(PRIVATE_LABEL, privateKeyDer(privateKey).toByteArray());
     }
 
-    /** The PEM text of a public key. */
+    /** Encodes a public key as PEM. */
     public static String publicPem(PublicKey key) {
         return pem(PUBLIC_LABEL, publicKeyDer(key).toByteArray());
     }
 
-    /** The PKCS#8 encoding (DER) of a private key: what a JCA key factory takes. */
+    /** Encodes a private key as PKCS#8 (DER), the input format of a JCA key factory. */
     public static Bytes privateKeyDer(Bytes privateKey) {
-        // RFC 8410, section 7: version 0, the algorithm without parameters, an octet string in an octet string.
+        // RFC 8410, section 7: version 0, the algorithm without parameters, and two nested octet strings.
         return Bytes.fromHex("302e020100300506032b657004220420").concat(privateKey);
     }
 
-    /** The SubjectPublicKeyInfo encoding (DER) of a public key: what a certificate carries. */
+    /** Encodes a public key as SubjectPublicKeyInfo (DER), the format used in certificates. */
     public static Bytes publicKeyDer(PublicKey key) {
         return Bytes.fromHex("302a300506032b6570032100").concat(key.encoded());
     }
@@ -168,7 +168,7 @@ public final class KeyFiles {
         }
         PublicKey own = new Ed25519().signer(privateKey).publicKey();
         if (!Arrays.equals(own.encoded().unsafe(), info.getPublicKeyData().getOctets())) {
-            throw new KeyFileException(where + ": the public key in this file is not the private key's");
+            throw new KeyFileException(where + ": the public key in this file does not match the private key");
         }
     }
 
@@ -179,14 +179,14 @@ public final class KeyFiles {
             requireEd25519(info.getAlgorithm(), where);
             return scheme.publicKey(Bytes.copyOf(info.getPublicKeyData().getOctets()));
         } catch (IOException | IllegalArgumentException | IllegalStateException e) {
-            throw malformed(where, "it holds no usable public key: " + e.getMessage(), e);
+            throw malformed(where, "it contains no usable public key: " + e.getMessage(), e);
         }
     }
 
     private static void requireEd25519(AlgorithmIdentifier algorithm, String where) {
         if (!algorithm.getAlgorithm().equals(ED25519)) {
-            throw new KeyFileException(where + ": the key is of the algorithm " + algorithm.getAlgorithm()
-                    + "; only Ed25519 (" + ED25519 + ") is taken");
+            throw new KeyFileException(where + ": the key uses the algorithm " + algorithm.getAlgorithm()
+                    + "; only Ed25519 (" + ED25519 + ") is supported");
         }
         if (algorithm.getParameters() != null) {
             throw new KeyFileException(where + ": an Ed25519 key has no algorithm parameters (RFC 8410, section 3)");
@@ -198,10 +198,7 @@ public final class KeyFiles {
         return "-----BEGIN " + label + "-----\n" + base64 + "\n-----END " + label + "-----\n";
     }
 
-    /**
-     * The bytes between the BEGIN and END lines; text around them is allowed (RFC 7468, section 2), a second key is
-     * not.
-     */
+    /** Decodes the only PEM block. Surrounding text is allowed (RFC 7468, section 2), but a second block is not. */
     private static byte[] unpem(String pem, String label, String where) {
         String begin = "-----BEGIN " + label + "-----";
         String end = "-----END " + label + "-----";
@@ -222,7 +219,7 @@ public final class KeyFiles {
     }
 
     private static KeyFileException malformed(String where, String why, @Nullable Throwable cause) {
-        return new KeyFileException(where + ": " + why + "; restore the file from its backup or make a new key", cause);
+        return new KeyFileException(where + ": " + why + "; restore the file from its backup or create a new key", cause);
     }
 
     private static void refuseWhenOpenToOthers(Path file) {
@@ -237,8 +234,8 @@ public final class KeyFiles {
             throw new KeyFileException("the private key file " + file + " does not exist", e);
         } catch (IOException | UnsupportedOperationException e) {
             throw new KeyFileException(
-                    "cannot tell who may read the private key file " + file + ": " + describe(e)
-                            + "; it must lie on a file system with POSIX permissions or access control lists",
+                    "cannot check the permissions of the private key file " + file + ": " + describe(e)
+                            + "; it must be on a file system with POSIX permissions or access control lists",
                     e);
         }
         EnumSet<PosixFilePermission> others = EnumSet.allOf(PosixFilePermission.class);
@@ -246,7 +243,7 @@ public final class KeyFiles {
         others.retainAll(mode);
         if (!others.isEmpty()) {
             throw new KeyFileException("the private key file " + file + " has mode " + octal(mode)
-                    + ": others than its owner have access to it, so it is refused; run: chmod 600 " + file);
+                    + ", which gives other users access to it; run: chmod 600 " + file);
         }
     }
 
@@ -263,7 +260,8 @@ public final class KeyFiles {
             byte[] content = in.readNBytes(FILE_BYTES_MAX + 1);
             if (content.length > FILE_BYTES_MAX) {
                 throw new KeyFileException(
-                        "the " + kind + " key file " + file + " is larger than " + FILE_BYTES_MAX + " bytes: no key");
+                        "the " + kind + " key file " + file + " is larger than " + FILE_BYTES_MAX
+                                + " bytes, so it cannot be a key");
             }
             return text(content);
         } catch (NoSuchFileException e) {
@@ -273,7 +271,7 @@ public final class KeyFiles {
         }
     }
 
-    /** PEM is ASCII. A redirect in PowerShell writes it as UTF-16, where every other byte is 0. */
+    /** Decodes ASCII or UTF-16. PEM is ASCII, but a PowerShell redirect writes it as UTF-16. */
     private static String text(byte[] content) {
         int first = content.length < 2 ? -1 : ((content[0] & 0xff) << 8) | (content[1] & 0xff);
         if (first == 0xfffe || (first > 0 && (first & 0xff) == 0)) {

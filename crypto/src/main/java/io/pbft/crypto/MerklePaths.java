@@ -5,21 +5,21 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Follows inclusion paths of a {@link MerkleTree}, one after the other. Those of neighbouring leaves soon meet, so it remembers
- * the node that it hashed last at each step: k leaves in a row cost about k hashes instead of k log2(k).
+ * Computes roots from a series of {@link MerkleTree} inclusion paths. The paths of adjacent leaves converge quickly, so
+ * caching the last node at each step reduces the cost of k consecutive leaves from k log2(k) to about k hashes.
  *
- * <p>A node is taken again only for the same two children. So no answer depends on what was asked before, true or false. NOT
+ * <p>A cached node is reused only for identical children, so earlier paths, valid or not, never affect a result. Not
  * thread-safe.
  */
 public final class MerklePaths {
     private record Node(Digest left, Digest right, Digest digest) {}
 
-    /** By step. Each step halves a size, which is an int. */
+    /** Indexed by path step. Each step halves the tree size, which is an int. */
     private final @Nullable Node[] hashed = new Node[Integer.SIZE];
 
     private int hashes;
 
-    /** One that remembers nothing yet. */
+    /** Creates an instance with an empty cache. */
     public MerklePaths() {}
 
     /** See {@link MerkleTree#rootOf}. */
@@ -27,7 +27,7 @@ public final class MerklePaths {
         if (index < 0 || index >= size) {
             return Optional.empty();
         }
-        // node and last are the place of our node, and of the last node, on the level that the loop has reached.
+        // node and last are the indexes of the current node and of the last node on the current level.
         int node = index;
         int last = size - 1;
         Digest hash = leafHash;
@@ -38,7 +38,7 @@ public final class MerklePaths {
             }
             if ((node & 1) == 1 || node == last) {
                 hash = parent(step, neighbour, hash);
-                // A last node without a neighbour was lifted: go up to where it has one on its left.
+                // A last node without a sibling was promoted. Ascend to the level on which it has a left sibling.
                 while ((node & 1) == 0 && node != 0) {
                     node >>= 1;
                     last >>= 1;
@@ -62,7 +62,7 @@ public final class MerklePaths {
         return node.digest();
     }
 
-    /** How many nodes it has hashed. */
+    /** Returns the number of nodes hashed so far. */
     int hashes() {
         return hashes;
     }

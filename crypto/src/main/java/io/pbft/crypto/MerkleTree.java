@@ -6,37 +6,37 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * The Merkle tree of RFC 9162, section 2.1: a leaf is hashed as SHA-256(0x00, content) and an inner node as
- * SHA-256(0x01, left, right), so that neither can pass for the other. Immutable and thread-safe.
+ * The Merkle tree of RFC 9162, section 2.1. A leaf is hashed as SHA-256(0x00, content) and an inner node as
+ * SHA-256(0x01, left, right), so that the two cannot be confused. Immutable and thread-safe.
  *
- * <p>The RFC splits n leaves at the largest power of two below n. Pairing neighbours from the left, level by level, and
- * lifting an odd last node unchanged gives the same tree; that is how it is kept here: k leaves take less than 2k
- * digests and k - 1 hashes, and a path is read off in log2(k) steps. The path of a lifted node is shorter, as there is
- * no neighbour to name on its level:
+ * <p>The RFC splits n leaves at the largest power of two below n. This class builds the same tree level by level, by
+ * pairing nodes from the left and promoting an unpaired last node unchanged. A tree of k leaves needs about 2k digests
+ * and k - 1 hashes, and extracting a path takes log2(k) steps. A promoted node has no sibling on its level, so its path
+ * is shorter:
  *
  * <pre>
- *   level 2             r              path(2) = [p]
- *                     /   \
- *   level 1          p     2           2 is lifted
- *                   / \     \
- *   level 0        0   1     2
+ * level 2             r              path(2) = [p]
+ *                   /   \
+ * level 1          p     2           2 is promoted
+ *                 / \     \
+ * level 0        0   1     2
  * </pre>
  */
 public final class MerkleTree {
     private static final byte LEAF_TAG = 0x00;
     static final byte NODE_TAG = 0x01;
 
-    /** The root of no leaves: SHA-256 of the empty string (RFC 9162, section 2.1.1). */
+    /** The root of an empty tree, which is the SHA-256 of the empty string (RFC 9162, section 2.1.1). */
     public static final Digest EMPTY_ROOT = Digest.of(Bytes.EMPTY);
 
-    /** From the leaves up to the root; a level of one node is the last. Empty for the empty tree. */
+    /** The levels from the leaves to the root. The list is empty for an empty tree. */
     private final List<Digest[]> levels;
 
     private MerkleTree(List<Digest[]> levels) {
         this.levels = levels;
     }
 
-    /** The tree over leaves that {@link #leafHash} has hashed. */
+    /** Builds a tree from leaves that were hashed with {@link #leafHash}. */
     public static MerkleTree of(List<Digest> leafHashes) {
         List<Digest[]> levels = new ArrayList<>();
         Digest[] level = leafHashes.toArray(new Digest[0]);
@@ -69,7 +69,7 @@ public final class MerkleTree {
         return Digest.ofTagged(LEAF_TAG, content);
     }
 
-    /** The number of leaves. */
+    /** Returns the number of leaves. */
     public int size() {
         return levels.isEmpty() ? 0 : levels.get(0).length;
     }
@@ -79,10 +79,10 @@ public final class MerkleTree {
     }
 
     /**
-     * The inclusion path of a leaf, from its neighbour up to a child of the root (RFC 9162, section 2.1.3.1): at most
-     * log2(size), rounded up, digests.
+     * Returns the inclusion path of a leaf, from its sibling up to a child of the root (RFC 9162, section 2.1.3.1). The
+     * path has at most ceil(log2(size)) digests.
      *
-     * @throws IndexOutOfBoundsException when there is no leaf {@code index}
+     * @throws IndexOutOfBoundsException if there is no leaf at {@code index}
      */
     public List<Digest> path(int index) {
         if (index < 0 || index >= size()) {
@@ -102,17 +102,15 @@ public final class MerkleTree {
     }
 
     /**
-     * The root that {@code path} leads to from a leaf, or nothing when no tree of {@code size} leaves has a path of
-     * this length at {@code index} (RFC 9162, section 2.1.3.2). Takes what a peer sent and never throws on it. The root
-     * proves something only to one who compares it with a root that is trusted.
+     * Computes the root from a leaf and its path (RFC 9162, section 2.1.3.2). Returns empty if a tree of {@code size}
+     * leaves has no path of this length at {@code index}. Untrusted input never causes an exception. The caller must
+     * compare the result with a trusted root.
      */
     public static Optional<Digest> rootOf(Digest leafHash, int index, int size, List<Digest> path) {
         return new MerklePaths().rootOf(leafHash, index, size, path);
     }
 
-    /**
-     * Whether {@code path} proves that the tree of {@code size} leaves under {@code root} has this leaf at this place.
-     */
+    /** Returns whether {@code path} proves that the tree with this root and size contains the leaf at {@code index}. */
     public static boolean verify(Digest root, Digest leafHash, int index, int size, List<Digest> path) {
         return rootOf(leafHash, index, size, path).equals(Optional.of(root));
     }

@@ -12,14 +12,14 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Ed25519 of the {@link NativeLibrary}. It checks the equation without the cofactor and compares encodings, so it accepts a
- * part of what {@link Ed25519} accepts: its yes counts, its no does not. Its signatures are deterministic and so the
- * same. Nothing is registered with the platform: only {@link Ed25519} uses it. Thread-safe.
+ * Ed25519 backed by the {@link NativeLibrary}. The library uses the cofactorless equation and compares encodings, so it
+ * accepts a subset of the signatures that {@link Ed25519} accepts. Only an acceptance is conclusive. Signing is
+ * deterministic, so both produce the same signatures. This class registers no JCA provider. Thread-safe.
  */
 final class NativeEd25519 {
     private static final String ALGORITHM = "Ed25519";
 
-    /** What stands before the 32 bytes of a key in its DER encoding (RFC 8410, sections 4 and 7). */
+    /** The DER prefixes that precede the 32 key bytes (RFC 8410, sections 4 and 7). */
     private static final Bytes PUBLIC_PREFIX = Bytes.fromHex("302a300506032b6570032100");
 
     private static final Bytes PRIVATE_PREFIX = Bytes.fromHex("302e020100300506032b657004220420");
@@ -34,7 +34,7 @@ final class NativeEd25519 {
         this.engines = ThreadLocal.withInitial(this::engine);
     }
 
-    /** Empty where there is no library, or it has no Ed25519. */
+    /** Returns empty if the library is unavailable or lacks Ed25519. */
     static Optional<NativeEd25519> find() {
         return NativeLibrary.find().flatMap(NativeEd25519::of);
     }
@@ -51,7 +51,7 @@ final class NativeEd25519 {
         return provider.getName() + " " + provider.getVersionStr();
     }
 
-    /** A validated key in the library's own form; null when the library will not have it. */
+    /** Converts a validated key to the library's format, or returns null if the library rejects it. */
     java.security.@Nullable PublicKey translate(PublicKey key) {
         try {
             return keys.generatePublic(new X509EncodedKeySpec(der(PUBLIC_PREFIX, key.encoded())));
@@ -60,7 +60,7 @@ final class NativeEd25519 {
         }
     }
 
-    /** Whether the library accepts the signature. When it does not, or fails, that means nothing. */
+    /** Returns whether the library accepts the signature. False, which includes library errors, is inconclusive. */
     boolean accepts(java.security.PublicKey key, byte[] payload, Signature signature) {
         try {
             java.security.Signature engine = engines.get();
@@ -72,7 +72,7 @@ final class NativeEd25519 {
         }
     }
 
-    /** Signs like {@code pure}, the signer of the same key: that the two agree is tried here, once. */
+    /** Returns a native signer for the key, or {@code pure} if a trial signature fails or differs between the two. */
     Signer signer(Bytes privateKey, Signer pure) {
         try {
             PrivateKey key = keys.generatePrivate(new PKCS8EncodedKeySpec(der(PRIVATE_PREFIX, privateKey)));

@@ -3,16 +3,18 @@ package io.pbft.crypto;
 import java.security.Provider;
 import java.util.Optional;
 
-/** The Amazon Corretto Crypto Provider (AWS-LC), when it is on the class path, wanted, and works on this machine. */
+/** Locates the optional Amazon Corretto Crypto Provider (AWS-LC). */
 final class NativeLibrary {
     private static final String PROVIDER = "com.amazon.corretto.crypto.provider.AmazonCorrettoCryptoProvider";
 
-    /** Without it the provider takes only keys of the platform's classes, and translates them again each time. */
+    /** Without this property, the provider accepts only the JDK's key classes and converts them on every use. */
     private static final String OWN_KEYS = "com.amazon.corretto.crypto.provider.registerEdKeyFactory";
 
     private NativeLibrary() {}
 
-    /** Loads the library; empty where it is absent, is not for this machine, fails its own tests, or is left out. */
+    /**
+     * Loads the library. Returns empty if it is absent, disabled, built for a different platform or fails its tests.
+     */
     static Optional<Provider> find() {
         if ("off".equals(System.getProperty(Ed25519.ACCELERATOR))) {
             return Optional.empty();
@@ -30,7 +32,7 @@ final class NativeLibrary {
         }
     }
 
-    /** Loads nothing. */
+    /** Returns whether {@code provider} is the native library, without loading the library. */
     static boolean is(Provider provider) {
         return provider.getClass().getName().equals(PROVIDER);
     }

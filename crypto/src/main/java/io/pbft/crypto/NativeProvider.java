@@ -8,18 +8,19 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Has the native library of {@link Ed25519#accelerated} do, for a whole process, what the platform's classes do slowly:
+ * A JCA provider that speeds up selected algorithms for the whole process, using the native library of {@link
+ * Ed25519#accelerated}.
  *
  * <ul>
- *   <li>SHA-256, and AES-GCM, with which JSSE seals the records of TLS. In the first seconds of a JVM a record of 16 KB takes
- *       half a millisecond there and 10 us here, and the digest of 100 KB 1 to 4 ms there and 0.1 here; later they are alike.
- *       Replicas that have just started would otherwise fall behind when values are large.
- *   <li>Ed25519, with which JSSE proves who is at the other end, and the agreement on a key with P-256, which it then prefers
- *       to X25519. A handshake costs the side that accepts it 0.3 ms instead of 2.5, and 5 instead of 9 in a JVM that has just
- *       started: strangers who begin one after the other get that much less of a replica.
+ * <li>SHA-256, and AES-GCM for TLS records. During JVM warm-up, a 16 KB record takes 0.5 ms with the JDK and 10 us
+ * natively, and hashing 100 KB takes 1 to 4 ms instead of 0.1 ms. The difference disappears after warm-up, but it would
+ * make a newly started replica fall behind if values are large.
+ * <li>Ed25519 for TLS authentication, and key agreement on P-256, which JSSE then prefers to X25519. Accepting a
+ * handshake takes 0.3 ms instead of 2.5 ms, or 5 ms instead of 9 ms in a cold JVM. This reduces the CPU time that
+ * unauthenticated peers can consume with repeated handshakes.
  * </ul>
  *
- * Thread-safe.
+ * <p>Thread-safe.
  */
 public final class NativeProvider extends Provider {
     private static final long serialVersionUID = 1;
@@ -33,8 +34,9 @@ public final class NativeProvider extends Provider {
             "KeyAgreement.ECDH");
 
     /**
-     * JSSE reads it once. It offers a key for the first of these groups, and takes any of them: all curves that it knows. Its
-     * finite fields are left out: every platform has one of the curves, and a stranger would choose the largest field.
+     * JSSE reads this property once. It offers a key share for the first group and accepts any listed group. The list
+     * has all of JSSE's curves but no finite field groups, because every platform supports one of the curves and an
+     * attacker would choose the most expensive field.
      */
     private static final String GROUPS = "jdk.tls.namedGroups";
 
@@ -48,11 +50,11 @@ public final class NativeProvider extends Provider {
     }
 
     /**
-     * Puts it before the platform's providers, for this whole process: for programs to call as they start, not for
-     * libraries. Does nothing where it stands there already, where the library is absent, or where
-     * {@value Ed25519#ACCELERATOR} is {@code off}. Nothing but speed depends on it.
+     * Installs this provider with the highest priority for the whole process. Applications may call this at startup;
+     * libraries should not. It has no effect if the provider is already installed, the library is absent, or {@value
+     * Ed25519#ACCELERATOR} is {@code off}. It affects only performance.
      *
-     * @return whether the process uses it now
+     * @return whether the process now uses the provider
      */
     public static boolean register() {
         Optional<Provider> library = NativeLibrary.find();
@@ -65,16 +67,15 @@ public final class NativeProvider extends Provider {
         return library.isPresent();
     }
 
-    /** Whether it is for {@link #register} that the platform has chosen {@code provider}. */
+    /** Returns whether the JCA selected {@code provider} because of {@link #register}. */
     static boolean hasPutFirst(Provider provider) {
-        // In this order: to look for one that is not there loads all that the platform has.
+        // The order matters, because looking up a missing provider loads all installed providers.
         return NativeLibrary.is(provider) && Security.getProvider(NAME) != null;
     }
 
     @Override
     public @Nullable Service getService(String type, String algorithm) {
-        // The library's own service: whoever looks it up gets an object of the library, whose jar is signed, as some
-        // platforms demand of what enciphers.
+        // Return the library's own service. Its jar is signed, which some platforms require for ciphers.
         boolean offered = OFFERED.contains(type + "." + algorithm.toUpperCase(Locale.ROOT));
         return offered ? origin.getService(type, algorithm) : null;
     }

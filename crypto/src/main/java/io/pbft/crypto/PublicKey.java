@@ -1,11 +1,11 @@
 package io.pbft.crypto;
 
 /**
- * A public key in its 32-byte encoding. Made through {@link SignatureScheme#publicKey}, which checks it, so that a
- * key of small order or off the curve is never held by one of these.
+ * A public key in its 32-byte encoding. Create it with {@link SignatureScheme#publicKey}, which rejects keys that have
+ * small order or are not on the curve. The constructor checks only the length.
  */
 public record PublicKey(Bytes encoded) {
-    /** In bytes. */
+    /** The size of an encoded key in bytes. */
     public static final int SIZE = 32;
 
     public PublicKey {

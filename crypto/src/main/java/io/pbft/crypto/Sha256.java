@@ -6,8 +6,8 @@ import java.security.Provider;
 import java.security.Security;
 
 /**
- * A thread's engines for SHA-256. The {@link NativeProvider}'s is fast from a process's first second on, but a call into it costs
- * more than the JDK's own takes for a node of a tree, and an operation brings half a dozen of that size.
+ * Per-thread SHA-256 engines. The {@link NativeProvider} needs no warm-up, but its call overhead exceeds the JDK's cost
+ * of hashing a tree node, and each operation needs about six such hashes. Short inputs therefore use the JDK.
  */
 final class Sha256 {
     static final int SHORT_BYTES_MAX = 256;
@@ -21,7 +21,7 @@ final class Sha256 {
     private Sha256() {
         try {
             forLong = MessageDigest.getInstance(ALGORITHM);
-            // An application that has chosen a provider itself has it for all sizes.
+            // If the application installed its own provider, use that for all sizes.
             Provider platform = NativeProvider.hasPutFirst(forLong.getProvider()) ? Security.getProvider("SUN") : null;
             boolean hasOne = platform != null && platform.getService("MessageDigest", ALGORITHM) != null;
             forShort = hasOne ? MessageDigest.getInstance(ALGORITHM, platform) : forLong;
@@ -30,7 +30,7 @@ final class Sha256 {
         }
     }
 
-    /** This thread's engine for about so many bytes. The caller ends its digest before anything else asks. */
+    /** Returns this thread's engine for an input of about this size. Finish the digest before calling this again. */
     static MessageDigest forBytes(long bytes) {
         Sha256 engines = OF_THREAD.get();
         return bytes <= SHORT_BYTES_MAX ? engines.forShort : engines.forLong;

@@ -3,9 +3,9 @@ package io.pbft.crypto;
 import java.util.Arrays;
 import java.util.HexFormat;
 
-/** A signature: 64 bytes, whatever the scheme. Immutable; says nothing of whether it is valid. */
+/** An immutable 64-byte signature of any scheme. An instance has not necessarily been verified. */
 public final class Signature {
-    /** In bytes. */
+    /** The size of a signature in bytes. */
     public static final int SIZE = 64;
 
     private final byte[] bytes;
@@ -14,7 +14,11 @@ public final class Signature {
         this.bytes = bytes;
     }
 
-    /** @throws IllegalArgumentException when {@code length} is not {@link #SIZE} */
+    /**
+     * Copies a signature from an array.
+     *
+     * @throws IllegalArgumentException if {@code length} is not {@link #SIZE}
+     */
     public static Signature copyOf(byte[] source, int offset, int length) {
         if (length != SIZE) {
             throw new IllegalArgumentException("a signature has " + SIZE + " bytes, not " + length);
@@ -22,7 +26,7 @@ public final class Signature {
         return new Signature(Arrays.copyOfRange(source, offset, offset + length));
     }
 
-    /** The signature that stands in {@code source} from {@code offset} on. */
+    /** Copies a signature from {@code source} at {@code offset}. */
     public static Signature copyOf(Bytes source, int offset) {
         return new Signature(source.view(offset, offset + SIZE).toByteArray());
     }
@@ -35,7 +39,7 @@ public final class Signature {
         return bytes.clone();
     }
 
-    /** The bytes themselves, for the neighbours in this package that only read them. */
+    /** Returns the backing array, which must not be modified. */
     byte[] unsafe() {
         return bytes;
     }

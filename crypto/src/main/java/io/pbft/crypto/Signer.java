@@ -1,12 +1,12 @@
 package io.pbft.crypto;
 
 /**
- * The power to sign with one key. Whoever holds a signer can speak for that key and for no other: a Byzantine node of
- * the simulator gets its own and cannot reach another's. Thread-safe.
+ * Signs with a single private key. The simulator gives each Byzantine node only its own signer, so that the node cannot
+ * impersonate its peers. Thread-safe.
  */
 public interface Signer {
     PublicKey publicKey();
 
-    /** Signs {@code payload}, any number of bytes. */
+    /** Signs a payload of any length. */
     Signature sign(byte[] payload);
 }

@@ -1,6 +1,6 @@
 /**
- * The cryptography that the rest is built on: digests (SHA-256), signatures (Ed25519 behind
- * {@link io.pbft.crypto.SignatureScheme}), Merkle trees with inclusion paths (RFC 9162) and key files (RFC 8410).
- * Knows no messages: what is signed, and how messages are told apart, is decided above it.
+ * Cryptographic primitives: SHA-256 digests, Ed25519 signatures behind {@link io.pbft.crypto.SignatureScheme}, Merkle
+ * trees with inclusion paths (RFC 9162) and key files (RFC 8410). Higher layers define the signed messages and their
+ * domain separation.
  */
 package io.pbft.crypto;

@@ -1,4 +1,2 @@
-/**
- * What an application embeds: {@link io.pbft.client.PbftClient}, its configuration, its errors, and receipts.
- */
+/** The client API: {@link io.pbft.client.PbftClient}, its configuration, exceptions, subscriptions and receipts. */
 package io.pbft.client;

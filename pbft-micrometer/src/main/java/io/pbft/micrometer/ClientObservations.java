@@ -13,17 +13,17 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * Makes of each operation and read of a client one observation, {@value #NAME}, from the call to the reply: a timer where the
- * registry has a handler for meters, a span where it has one for traces.
+ * Records each operation and read of a client as a Micrometer observation named {@value #NAME}, from the call to the
+ * reply. Depending on the registry's handlers, it produces a timer, a trace span or both.
  *
  * <pre>{@code
- *   ClientConfig config = ClientConfig.fromDirectory(dir, 0).withListener(new ClientObservations(registry));
+ * ClientConfig config = ClientConfig.fromDirectory(dir, 0).withListener(new ClientObservations(registry));
  * }</pre>
  *
- * <p>Its parent is what is observed on the thread that calls. Thread-safe.
+ * <p>The parent is the current observation of the calling thread. Thread-safe.
  */
 public final class ClientObservations implements CallListener {
-    /** Of the observation, and so of the timer. */
+    /** The name of the observation and its timer. */
     public static final String NAME = "pbft.request";
 
     private final ObservationRegistry registry;
@@ -39,8 +39,8 @@ public final class ClientObservations implements CallListener {
     }
 
     /**
-     * The same, with the replicas' parts: the trace goes to them with each operation, some 90 bytes more. The state machine of
-     * every replica has to be inside of {@link ReplicaObservations} first.
+     * Returns a listener that also propagates the trace context to the replicas, which adds about 90 bytes to each
+     * operation. Wrap every replica's state machine in {@link ReplicaObservations} before enabling this.
      */
     public ClientObservations withReplicas() {
         return new ClientObservations(registry, true);

@@ -13,15 +13,15 @@ import java.util.List;
 import java.util.function.ToDoubleFunction;
 
 /**
- * A replica in an application's own registry: what {@link ReplicaServer#status} says, under the names that the replica's own
- * {@code /metrics} has for it, with the tag {@code replica}.
+ * Publishes {@link ReplicaServer#status} in the application's meter registry. The meters use the same names as the
+ * replica's {@code /metrics} endpoint and have a {@code replica} tag.
  *
  * <pre>{@code
- *   ReplicaMetrics metrics = new ReplicaMetrics(server);
- *   metrics.bindTo(registry);
+ * ReplicaMetrics metrics = new ReplicaMetrics(server);
+ * metrics.bindTo(registry);
  * }</pre>
  *
- * <p>To close it takes the meters out of the registry: before another replica with the same id is bound to it. NOT thread-safe.
+ * <p>Closing this binder removes its meters. Do that before binding a new replica with the same ID. Not thread-safe.
  */
 public final class ReplicaMetrics implements MeterBinder, AutoCloseable {
     private static final List<String> STATES =
@@ -40,46 +40,46 @@ public final class ReplicaMetrics implements MeterBinder, AutoCloseable {
     public void bindTo(MeterRegistry registry) {
         ReplicaStatus now = server.status();
         Tags tags = Tags.of("replica", Integer.toString(now.id()));
-        gauge(registry, tags, "pbft.view", "the view this replica is in, or wants", ReplicaStatus::view);
-        gauge(registry, tags, "pbft.primary", "1: it is the primary of its view", ReplicaMetrics::primary);
+        gauge(registry, tags, "pbft.view", "the current or pending view", ReplicaStatus::view);
+        gauge(registry, tags, "pbft.primary", "1 if this replica is the primary", ReplicaMetrics::primary);
         gauge(registry, tags, "pbft.last.executed", "the last sequence number executed", ReplicaStatus::lastExecuted);
-        gauge(registry, tags, "pbft.stable.checkpoint", "the last stable one", ReplicaStatus::stableCheckpoint);
-        gauge(registry, tags, "pbft.log.slots", "sequence numbers of the window in use", ReplicaStatus::logSlots);
-        gauge(registry, tags, "pbft.queued.requests", "requests that wait", ReplicaStatus::queued);
+        gauge(registry, tags, "pbft.stable.checkpoint", "last stable checkpoint", ReplicaStatus::stableCheckpoint);
+        gauge(registry, tags, "pbft.log.slots", "log window slots in use", ReplicaStatus::logSlots);
+        gauge(registry, tags, "pbft.queued.requests", "queued client requests", ReplicaStatus::queued);
         gauge(
                 registry,
                 tags,
                 "pbft.peers.connected",
-                "other replicas that it has a connection with",
+                "connected peer replicas",
                 status -> status.connectedReplicas().size());
         for (String state : STATES) {
             gauge(
                     registry,
                     tags.and("state", state),
                     "pbft.state",
-                    "1: it is in this state",
+                    "1 if the replica is in this state",
                     status -> status.state().equals(state) ? 1 : 0);
         }
-        counter(registry, tags, "pbft.executed.operations", "operations run", ReplicaStatus::executedOperations);
-        counter(registry, tags, "pbft.view.changes", "views that were changed", ReplicaStatus::viewChanges);
+        counter(registry, tags, "pbft.executed.operations", "operations executed", ReplicaStatus::executedOperations);
+        counter(registry, tags, "pbft.view.changes", "view changes", ReplicaStatus::viewChanges);
         counter(
                 registry,
                 tags,
                 "pbft.disk.damaged",
-                "records of the state that were found damaged",
+                "corrupt state records detected",
                 status -> status.disk().damaged());
         counter(
                 registry,
                 tags,
                 "pbft.disk.repaired",
-                "those of them that were put back",
+                "corrupt state records repaired",
                 status -> status.disk().repaired());
         for (String event : now.events().keySet()) {
             counter(
                     registry,
                     tags.and("event", event),
                     "pbft.events",
-                    "what the core noted",
+                    "protocol events by type",
                     status -> status.events().getOrDefault(event, 0L));
         }
     }

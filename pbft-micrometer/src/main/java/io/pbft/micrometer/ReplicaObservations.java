@@ -18,14 +18,16 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A layer that makes of each operation that a client sent with its trace an observation, {@value #NAME}, on the replica that
- * executes it: a span under the client's. What lies before it is the agreement, what comes after it the answer's way.
+ * A state machine layer that records the execution of each traced operation as an observation named {@value #NAME}. Its
+ * span is a child of the client's span. The time before it is spent on ordering, and the time after it on delivering
+ * the reply.
  *
  * <pre>{@code
- *   ReplicaServer.fromDirectory(dir, id, ReplicaObservations.over(new Ledger(), id, registry));
+ * ReplicaServer.fromDirectory(dir, id, ReplicaObservations.over(new Ledger(), id, registry));
  * }</pre>
  *
- * <p>All replicas have this layer, the outermost one; their registries may be different, or {@link ObservationRegistry#NOOP}.
+ * <p>Every replica must have this as its outermost layer. The registries may differ between replicas, and may be {@link
+ * ObservationRegistry#NOOP}.
  */
 public final class ReplicaObservations implements StateMachine {
     public static final String NAME = "pbft.execute";
@@ -44,7 +46,11 @@ public final class ReplicaObservations implements StateMachine {
         this.registry = registry;
     }
 
-    /** @param replica stands in the observation; it changes no result */
+    /**
+     * Wraps a state machine.
+     *
+     * @param replica the replica ID, which only tags the observations and does not affect results
+     */
     public static ReplicaObservations over(StateMachine inner, int replica, ObservationRegistry registry) {
         return new ReplicaObservations(inner, replica, registry);
     }
@@ -97,7 +103,7 @@ public final class ReplicaObservations implements StateMachine {
         }
     }
 
-    /** A result depends on the operation alone, whatever becomes of its measurement on this replica. */
+    /** Logs and suppresses observation failures, because a local failure must not change a replicated result. */
     private static void quietly(Runnable step) {
         try {
             step.run();

@@ -1,2 +1,2 @@
-/** What clients and replicas do, in the registries that an application has already. */
+/** Micrometer integration that publishes client and replica metrics and traces in the application's registries. */
 package io.pbft.micrometer;

@@ -24,16 +24,16 @@ import org.springframework.context.annotation.Configuration;
 import org.springframework.context.annotation.Lazy;
 
 /**
- * A {@link PbftClient} where {@code pbft.directory} is set, and a {@link ReplicaServer} where {@code pbft.replica} is, too, which
- * runs the application's {@link StateMachine}. Both are closed with the application. A bean of the application's own takes the
- * place of either.
+ * Configures a {@link PbftClient} if {@code pbft.directory} is set. If {@code pbft.replica} is also set, configures a
+ * {@link ReplicaServer} that runs the application's {@link StateMachine}. Both are closed with the application context,
+ * and an application-defined bean overrides either.
  */
 @AutoConfiguration
 @ConditionalOnProperty("pbft.directory")
 @EnableConfigurationProperties(PbftProperties.class)
 public class PbftAutoConfiguration {
 
-    /** An application that only runs a replica has no client's key: the client is made when something wants it. */
+    /** The client is lazy, because an application that only runs a replica has no client key. */
     @Bean
     @Lazy
     @ConditionalOnMissingBean
@@ -43,7 +43,7 @@ public class PbftAutoConfiguration {
         return PbftClient.connect(properties.deadline() == null ? config : config.withDeadline(properties.deadline()));
     }
 
-    /** Traces and times requests as the application does everything else. */
+    /** Records client calls in the application's observation registry. */
     @Configuration(proxyBeanMethods = false)
     @ConditionalOnClass({ClientObservations.class, ObservationRegistry.class})
     static class Observed {
@@ -57,7 +57,7 @@ public class PbftAutoConfiguration {
         }
     }
 
-    /** A replica in this application. */
+    /** Runs a replica inside the application. */
     @Configuration(proxyBeanMethods = false)
     @ConditionalOnClass(ReplicaServer.class)
     @ConditionalOnProperty("pbft.replica")
@@ -82,7 +82,7 @@ public class PbftAutoConfiguration {
                 ReplicaHaltReporter halts) {
             Integer id = properties.replica();
             if (id == null) {
-                throw new IllegalStateException("pbft.replica: expected the number of a replica, found nothing");
+                throw new IllegalStateException("pbft.replica is empty; set it to a replica ID");
             }
             ServerOptions chosen = halts.attachTo(options.getIfAvailable(() -> ServerOptions.DEFAULT));
             return ReplicaServer.fromDirectory(properties.directory(), id, stateMachine, chosen);

@@ -8,12 +8,12 @@ import org.springframework.boot.context.properties.ConfigurationProperties;
 import org.springframework.boot.context.properties.bind.DefaultValue;
 
 /**
- * What an application says of its cluster.
+ * The {@code pbft.*} configuration properties.
  *
- * @param directory {@code pbft.directory}: where {@code cluster.json} and the folders with the keys lie
- * @param clientId {@code pbft.client-id}: which client this application is, 0 where nothing is said
- * @param deadline {@code pbft.deadline}: how long an operation may take, {@link ClientConfig#DEADLINE} where nothing is said
- * @param replica {@code pbft.replica}: which replica runs here; none where nothing is said
+ * @param directory {@code pbft.directory}: the directory that contains {@code cluster.json} and the key directories
+ * @param clientId {@code pbft.client-id}: this application's client ID, 0 by default
+ * @param deadline {@code pbft.deadline}: the timeout for operations, {@link ClientConfig#DEADLINE} by default
+ * @param replica {@code pbft.replica}: the ID of the replica to run in this application, if any
  */
 @ConfigurationProperties("pbft")
 public record PbftProperties(

@@ -1,2 +1,2 @@
-/** A client, and a replica, as beans of a Spring Boot application. */
+/** Spring Boot auto-configuration for a client and an embedded replica. */
 package io.pbft.spring;

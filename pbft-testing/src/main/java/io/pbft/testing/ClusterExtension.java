@@ -11,17 +11,17 @@ import org.junit.jupiter.api.extension.ParameterContext;
 import org.junit.jupiter.api.extension.ParameterResolver;
 
 /**
- * Gives each test of a JUnit class a new {@link TestCluster}.
+ * A JUnit extension that starts a new {@link TestCluster} for each test.
  *
  * <pre>{@code
- *   @RegisterExtension
- *   final ClusterExtension cluster = ClusterExtension.of(Ledger::new);
+ * @RegisterExtension
+ * final ClusterExtension cluster = ClusterExtension.of(Ledger::new);
  *
- *   @Test
- *   void moneyMoves(PbftClient client) { ... }
+ * @Test
+ * void transfersMoney(PbftClient client) { ... }
  * }</pre>
  *
- * <p>A test may also ask for the {@link TestCluster} itself.
+ * <p>A test method may also declare a {@link TestCluster} parameter.
  */
 public final class ClusterExtension implements BeforeEachCallback, AfterEachCallback, ParameterResolver {
     private final TestCluster.Plan plan;
@@ -31,7 +31,7 @@ public final class ClusterExtension implements BeforeEachCallback, AfterEachCall
         this.plan = plan;
     }
 
-    /** Four replicas and one client. */
+    /** Creates an extension with four replicas and one client. */
     public static ClusterExtension of(Supplier<? extends StateMachine> machines) {
         return of(TestCluster.of(machines));
     }
@@ -40,10 +40,14 @@ public final class ClusterExtension implements BeforeEachCallback, AfterEachCall
         return new ClusterExtension(plan);
     }
 
-    /** @throws IllegalStateException outside of a test */
+    /**
+     * Returns the cluster of the running test.
+     *
+     * @throws IllegalStateException if no test is running
+     */
     public TestCluster cluster() {
         if (cluster == null) {
-            throw new IllegalStateException("a cluster is there only while a test runs");
+            throw new IllegalStateException("the cluster exists only while a test runs");
         }
         return cluster;
     }

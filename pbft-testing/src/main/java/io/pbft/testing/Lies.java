@@ -5,23 +5,24 @@ import io.pbft.simulator.BehaviourSpec;
 import io.pbft.simulator.byzantine.LiveLiar;
 
 /**
- * Lets one replica lie, to see what a cluster bears. {@link TestCluster} does it for its own; this is for one that is started by
- * {@link io.pbft.replica.server.ReplicaServer}:
+ * Injects Byzantine behavior into a replica to test a cluster's fault tolerance. Use this class for a replica that you
+ * start with {@link io.pbft.replica.server.ReplicaServer}; a {@link TestCluster} has its own option.
  *
  * <pre>{@code
- *   ServerOptions options = ServerOptions.DEFAULT.withCorruption(Lies.of("equivocate+mute", 7, () -> System.exit(1)));
+ * Corruption faults = Lies.of("equivocate+mute", 7, () -> System.exit(1));
+ * ServerOptions options = ServerOptions.DEFAULT.withCorruption(faults);
  * }</pre>
  */
 public final class Lies {
     private Lies() {}
 
     /**
-     * What makes a replica lie.
+     * Creates the fault injection for one replica.
      *
-     * @param behaviours as {@code pbft replica --byzantine} takes them
-     * @param seed decides what is left to chance
-     * @param crash called when the replica is to end at once, which is one of the behaviours
-     * @throws IllegalArgumentException when there is no such behaviour
+     * @param behaviours the behaviors, in the syntax of {@code pbft replica --byzantine}
+     * @param seed the seed for random choices
+     * @param crash called if the selected behavior crashes the replica
+     * @throws IllegalArgumentException if a behavior is unknown
      */
     public static Corruption of(String behaviours, long seed, Runnable crash) {
         return new LiveLiar(BehaviourSpec.ofReplica("behaviours", behaviours), seed, crash);

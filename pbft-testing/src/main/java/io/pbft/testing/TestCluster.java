@@ -36,25 +36,25 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A cluster inside a test: real replicas with their disks, keys and connections, in this process, on free ports and in a
- * temporary folder that goes when it is closed.
+ * An in-process cluster for tests. Its replicas use real disks, keys and connections, on free ports and in a temporary
+ * directory that is deleted when the cluster is closed.
  *
  * <pre>{@code
- *   try (TestCluster cluster = TestCluster.start(Ledger::new)) {
- *       cluster.client().call(operation);
- *       cluster.stop(0);                    // the primary: the client does not notice
- *   }
+ * try (TestCluster cluster = TestCluster.start(Ledger::new)) {
+ *     cluster.client().call(operation);
+ *     cluster.stop(0);                    // stops the primary; the client fails over automatically
+ * }
  * }</pre>
  *
- * <p>With JUnit, {@link ClusterExtension} starts and closes it. For thousands of runs under every fault, in virtual time, there
- * is {@link io.pbft.simulator.junit.SimulatedCluster}.
+ * <p>In JUnit tests, {@link ClusterExtension} manages the lifecycle. For thousands of runs with injected faults in
+ * virtual time, use {@link io.pbft.simulator.junit.SimulatedCluster}.
  *
- * <p>NOT thread-safe; the clients are.
+ * <p>This class is not thread-safe, but its clients are.
  */
 public final class TestCluster implements AutoCloseable {
     private static final int REPLICAS = 4;
 
-    /** What a cluster is to be. Immutable; the {@code with} methods return changed copies. */
+    /** The settings of a test cluster. Instances are immutable; the {@code with} methods return modified copies. */
     public static final class Plan {
         private final Supplier<? extends StateMachine> machines;
         private final int replicas;
@@ -75,12 +75,12 @@ public final class TestCluster implements AutoCloseable {
             this.liars = liars;
         }
 
-        /** 4 unless told otherwise. */
+        /** Sets the number of replicas. The default is 4. */
         public Plan withReplicas(int count) {
             return new Plan(machines, count, clients, parameters, liars);
         }
 
-        /** Identities that clients can have; 1 unless told otherwise. */
+        /** Sets the number of client identities. The default is 1. */
         public Plan withClients(int count) {
             return new Plan(machines, replicas, count, parameters, liars);
         }
@@ -90,10 +90,11 @@ public final class TestCluster implements AutoCloseable {
         }
 
         /**
-         * The same with a replica that lies.
+         * Makes a replica Byzantine.
          *
-         * @param behaviours as {@code pbft replica --byzantine} takes them, such as {@code lie-reply} or {@code equivocate+mute}
-         * @throws IllegalArgumentException when there is no such behaviour
+         * @param behaviours the behaviors in the syntax of {@code pbft replica --byzantine}, for example {@code
+         *     lie-reply} or {@code equivocate+mute}
+         * @throws IllegalArgumentException if a behavior is unknown
          */
         public Plan withLiar(int replica, String behaviours) {
             BehaviourSpec.ofReplica("withLiar", behaviours);
@@ -102,7 +103,7 @@ public final class TestCluster implements AutoCloseable {
             return new Plan(machines, replicas, clients, parameters, more);
         }
 
-        /** Starts it; every replica serves once this returns. */
+        /** Starts the cluster. All replicas are serving when this method returns. */
         public TestCluster start() {
             return new TestCluster(this);
         }
@@ -137,7 +138,11 @@ public final class TestCluster implements AutoCloseable {
         }
     }
 
-    /** @param machines makes a replica's state machine, each time a replica starts */
+    /**
+     * Returns the default settings for a cluster.
+     *
+     * @param machines creates a state machine each time a replica starts
+     */
     public static Plan of(Supplier<? extends StateMachine> machines) {
         return new Plan(machines, REPLICAS, 1, ProtocolParameters.NEW_CLUSTER, Map.of());
     }
@@ -147,17 +152,17 @@ public final class TestCluster implements AutoCloseable {
         return of(machines).start();
     }
 
-    /** The first client; it is closed with the cluster. */
+    /** Returns client 0, which is closed with the cluster. */
     public PbftClient client() {
         return client(0);
     }
 
-    /** The client with this identity, always the same; it is closed with the cluster. */
+    /** Returns the shared client with this ID, which is closed with the cluster. */
     public PbftClient client(int id) {
         return clients.computeIfAbsent(id, missing -> PbftClient.connect(clientConfig(id)));
     }
 
-    /** For a client that the test makes, and closes, itself. */
+    /** Returns the configuration for a client that the test creates and closes itself. */
     public ClientConfig clientConfig(int id) {
         return ClientConfig.fromDirectory(directory, id);
     }
@@ -166,12 +171,16 @@ public final class TestCluster implements AutoCloseable {
         return config;
     }
 
-    /** What {@code pbft init} would have made, for whatever reads a cluster's directory. */
+    /** Returns the cluster directory, which has the layout that {@code pbft init} creates. */
     public Path directory() {
         return directory;
     }
 
-    /** @throws IllegalStateException when it is stopped */
+    /**
+     * Returns a running replica.
+     *
+     * @throws IllegalStateException if the replica is stopped
+     */
     public ReplicaServer replica(int id) {
         ReplicaServer server = servers.get(id);
         if (server == null) {
@@ -180,7 +189,7 @@ public final class TestCluster implements AutoCloseable {
         return server;
     }
 
-    /** Stops a replica; its disk stays. Does nothing where it is stopped already. */
+    /** Stops a replica, if it is running, and retains its data. */
     public void stop(int id) {
         ReplicaServer server = servers.get(id);
         if (server != null) {
@@ -190,13 +199,13 @@ public final class TestCluster implements AutoCloseable {
         }
     }
 
-    /** Starts a replica again, from its disk; one that runs is stopped first. */
+    /** Starts a replica from its stored data. A running replica is stopped first. */
     public void restart(int id) {
         stop(id);
         Corruption corruption = wires.get(id);
         String lies = plan.liars.get(id);
         if (lies != null) {
-            // Whose behaviour is to crash stops for good: it falls silent, as this process goes on.
+            // A crash is simulated by pausing the replica, because the test's process must continue.
             Wire wire = wires.get(id);
             Corruption liar = Lies.of(lies, id, wire::pause);
             corruption = (core, sealer, honest) -> liar.corrupt(core, sealer, wire.corrupt(core, sealer, honest));
@@ -242,20 +251,20 @@ public final class TestCluster implements AutoCloseable {
     }
 
     /**
-     * Pauses a replica, as a long garbage collection or a sleeping machine does: its connections stay open, and it sends
-     * nothing.
+     * Pauses a replica to simulate a long garbage collection or a suspended machine. Its connections stay open, but it
+     * sends no protocol messages.
      */
     public void pause(int id) {
         replica(id);
         wires.get(id).pause();
     }
 
-    /** Lets a replica that was paused go on, with all that came meanwhile. */
+    /** Resumes a paused replica, which then processes the messages that arrived in the meantime. */
     public void resume(int id) {
         wires.get(id).resume();
     }
 
-    /** Cuts these replicas off from all others, and the others from them. Clients reach both sides. */
+    /** Partitions the given replicas from the rest in both directions. Clients can still reach both sides. */
     public void partition(int... side) {
         Set<Integer> one = new TreeSet<>();
         for (int id : side) {
@@ -276,7 +285,7 @@ public final class TestCluster implements AutoCloseable {
         wires.forEach(wire -> wire.cut(Set.of()));
     }
 
-    /** Closes the clients, stops the replicas and deletes their folders. */
+    /** Closes the clients, stops the replicas and deletes the cluster directory. */
     @Override
     public void close() {
         clients.values().forEach(client -> client.close(Duration.ofSeconds(1)));

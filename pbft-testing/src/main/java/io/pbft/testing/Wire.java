@@ -18,16 +18,14 @@ import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.ReentrantLock;
 
 /**
- * Stands between one replica and the others: it can cut it off from some of them, and it can hold its core, as a long pause of
- * its process would.
- *
- * <p>Thread-safe.
+ * Injects faults into one replica. It can drop the replica's messages to selected peers, and block its core to simulate
+ * a process pause. Thread-safe.
  */
 final class Wire implements Corruption {
     private final ReentrantLock lock = new ReentrantLock();
     private final Condition goesOn = lock.newCondition();
 
-    /** Replicas that nothing gets through to. */
+    /** The replicas to which messages are dropped. */
     private volatile Set<Integer> cut = Set.of();
 
     private volatile boolean paused;

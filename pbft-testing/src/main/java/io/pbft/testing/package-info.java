@@ -1,2 +1,5 @@
-/** A real cluster inside a test: start it, stop, pause and cut off replicas, let one lie. */
+/**
+ * Test support for applications: an in-memory state, and an in-process cluster whose replicas can be stopped, paused,
+ * partitioned or made Byzantine.
+ */
 package io.pbft.testing;

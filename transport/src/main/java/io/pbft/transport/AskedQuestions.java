@@ -6,8 +6,8 @@ import java.util.LinkedHashSet;
 import java.util.Set;
 
 /**
- * What was asked over one connection and is answered there alone, by number. The ones that were asked longest ago are forgotten.
- * Thread-safe.
+ * The IDs of the requests that arrived on one connection, used to route their replies back to it. The oldest IDs are
+ * evicted first. Thread-safe.
  */
 final class AskedQuestions {
     static final int REMEMBERED = 256;

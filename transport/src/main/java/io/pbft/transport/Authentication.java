@@ -20,8 +20,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Waits for the end of the TLS handshake and then gives its place in the pipeline to a {@link PeerConnection}; until
- * then there is nothing behind TLS that a stranger could talk to. NOT thread-safe: lives on its channel's event loop.
+ * Waits for the TLS handshake and then replaces itself with a {@link PeerConnection}, so that an unauthenticated peer
+ * cannot reach any handler behind TLS. Confined to its channel's event loop.
  */
 final class Authentication extends ChannelInboundHandlerAdapter {
     private static final Logger LOG = LoggerFactory.getLogger(Authentication.class);
@@ -35,10 +35,10 @@ final class Authentication extends ChannelInboundHandlerAdapter {
     private boolean refused;
 
     /**
-     * @param expected who may be at the other end
-     * @param connection makes what takes over, for a peer and its greeting
-     * @param finished called when the place of a newcomer is free again: its handshake has ended well, or it is one who once
-     *     belonged here and has been told what changed
+     * @param expected tests whether a node may be the peer
+     * @param connection creates the replacement handler from the peer and its greeting
+     * @param finished releases the handshake slot, after a successful handshake or after a peer with a retired key has
+     *     been sent its farewell frames
      */
     Authentication(
             SslHandler ssl,
@@ -69,7 +69,7 @@ final class Authentication extends ChannelInboundHandlerAdapter {
             context.executor().execute(context::close);
             return;
         }
-        // Read from the session rather than remembered from the trust manager: a resumed session has not asked it.
+        // Read the identity from the session, because a resumed session bypasses the trust manager.
         SSLSession session = ssl.engine().getSession();
         NodeId peer = tls.peer(session);
         if (peer == null || !expected.test(peer)) {
@@ -94,7 +94,7 @@ final class Authentication extends ChannelInboundHandlerAdapter {
         }
         context.channel().closeFuture().addListener(closed -> finished.run());
         context.writeAndFlush(said).addListener(ChannelFutureListener.CLOSE);
-        // One that does not read it keeps its place no longer than any stranger.
+        // A peer that does not read the frames gets no more time than a handshake.
         var unused = context.executor()
                 .schedule(() -> context.close(), ssl.getHandshakeTimeoutMillis(), TimeUnit.MILLISECONDS);
     }
@@ -107,7 +107,7 @@ final class Authentication extends ChannelInboundHandlerAdapter {
         }
     }
 
-    /** TLS has reported, or will report, the failed handshake as an event; the connection is of no use in any case. */
+    /** Closes the connection. The TLS handler reports the failed handshake separately as an event. */
     @Override
     public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
         context.close();

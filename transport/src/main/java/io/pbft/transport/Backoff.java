@@ -3,8 +3,8 @@ package io.pbft.transport;
 import java.util.random.RandomGenerator;
 
 /**
- * The pauses between two dials: each is drawn at random from the upper half of a span that doubles up to a limit, so
- * that a cluster that lost a node does not come back to it in step. NOT thread-safe.
+ * Capped exponential backoff for reconnections. Each delay is drawn at random from the upper half of the current
+ * interval, so that peers do not reconnect to a node in lockstep. Not thread-safe.
  */
 final class Backoff {
     private final int millisMin;
@@ -19,7 +19,7 @@ final class Backoff {
         this.spanMillis = millisMin;
     }
 
-    /** How long to pause now, in milliseconds. */
+    /** Returns the next delay in milliseconds. */
     int nextMillis() {
         int half = spanMillis / 2;
         int pause = spanMillis - random.nextInt(half + 1);
@@ -27,7 +27,7 @@ final class Backoff {
         return pause;
     }
 
-    /** A connection has ended that was up for {@code livedMillis}; only one that lived for a while was a success. */
+    /** Resets the backoff if a closed connection lasted for at least the maximum delay. */
     void connectionLived(long livedMillis) {
         if (livedMillis >= millisMax) {
             spanMillis = millisMin;

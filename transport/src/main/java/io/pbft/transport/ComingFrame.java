@@ -4,8 +4,8 @@ import io.netty.buffer.ByteBuf;
 import java.util.Arrays;
 
 /**
- * A frame on its way in. What has come is copied once, into the array that is handed on; that grows with what comes, so that
- * nobody takes memory by announcing much. NOT thread-safe.
+ * Assembles an incoming frame directly in the array that is passed to the handler. The array grows as data arrives, so
+ * a peer cannot consume memory merely by announcing a large frame. Not thread-safe.
  */
 final class ComingFrame {
     static final int FIRST_BYTES = 64 << 10;
@@ -17,13 +17,12 @@ final class ComingFrame {
     private int filled;
 
     /**
-     * @param size of the whole frame
-     * @param there bytes that have come already
+     * @param size the size of the whole frame
+     * @param there the number of bytes that have already arrived
      */
     ComingFrame(int size, int there) {
         this.size = size;
-        // So that the last step of growing is a whole one: a frame just over a megabyte is not copied for its last
-        // bytes.
+        // Derive the initial size from the final size, so that the array is never copied for only a few last bytes.
         int first = size;
         while (first > Math.max(there, FIRST_BYTES)) {
             first = (first - 1) / GROWTH + 1;
@@ -31,7 +30,7 @@ final class ComingFrame {
         this.bytes = new byte[first];
     }
 
-    /** Takes what there is of it. Whether it is whole. */
+    /** Consumes the available bytes of this frame, and returns whether the frame is complete. */
     boolean take(ByteBuf in) {
         while (filled < size && in.isReadable()) {
             if (filled == bytes.length) {
@@ -48,12 +47,12 @@ final class ComingFrame {
         return size;
     }
 
-    /** What it takes in memory. */
+    /** Returns the size of the current array. */
     int allocated() {
         return bytes.length;
     }
 
-    /** The frame, once it is whole. */
+    /** Returns the frame, which must be complete. */
     byte[] whole() {
         if (filled < size) {
             throw new IllegalStateException(filled + " of " + size + " bytes have come");

@@ -12,13 +12,13 @@ import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
 
 /**
- * The authenticated connections by node. Thread-safe: senders read a concurrent map of immutable lists; a lock
- * serialises changes, so that the handler hears of peers in the order in which they happened.
+ * The registry of authenticated connections by node. It is thread-safe: senders read a concurrent map of immutable
+ * lists, and a lock serializes changes so that the handler sees them in order.
  *
- * <p>A replica has one connection: the newest, since a replica that dials again has lost the old one whether or not we
- * have noticed. A client identity may be shared by several processes, each with a connection of its own; what is sent
- * to the client goes to all of them, as only they know which one asked. When a client has as many as it may have, the
- * one that has been silent for longest makes room.
+ * <p>Only the newest connection to a replica is retained, because a replica that redials has lost the old one. Several
+ * processes may share a client identity, each with its own connection. A frame for that client goes to all of them,
+ * because only they know which one sent the request. If a client is at its connection limit, a new connection replaces
+ * the one that has been silent for longest.
  */
 final class Connections {
     private static final Logger LOG = LoggerFactory.getLogger(Connections.class);
@@ -39,12 +39,12 @@ final class Connections {
         this.handler = handler;
     }
 
-    /** Who is told of frames and peers now. */
+    /** Returns the current handler. */
     FrameHandler handler() {
         return handler;
     }
 
-    /** From now on {@code next} is told, and first of all who is there: nobody comes or goes meanwhile. */
+    /** Replaces the handler and reports all connected peers to it, atomically with respect to connection changes. */
     void handle(FrameHandler next) {
         synchronized (lock) {
             handler = next;
@@ -62,12 +62,12 @@ final class Connections {
         }
     }
 
-    /** Closes all that are there now. */
+    /** Closes all current connections. */
     void closeAll(Incident incident) {
         byNode.values().forEach(present -> present.forEach(connection -> connection.closeSoon(incident)));
     }
 
-    /** Takes a connection in and reports its peer up; false when there are too many of clients already. */
+    /** Registers a connection and reports its peer as up. Returns false if the limit for clients is reached. */
     boolean add(PeerConnection connection) {
         NodeId peer = connection.peer();
         PeerConnection replaced = null;
@@ -94,9 +94,7 @@ final class Connections {
         return true;
     }
 
-    /**
-     * Forgets a connection, and reports its peer down when it was the last; does nothing when it is forgotten already.
-     */
+    /** Unregisters a connection, if registered, and reports its peer as down if it has no other connection. */
     void remove(PeerConnection connection) {
         NodeId peer = connection.peer();
         synchronized (lock) {
@@ -114,7 +112,7 @@ final class Connections {
         }
     }
 
-    /** A handler that throws must not leave a connection half registered; its failure is logged, not passed on. */
+    /** Notifies the handler. Its exceptions are only logged, so that a connection is never left half registered. */
     @GuardedBy("lock")
     private void report(NodeId peer, boolean up) {
         LOG.atLevel(peer.isReplica() ? Level.INFO : Level.DEBUG).log("{} is {}", peer, up ? "up" : "down");
@@ -125,7 +123,7 @@ final class Connections {
         try {
             handler.onPeer(peer, up);
         } catch (RuntimeException e) {
-            LOG.error("the handler failed on the news that {} is {}", peer, up ? "up" : "down", e);
+            LOG.error("the handler failed when notified that {} is {}", peer, up ? "up" : "down", e);
         }
     }
 

@@ -14,9 +14,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Keeps one connection to one peer: dials, waits for its end, pauses ({@link Backoff}), dials again. A connection that
- * is refused each time, or breaks each time, does not count as a success and does not shorten the pauses. Lives on one
- * event loop.
+ * Maintains one outgoing connection to a peer, and redials with {@link Backoff} whenever it closes. Connections that
+ * are rejected or break quickly do not reset the backoff. Runs on one event loop.
  */
 final class Dialer {
     private static final Logger LOG = LoggerFactory.getLogger(Dialer.class);
@@ -31,7 +30,7 @@ final class Dialer {
     private volatile boolean stopped;
     private volatile boolean once;
 
-    /** @param resolver where host names are looked up, as that blocks */
+    /** @param resolver the executor for blocking DNS lookups */
     Dialer(
             NodeId peer,
             InetSocketAddress address,
@@ -63,12 +62,12 @@ final class Dialer {
         stopped = true;
     }
 
-    /** Whether this is the one that keeps the connection to that replica there. */
+    /** Returns whether this dialer connects to the given replica at the given address. */
     boolean isFor(NodeId replica, @Nullable InetSocketAddress where) {
         return peer.equals(replica) && address.equals(where);
     }
 
-    /** Looks the name up anew each time: a node that moved is found again. */
+    /** Resolves the host name for every attempt, because the node may have moved. */
     private void resolve() {
         submit(resolver, () -> {
             InetSocketAddress resolved = new InetSocketAddress(address.getHostString(), address.getPort());
@@ -80,7 +79,7 @@ final class Dialer {
         try {
             executor.execute(task);
         } catch (RejectedExecutionException e) {
-            LOG.debug("no more dialling of {}: the transport is closing", peer);
+            LOG.debug("not dialling {} because the transport is closing", peer);
         }
     }
 

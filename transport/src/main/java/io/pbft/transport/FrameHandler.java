@@ -5,28 +5,28 @@ import io.pbft.protocol.NodeId;
 import java.net.InetAddress;
 
 /**
- * Receives frames and the news of peers. Called on event-loop threads, which serve many connections: never block in
- * here. The frames of one connection come one after the other, in their order; different connections may call at the
- * same time when there is more than one event loop.
+ * Receives frames and connection events. Methods run on shared event loop threads and must not block. The frames of one
+ * connection are delivered one at a time and in order. With several event loops, different connections may call the
+ * handler concurrently.
  */
 public interface FrameHandler {
     /**
-     * A frame has arrived; it is not empty. A handler that cannot keep up pauses the connection through {@code from}:
-     * no further frame of it comes until it is resumed, and the sender's own queue fills up instead of memory here.
+     * Receives a non-empty frame. To apply backpressure, pause the connection through {@code from}. Frames then
+     * accumulate in the sender's queue instead of local memory until the connection is resumed.
      */
     void onFrame(Inbound from, Bytes frame);
 
     /**
-     * A connection with {@code peer} has come up (also when it joins or replaces another one), or the last one has
-     * gone. A broken connection is reported as soon as it is noticed: at once when the peer's process dies, after the
-     * read idle time when the network goes silent, after resuming when reading is paused. These calls are serialised,
-     * whatever the number of event loops.
+     * Reports that a connection to {@code peer} came up, including an additional or replacement connection, or that its
+     * last connection closed. A failure is detected immediately if the peer's process dies, after the read idle timeout
+     * if the network goes silent, and only after resuming if reading is paused. Calls are serialized across event
+     * loops.
      */
     void onPeer(NodeId peer, boolean up);
 
     /**
-     * What {@code peer} says of itself in the handshake of a new connection, before {@link #onPeer} reports that; as sure as
-     * the peer's key is. Empty where it says nothing, as builds before this method do.
+     * Receives the greeting from a new connection's handshake, before {@link #onPeer} reports the connection. The
+     * greeting is authenticated by the peer's key. It is empty if the peer sent none, as older releases do.
      */
     default void onGreeting(NodeId peer, Bytes greeting) {}
 
@@ -36,9 +36,9 @@ public interface FrameHandler {
      */
     default void onKeyRejected(NodeId peer) {}
 
-    /** Somebody at {@code address} has held a place for the whole time of a handshake, while newcomers were turned away. */
+    /** Reports that an unauthenticated peer held a handshake slot until the timeout while other peers were rejected. */
     default void onStranger(InetAddress address) {}
 
-    /** {@code client} has much to read, and has taken nothing of it since the last keep-alive was due. Told for each one. */
+    /** Reports, once per keep-alive interval, that {@code client} has a large backlog and read none of it. */
     default void onUnread(NodeId client) {}
 }

@@ -9,12 +9,14 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Counts accepted connections that have not authenticated, together and by remote address: all that a stranger can hold
- * here is one of these places, until the time of a handshake is up. Strangers at a few addresses can hold all of them. So
- * addresses from which somebody has authenticated have as many again, and those of replicas only their own limit. Thread-safe.
+ * Limits the accepted connections that have not authenticated, in total and per remote address. An unauthenticated peer
+ * can hold only these slots, and only until the handshake timeout.
+ *
+ * <p>Attackers with a few addresses could occupy every slot. The total limit is therefore doubled for addresses that
+ * have authenticated before, and replica addresses are subject only to the per-address limit. Thread-safe.
  */
 final class Handshakes {
-    /** Of more addresses that have authenticated, those that did so longest ago are forgotten. */
+    /** The maximum number of known addresses. The least recently authenticated address is evicted first. */
     static final int KNOWN_MAX = 16_384;
 
     private final TransportConfig.Admission admission;
@@ -38,7 +40,7 @@ final class Handshakes {
         this.admission = admission;
     }
 
-    /** Takes a place; or says why there is none. */
+    /** Acquires a slot and returns null, or returns the reason why none is available. */
     @Nullable
     Incident enter(InetAddress address) {
         synchronized (lock) {
@@ -58,7 +60,7 @@ final class Handshakes {
         }
     }
 
-    /** Gives a place back: once for each that was taken. */
+    /** Releases a slot. Call this once for each successful {@link #enter}. */
     void leave(InetAddress address) {
         synchronized (lock) {
             total--;
@@ -66,7 +68,7 @@ final class Handshakes {
         }
     }
 
-    /** Somebody at {@code address} has shown a key of the cluster. */
+    /** Records that a peer at {@code address} has authenticated. */
     void authenticated(InetAddress address) {
         synchronized (lock) {
             known.remove(address);
@@ -81,7 +83,7 @@ final class Handshakes {
         ofReplicas = Set.copyOf(addresses);
     }
 
-    /** How many have found no place. */
+    /** Returns the number of connections that were rejected for lack of a slot. */
     long refused() {
         synchronized (lock) {
             return refused;

@@ -5,34 +5,34 @@ import io.pbft.protocol.NodeId;
 
 /** The receiving side of one authenticated connection. Thread-safe. */
 public interface Inbound {
-    /** Who is at the other end: proved by its key, not claimed. */
+    /** Returns the authenticated identity of the peer. */
     NodeId peer();
 
     /**
-     * Stops reading: from {@link FrameHandler#onFrame} no further frame is handed over, from another thread those that
-     * are under way still are. Does nothing when reading is paused already.
+     * Pauses reading, if it is not already paused. A call from {@link FrameHandler#onFrame} takes effect before the
+     * next frame. After a call from another thread, frames in flight may still be delivered.
      */
     void pauseReading();
 
     /**
-     * Sends a frame over this connection, and no other that the peer has: several processes may share a client's key, and only
-     * one of them asked. False when the connection is closed.
+     * Sends a frame on this connection only, because several processes may share a client's key and only one of them
+     * sent the request. Returns false if the connection is closed.
      */
     default boolean answer(Lane lane, Bytes frame) {
         return false;
     }
 
     /**
-     * A question with this number came over this connection: {@link Transport#answer} sends what answers it here, and not to
-     * other connections of the same peer.
+     * Records that a request with this ID arrived here, so that {@link Transport#answer} routes its replies to this
+     * connection instead of the peer's other connections.
      */
     default void asked(long question) {}
 
-    /** Whether the connection is gone: nobody need keep this to resume it. */
+    /** Returns whether the connection is closed, in which case it never needs to be resumed. */
     default boolean isClosed() {
         return false;
     }
 
-    /** Goes on reading; does nothing when reading is not paused or the connection is gone. */
+    /** Resumes reading. Does nothing if reading is not paused or the connection is closed. */
     void resumeReading();
 }

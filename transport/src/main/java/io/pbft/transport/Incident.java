@@ -1,48 +1,48 @@
 package io.pbft.transport;
 
-/** Why a frame was dropped or a connection refused or closed: what {@link TransportStats} counts. */
+/** The reason for dropping a frame, or for rejecting or closing a connection. Counted in {@link TransportStats}. */
 public enum Incident {
-    /** A frame for a peer that there is no connection with. */
+    /** A frame was addressed to a peer that is not connected. */
     DROPPED_NOT_CONNECTED,
-    /** The oldest frames of a full priority lane. */
+    /** The oldest frame of a full priority lane was dropped. */
     DROPPED_PRIORITY_FULL,
-    /** The oldest frames of a full bulk lane: the peer reads more slowly than we send. */
+    /** The oldest frame of a full bulk lane was dropped, because the peer reads too slowly. */
     DROPPED_BULK_FULL,
-    /** Frames that waited when their connection closed. */
+    /** A frame was still queued when its connection closed. */
     DROPPED_CONNECTION_CLOSED,
 
-    /** A newcomer while as many handshakes as allowed were under way. */
+    /** The limit on concurrent handshakes was reached. */
     REFUSED_HANDSHAKES_FULL,
-    /** A newcomer from an address with as many handshakes under way as allowed for one. */
+    /** The limit on concurrent handshakes from one address was reached. */
     REFUSED_ADDRESS_FULL,
-    /** An authenticated client while as many connections as allowed were open. */
+    /** A client authenticated, but the limit on client connections was reached. */
     REFUSED_CONNECTIONS_FULL,
-    /** A peer whose key is not registered, or not the one of the node that was dialled, or not allowed to dial us. */
+    /** The peer's key is not registered, does not belong to the dialled node, or may not dial this node. */
     REFUSED_KEY,
-    /** What was not TLS 1.3 with a certificate, or broke off before it was. */
+    /** The peer did not use TLS 1.3 with a certificate, or aborted the handshake. */
     HANDSHAKE_FAILED,
     HANDSHAKE_TIMEOUT,
 
-    /** We dialled, and the peer closed before it had accepted us: it does not know our key, or is full. */
+    /** The dialled peer closed the connection before accepting it, because it does not know this key or is full. */
     CLOSED_BEFORE_ACCEPTED,
-    /** A newer connection of the same node took the place. */
+    /** A newer connection from the same node replaced this one. */
     CLOSED_REPLACED,
-    /** The peer is not served any more, or has another key now. */
+    /** The peer was removed or its key was rotated. */
     CLOSED_KEY_RETIRED,
-    /** Nothing was heard for the read idle time. */
+    /** No data arrived within the read idle timeout. */
     CLOSED_READ_IDLE,
-    /** A client that had much to read took nothing of it for as long. */
+    /** A client with a large backlog read none of it within the read idle timeout. */
     CLOSED_UNREAD,
-    /** A frame that announced a negative size or one over the limit. */
+    /** A frame's length was negative or above the limit. */
     CLOSED_BAD_FRAME,
-    /** The connection broke. */
+    /** The connection failed with an I/O error. */
     CLOSED_IO_ERROR,
     /** The peer closed the connection. */
     CLOSED_BY_PEER,
     /** This transport was closed. */
     CLOSED_HERE,
-    /** Our own frame handler threw. */
+    /** The local frame handler threw an exception. */
     CLOSED_HANDLER_FAILED,
-    /** An outgoing connection could not be made. */
+    /** An outgoing connection attempt failed. */
     DIAL_FAILED
 }

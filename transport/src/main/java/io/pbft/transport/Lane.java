@@ -1,12 +1,12 @@
 package io.pbft.transport;
 
 /**
- * The two lanes to a peer. A frame of {@link #PRIORITY} overtakes every frame of {@link #BULK} that still waits in the
- * queue of its connection; within a lane order is kept.
+ * The two send queues of a connection. A {@link #PRIORITY} frame overtakes all queued {@link #BULK} frames. Order is
+ * preserved within a lane.
  */
 public enum Lane {
-    /** Votes, view changes and checkpoints: small, and needed to keep an overloaded cluster going. */
+    /** Votes, view changes and checkpoints, which are small and let an overloaded cluster make progress. */
     PRIORITY,
-    /** Everything else. */
+    /** All other frames. */
     BULK
 }

@@ -17,30 +17,31 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * One authenticated connection: cuts what arrives into frames, and writes what waits in its {@link SendQueue} while the
- * network takes it. Lives on its channel's event loop; {@link #send}, {@link #closeSoon} and the methods of
- * {@link Inbound} may be called from any thread.
+ * An authenticated connection. It splits incoming data into frames, and drains its {@link SendQueue} while the channel
+ * is writable. It is confined to the channel's event loop, except for {@link #send}, {@link #closeSoon} and the methods
+ * of {@link Inbound}, which are thread-safe.
  *
- * <p>Writing: {@code send} puts a frame into the outbox and asks the event loop for one pass over it, unless one has
- * been asked for already. The pass packs small frames into buffers, writes until the channel is no longer writable, and
- * flushes once; when the channel becomes writable again the next pass begins. So at most the channel's high watermark
- * and one frame are beyond the reach of the outbox's bounds and lanes.
+ * <p><b>Writing.</b> {@code send} queues a frame and schedules a write pass unless one is already scheduled. A pass
+ * packs small frames into buffers, writes until the channel is no longer writable, and flushes once. The next pass
+ * starts when the channel becomes writable again. At most the channel's high watermark plus one frame is therefore
+ * outside the queue's limits and priorities.
  *
- * <p>Reading: a client that leaves half of its lane unread is not read from until it has taken most of that. What it asks
- * for would be worked out and dropped. One that takes nothing at all for the read idle time loses its connection.
+ * <p><b>Reading.</b> If a client's bulk lane is half full, the connection stops reading until the backlog has halved,
+ * because new replies would be computed only to be dropped. A client that reads nothing within the read idle timeout is
+ * disconnected.
  *
- * <p>The side that accepted registers the connection and then sends an empty frame. The side that dialled counts as
- * connected when it sees it: in TLS 1.3 the client's handshake ends before the server has looked at the client's
- * certificate. So when the dialling side is up the accepting one has been up before.
+ * <p><b>Establishment.</b> The accepting side registers the connection and then sends an empty frame. The dialling side
+ * counts as connected only when that frame arrives, because in TLS 1.3 the client's handshake finishes before the
+ * server has checked the client's certificate. The accepting side is therefore always up first.
  */
 final class PeerConnection extends ByteToMessageDecoder implements Inbound {
     private static final Logger LOG = LoggerFactory.getLogger(PeerConnection.class);
     private static final int HEADER_BYTES = Integer.BYTES;
 
-    /** Small frames are packed into buffers of this size: one TLS record then carries many of them. */
+    /** Small frames are packed into buffers of this size, so that one TLS record carries many of them. */
     private static final int PACK_BYTES = 16 << 10;
 
-    /** How long answers still go out on a connection whose key has been replaced. */
+    /** How long a connection with a retired key stays open to deliver replies. */
     private static final long RETIRED_MILLIS = 1_000;
 
     private final NodeId peer;
@@ -49,14 +50,14 @@ final class PeerConnection extends ByteToMessageDecoder implements Inbound {
     private final TransportConfig.Timing timing;
     private final SendQueue outbox;
 
-    /** What may wait for the peer before it is not read from any more, in bytes. */
+    /** The backlog in bytes at which this node stops reading from the peer. */
     private final long unreadBytesMax;
 
     private final Connections connections;
     private final TransportCounters counters;
     private final Bytes greeting;
 
-    /** Whether the key of this connection is still its peer's. */
+    /** Whether this connection's key is still registered for its peer. */
     private final BooleanSupplier registered;
 
     private final AtomicBoolean passAsked = new AtomicBoolean();
@@ -70,15 +71,15 @@ final class PeerConnection extends ByteToMessageDecoder implements Inbound {
     private volatile boolean closed;
     private boolean paused;
 
-    /** Whether the client at the other end leaves too much unread to be read from. */
+    /** Whether reading is suspended because the client has too many unread replies. */
     private boolean behind;
 
-    /** The frame of which a part has come; null between two frames. */
+    /** The partially received frame, or null between frames. */
     private @Nullable ComingFrame coming;
 
     private long lastWriteNanos = System.nanoTime();
 
-    /** Set by whoever takes keys back, before it goes on: also what has arrived by then is not heard. */
+    /** Set synchronously when the key is retired, so that even data that has already arrived is discarded. */
     private volatile boolean retired;
 
     private boolean wroteSinceTick;
@@ -98,7 +99,7 @@ final class PeerConnection extends ByteToMessageDecoder implements Inbound {
         this.frameBytesMax = TransportConfig.frameBytesMaxFrom(peer);
         this.timing = config.timing();
         this.outbox = new SendQueue(config.queueTo(peer), room);
-        // Replicas need each other's votes, whoever is behind; and a client reads from all of them.
+        // Only clients are throttled. Replicas always need each other's votes, and clients read from every replica.
         this.unreadBytesMax = !dialled && peer.isClient() ? config.queueTo(peer).bytesMax() / 2 : Long.MAX_VALUE;
         this.connections = connections;
         this.counters = counters;
@@ -120,14 +121,14 @@ final class PeerConnection extends ByteToMessageDecoder implements Inbound {
         return questions.has(question);
     }
 
-    /** When something was last heard from the peer, by {@link System#nanoTime}. */
+    /** Returns the {@link System#nanoTime} of the last read from the peer. */
     long lastReadNanos() {
         return lastReadNanos;
     }
 
     // Writing
 
-    /** Puts {@code frame} into its lane; false when the connection is closed. */
+    /** Queues a frame in its lane. Returns false if the connection is closed. */
     boolean send(Lane lane, Bytes frame) {
         int dropped = outbox.offer(lane, frame);
         if (dropped < 0) {
@@ -157,7 +158,7 @@ final class PeerConnection extends ByteToMessageDecoder implements Inbound {
     }
 
     private void pass() {
-        // Cleared first: a frame that is offered from here on asks for another pass.
+        // Clear the flag first, so that any frame queued from now on schedules a new pass.
         passAsked.set(false);
         ChannelHandlerContext current = context;
         if (current == null || closed) {
@@ -169,7 +170,7 @@ final class PeerConnection extends ByteToMessageDecoder implements Inbound {
             if (frame == null) {
                 break;
             }
-            // There may be many clients. What they leave unread stays out of the heap.
+            // Frames for clients are always copied, so that the unread data of many clients stays off the heap.
             if (frame.size() > PACK_BYTES && peer.isReplica()) {
                 writeInPlace(current, frame);
             } else {
@@ -196,7 +197,7 @@ final class PeerConnection extends ByteToMessageDecoder implements Inbound {
         }
     }
 
-    /** TLS reads a large frame where it stands, but for the beginning, which shares a record with its length. */
+    /** Passes a large frame to TLS without copying, except for the part that shares a record with the length. */
     private void writeInPlace(ChannelHandlerContext current, Bytes frame) {
         int first = PACK_BYTES - HEADER_BYTES;
         ByteBuf beginning = current.alloc().buffer(PACK_BYTES).writeInt(frame.size());
@@ -205,7 +206,7 @@ final class PeerConnection extends ByteToMessageDecoder implements Inbound {
         counters.frameOut(frame.size());
     }
 
-    /** A frame and the next ones in one buffer: as many as fit into {@link #PACK_BYTES}, or one that is larger. */
+    /** Packs as many queued frames as fit into {@link #PACK_BYTES}. A larger first frame gets its own buffer. */
     private ByteBuf pack(ChannelHandlerContext current, Bytes first) {
         Bytes frame = first;
         ByteBuf packed = current.alloc().buffer(Math.max(PACK_BYTES, HEADER_BYTES + frame.size()));
@@ -222,13 +223,13 @@ final class PeerConnection extends ByteToMessageDecoder implements Inbound {
     @Override
     public void channelWritabilityChanged(ChannelHandlerContext current) {
         if (current.channel().isWritable() && !outbox.isEmpty()) {
-            // Not from within the write that made it so.
+            // Schedule the pass, because this callback may run inside a write.
             askForPass();
         }
         current.fireChannelWritabilityChanged();
     }
 
-    // Life
+    // Lifecycle
 
     @Override
     public void handlerAdded(ChannelHandlerContext added) {
@@ -252,12 +253,12 @@ final class PeerConnection extends ByteToMessageDecoder implements Inbound {
         if (!connections.add(this)) {
             close(Incident.REFUSED_CONNECTIONS_FULL);
         } else if (!registered.getAsBoolean()) {
-            // Whoever takes keys back closes the connections that are there: this one may have come just behind.
+            // Retiring a key closes only registered connections, and this one may have been registered just after.
             close(Incident.CLOSED_KEY_RETIRED);
         }
     }
 
-    /** Sends a keep-alive when nothing else was sent, and closes the connection of a silent peer. */
+    /** Sends a keep-alive if nothing else was sent, and closes the connection if the peer is unresponsive. */
     private void tick() {
         ChannelHandlerContext current = context;
         if (current == null || closed) {
@@ -288,8 +289,8 @@ final class PeerConnection extends ByteToMessageDecoder implements Inbound {
     }
 
     /**
-     * The key of this connection is not its peer's any more: no frame is heard that has not been handed over yet. What answers
-     * an earlier request may still be on its way to it, such as that to whoever gave itself a new key.
+     * Stops delivering frames because the peer's key was retired. The connection stays open briefly for pending
+     * replies, such as the reply to the request that rotated the key.
      */
     void retire() {
         retired = true;
@@ -300,7 +301,7 @@ final class PeerConnection extends ByteToMessageDecoder implements Inbound {
         }
     }
 
-    /** Closes from any thread. */
+    /** Closes the connection. Thread-safe. */
     void closeSoon(Incident incident) {
         onEventLoop(() -> close(incident));
     }
@@ -314,7 +315,7 @@ final class PeerConnection extends ByteToMessageDecoder implements Inbound {
         current.close();
     }
 
-    /** The connection is gone for all others from here on, even while its socket is still closing. */
+    /** Unregisters the connection immediately, even if its socket is still closing. */
     private void forget(Incident incident) {
         closed = true;
         counters.count(incident);
@@ -331,7 +332,7 @@ final class PeerConnection extends ByteToMessageDecoder implements Inbound {
 
     @Override
     public void channelInactive(ChannelHandlerContext current) throws Exception {
-        // First what arrived whole before the end, then the news of the end.
+        // Deliver the remaining complete frames before reporting the disconnection.
         super.channelInactive(current);
         if (!closed) {
             forget(up ? Incident.CLOSED_BY_PEER : Incident.CLOSED_BEFORE_ACCEPTED);
@@ -341,7 +342,7 @@ final class PeerConnection extends ByteToMessageDecoder implements Inbound {
     @Override
     public void exceptionCaught(ChannelHandlerContext current, Throwable cause) {
         if (cause instanceof IOException || cause.getCause() instanceof IOException) {
-            // Reset by the peer, or TLS that no longer decrypts; before we were accepted it is the peer's refusal.
+            // A connection reset or a TLS error. Before the connection is up, it means that the peer rejected it.
             close(up ? Incident.CLOSED_IO_ERROR : Incident.CLOSED_BEFORE_ACCEPTED);
             return;
         }
@@ -365,7 +366,7 @@ final class PeerConnection extends ByteToMessageDecoder implements Inbound {
         super.channelRead(current, message);
     }
 
-    /** Unlike the inherited one, asks for no further data when nothing came of this: reading may be paused. */
+    /** Unlike the inherited method, does not request more data if nothing was decoded, since reading may be paused. */
     @Override
     public void channelReadComplete(ChannelHandlerContext current) {
         discardSomeReadBytes();
@@ -392,7 +393,7 @@ final class PeerConnection extends ByteToMessageDecoder implements Inbound {
                 return;
             }
             if (peer.isClient() && in.readableBytes() < HEADER_BYTES + size) {
-                // There may be many clients. What they have sent by halves stays out of the heap.
+                // Wait for the whole frame, so that the partial frames of many clients stay off the heap.
                 return;
             }
             in.skipBytes(HEADER_BYTES);
@@ -430,7 +431,7 @@ final class PeerConnection extends ByteToMessageDecoder implements Inbound {
     public void resumeReading() {
         ChannelHandlerContext current = context;
         if (current != null) {
-            // Never from within the decoder's own loop: it goes on with what it holds, from the start.
+            // Always schedule this, because resuming decodes the buffered data and must not re-enter the decoder.
             current.executor().execute(this::resume);
         }
     }
@@ -449,7 +450,7 @@ final class PeerConnection extends ByteToMessageDecoder implements Inbound {
         readOn(current);
     }
 
-    /** Goes on with what has come meanwhile, unless there is another reason not to. */
+    /** Decodes the buffered data and resumes reading, unless reading is still suspended for another reason. */
     private void readOn(ChannelHandlerContext current) {
         if (paused || behind) {
             return;

@@ -15,14 +15,14 @@ import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Looks up where the replicas are, when that is needed: a name may mean another machine at any time. Thread-safe. */
+/** Resolves the replicas' host names on demand, because DNS records can change at any time. Thread-safe. */
 final class ReplicaAddresses {
     private static final Logger LOG = LoggerFactory.getLogger(ReplicaAddresses.class);
 
-    /** From the end of one look-up to the next: strangers cause them, and dialling needs the same thread. */
+    /** The minimum pause between lookups. Unauthenticated peers trigger them, and dialling needs the same thread. */
     private static final long PAUSE_NANOS = TimeUnit.SECONDS.toNanos(5);
 
-    /** A faulty replica's name may stand for as many addresses as it likes. */
+    /** Limits the addresses per host name, because a faulty replica's name could resolve to any number of them. */
     private static final int OF_A_NAME_MAX = 4;
 
     private final Executor resolver;
@@ -35,7 +35,7 @@ final class ReplicaAddresses {
         this.found = found;
     }
 
-    /** Never blocks; does nothing where it was done a moment ago. */
+    /** Starts an asynchronous lookup, unless one is running or finished recently. */
     void lookUp(Collection<InetSocketAddress> replicas) {
         if (System.nanoTime() - dueNanos < 0 || !underWay.compareAndSet(false, true)) {
             return;
@@ -50,7 +50,7 @@ final class ReplicaAddresses {
                 }
             });
         } catch (RejectedExecutionException e) {
-            LOG.debug("no more look-ups: the transport is closing");
+            LOG.debug("skipping the DNS lookup because the transport is closing");
         }
     }
 

@@ -6,10 +6,11 @@ import java.util.ArrayDeque;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The frames that wait for one connection: two lanes, each bounded in frames and in bytes, each dropping its oldest
- * frame when a new one finds it full. The oldest, because the protocol resends what still matters, and newer frames
- * mostly supersede older ones. The bulk lanes of several connections may share room besides. Thread-safe; a lock held
- * for a few instructions, as many threads add and a lane's bound has to hold exactly.
+ * The outgoing frames of one connection, in two lanes that are each bounded in frames and bytes. A full lane drops its
+ * oldest frame, because the protocol resends important messages and newer frames usually supersede older ones. The bulk
+ * lanes of several connections may also share a memory budget.
+ *
+ * <p>Thread-safe. A briefly held lock enforces the bounds exactly despite concurrent senders.
  */
 final class SendQueue {
     private final Object lock = new Object();
@@ -31,7 +32,7 @@ final class SendQueue {
     @GuardedBy("lock")
     private boolean closed;
 
-    /** @param room of the bulk lane and of others */
+    /** @param room the memory budget that the bulk lane shares with other connections */
     SendQueue(TransportConfig.Queue limits, SharedRoom room) {
         this.limits = limits;
         this.room = room;
@@ -39,10 +40,10 @@ final class SendQueue {
     }
 
     /**
-     * Adds a frame. One that is larger than the lane has it to itself.
+     * Adds a frame. A frame that exceeds the lane's byte limit displaces all other frames in the lane.
      *
-     * @return how many frames were dropped for it, here or in lanes that share the room, or -1 when the outbox is closed
-     *     and the frame is not taken
+     * @return the number of frames dropped from this lane and from lanes that share its budget, or -1 if the queue is
+     *     closed
      */
     int offer(Lane lane, Bytes frame) {
         int elsewhere = lane == Lane.BULK ? room.make(frame.size()) : 0;
@@ -80,14 +81,14 @@ final class SendQueue {
         return dropped;
     }
 
-    /** What waits in the bulk lane. */
+    /** Returns the number of bytes in the bulk lane. */
     long bulkBytes() {
         synchronized (lock) {
             return bulkBytes;
         }
     }
 
-    /** @return whether there was one */
+    /** Drops the oldest bulk frame, and returns whether there was one. */
     boolean dropOldestBulk() {
         synchronized (lock) {
             if (bulk.isEmpty()) {
@@ -104,7 +105,7 @@ final class SendQueue {
         room.add(-frame.size());
     }
 
-    /** Takes the next frame, or null when there is none or it is larger than {@code sizeMax}. */
+    /** Removes and returns the next frame, or null if there is none or it is larger than {@code sizeMax}. */
     @Nullable
     Bytes poll(int sizeMax) {
         synchronized (lock) {
@@ -129,7 +130,11 @@ final class SendQueue {
         }
     }
 
-    /** Takes no more frames. @return how many were waiting */
+    /**
+     * Discards the queued frames and rejects further ones.
+     *
+     * @return the number of discarded frames
+     */
     int close() {
         room.leave(this);
         synchronized (lock) {

@@ -7,23 +7,23 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
- * Memory that the bulk lanes of many connections share. When it is full, the longest lane loses its oldest frame for a
- * new one of any lane. So peers that do not read lose their frames, and however many they are, they do not harm those
- * that do (longest queue drop: Wei, Coyle and Hsiao, GLOBECOM '91).
+ * A memory budget shared by the bulk lanes of many connections. If it is exhausted, the longest lane drops its oldest
+ * frame. Any number of peers that do not read therefore lose only their own frames (longest queue drop: Wei, Coyle and
+ * Hsiao, GLOBECOM '91).
  *
- * <p>Thread-safe; lanes that add at the same moment may exceed the room by a frame each.
+ * <p>Thread-safe. Lanes that add concurrently may each exceed the budget by one frame.
  */
 final class SharedRoom {
     private final long bytesMax;
     private final AtomicLong used = new AtomicLong();
     private final Set<SendQueue> lanes = ConcurrentHashMap.newKeySet();
 
-    /** @param bytesMax of all lanes together; a larger frame has the room to itself */
+    /** @param bytesMax the limit for all lanes together. A larger frame displaces all others */
     SharedRoom(long bytesMax) {
         this.bytesMax = bytesMax;
     }
 
-    /** Room without an end: for connections whose number is bounded. */
+    /** Returns an unlimited budget, for connections whose number is bounded. */
     static SharedRoom unlimited() {
         return new SharedRoom(Long.MAX_VALUE / 2);
     }
@@ -36,7 +36,7 @@ final class SharedRoom {
         lanes.remove(lane);
     }
 
-    /** Counts what a lane took, or gave back. */
+    /** Adjusts the usage by a positive or negative number of bytes. */
     void add(long bytes) {
         used.addAndGet(bytes);
     }
@@ -46,9 +46,9 @@ final class SharedRoom {
     }
 
     /**
-     * Makes room for a frame. Not to be called with the lock of a lane held.
+     * Frees space for a frame. The caller must not hold a lane's lock.
      *
-     * @return how many frames were dropped for it
+     * @return the number of dropped frames
      */
     int make(int bytes) {
         int dropped = 0;

@@ -50,41 +50,41 @@ import org.bouncycastle.operator.ContentSigner;
 import org.jspecify.annotations.Nullable;
 
 /**
- * TLS 1.3 with mutual authentication, where a node's identity is its registered Ed25519 key and nothing else.
- * Thread-safe.
+ * Mutually authenticated TLS 1.3 in which a node is identified solely by its registered Ed25519 key. Thread-safe.
  *
- * <p>Each node presents a certificate that it has made itself, for the only reason that TLS carries public keys in
- * certificates. Names, dates, issuers and the certificate's own signature mean nothing here: a certificate is accepted
- * if and only if it comes alone and its public key is registered for a node that may be at the other end. That the peer
- * holds the private key is proved by TLS itself (CertificateVerify, RFC 8446, section 4.4.3).
+ * <p>Each node presents a self-signed certificate, which serves only to carry its public key. Names, dates, issuers and
+ * the certificate's signature are ignored. A certificate authenticates a peer if and only if it is the only one in the
+ * chain and its key is registered for an expected node. TLS itself proves possession of the private key
+ * (CertificateVerify, RFC 8446, section 4.4.3).
  *
- * <p>Session resumption cannot get around this: the identity of a connection is read from its session after every
- * handshake, a resumed one as well ({@link #peer}), and only keys registered in this very object pass. The key also
- * signs protocol statements; TLS puts 64 blanks and a context string before what it signs, so that neither can stand
- * for the other.
+ * <p>Session resumption cannot bypass this check. After every handshake, including a resumed one, {@link #peer} reads
+ * the key from the session and looks it up among the currently registered keys.
+ *
+ * <p>The same key also signs protocol statements. TLS prefixes its signed data with 64 spaces and a context string, so
+ * the two kinds of signature cannot be confused.
  */
 final class Tls {
     private static final List<String> CIPHERS =
             List.of("TLS_AES_128_GCM_SHA256", "TLS_AES_256_GCM_SHA384", "TLS_CHACHA20_POLY1305_SHA256");
     private static final AlgorithmIdentifier ED25519 = new AlgorithmIdentifier(new ASN1ObjectIdentifier("1.3.101.112"));
 
-    /** An extension of the certificate that nobody else uses: a UUID of its own below 2.25 (ITU-T X.667). */
+    /** The private certificate extension for the greeting. Its OID is a UUID under arc 2.25 (ITU-T X.667). */
     private static final ASN1ObjectIdentifier GREETING =
             new ASN1ObjectIdentifier("2.25.180542637169126751259920706748495824072");
 
     private final NodeId self;
     private volatile Set<NodeId> dialled;
 
-    /** Shown at each handshake. */
+    /** The identity that this node presents in handshakes. */
     private volatile Identity identity;
 
-    /** Read anew at each handshake. */
+    /** Consulted in every handshake, so changes take effect immediately. */
     private volatile Map<Bytes, NodeId> nodesByKey;
 
-    /** By keys that are nobody's any more: what is said to who still comes with one. */
+    /** The frames to send to a peer that connects with a retired key, by key. */
     private volatile Map<Bytes, List<Bytes>> farewells = Map.of();
 
-    /** @param dialled whom this node dials itself */
+    /** @param dialled the nodes that this node dials */
     Tls(NodeId self, Bytes privateKey, Map<NodeId, PublicKey> keys, Bytes greeting, Set<NodeId> dialled) {
         this.self = self;
         this.dialled = dialled;
@@ -92,10 +92,12 @@ final class Tls {
         this.identity = new Identity(self, privateKey, greeting);
     }
 
-    /** What a node proves itself with. */
+    /** The credentials that authenticate this node. */
     private record Proof(PrivateKey privateKey, X509Certificate certificate) {}
 
-    /** Makes the proof at the first handshake that needs it: nobody waits for that where connections stay. */
+    /**
+     * Creates the credentials lazily, so that a reconfiguration that needs no new connections does not wait for them.
+     */
     private static final class Identity {
         private final NodeId self;
         private final Bytes privateKey;
@@ -138,12 +140,12 @@ final class Tls {
         return Collections.unmodifiableMap(nodes);
     }
 
-    /** From now on these keys are registered, and no others. */
+    /** Replaces the registered keys. */
     void register(Map<NodeId, PublicKey> keys) {
         nodesByKey = byKey(keys);
     }
 
-    /** From now on this node shows that key, says this of itself, and dials these. */
+    /** Replaces this node's key, its greeting and the set of nodes that it dials. */
     void present(Bytes privateKey, Bytes greeting, Set<NodeId> dials) {
         dialled = dials;
         identity = new Identity(self, privateKey, greeting);
@@ -156,7 +158,7 @@ final class Tls {
         farewells = Collections.unmodifiableMap(next);
     }
 
-    /** What the peer at the other end of a session is told although its key is nobody's any more; empty: nothing. */
+    /** Returns the frames for a session whose peer used a retired key, or an empty list. */
     List<Bytes> farewell(SSLSession session) {
         try {
             Certificate[] chain = session.getPeerCertificates();
@@ -171,17 +173,17 @@ final class Tls {
         return nodesByKey.containsKey(key) ? List.of() : farewells.getOrDefault(key, List.of());
     }
 
-    /** What accepts connections: from any registered node that is to dial this one. */
+    /** Returns a factory of server engines, which accept any registered node that may dial this one. */
     Supplier<SSLEngine> server() {
         return engines(this::mayDialUs, false);
     }
 
-    /** What dials: {@code peer} and no one else. */
+    /** Returns a factory of client engines, which accept only {@code peer}. */
     Supplier<SSLEngine> client(NodeId peer) {
         return engines(peer::equals, true);
     }
 
-    /** Not by Netty's builder: that reads the platform's trusted certificates and tries an RSA key, in every process anew. */
+    /** Avoids Netty's context builder, which loads the system trust store and tests an RSA key in every process. */
     private Supplier<SSLEngine> engines(Predicate<NodeId> expected, boolean dials) {
         SSLContext context;
         try {
@@ -200,12 +202,12 @@ final class Tls {
         };
     }
 
-    /** Of two nodes one dials the other. */
+    /** Returns whether {@code peer} may dial this node. Only one node of each pair dials. */
     boolean mayDialUs(NodeId peer) {
         return !peer.equals(self) && !dialled.contains(peer);
     }
 
-    /** Who is at the other end of a session, or null when its key is not registered. */
+    /** Returns the session's peer, or null if its key is not registered. */
     @Nullable
     NodeId peer(SSLSession session) {
         try {
@@ -220,7 +222,7 @@ final class Tls {
         return nodesByKey.get(Bytes.wrap(presented.getPublicKey().getEncoded()));
     }
 
-    /** What the peer at the other end of a session says of itself; empty where it says nothing. */
+    /** Returns the greeting of the session's peer, which is empty if the peer sent none. */
     static Bytes greeting(SSLSession session) {
         try {
             Certificate[] chain = session.getPeerCertificates();
@@ -233,12 +235,12 @@ final class Tls {
             byte[] content = ASN1OctetString.getInstance(value).getOctets();
             return Bytes.wrap(ASN1OctetString.getInstance(content).getOctets());
         } catch (SSLPeerUnverifiedException | IllegalArgumentException e) {
-            // Whoever says something that cannot be read says nothing.
+            // A malformed greeting counts as absent.
             return Bytes.EMPTY;
         }
     }
 
-    /** The certificate that a node presents: the same bytes at every start, as long as it has the same to say. */
+    /** Creates a node's certificate. The bytes are the same at every start for the same key and greeting. */
     static X509Certificate selfSigned(NodeId node, Signer signer, Bytes greeting) throws CertificateException {
         X500Name name = new X500Name("CN=" + node);
         X509v3CertificateBuilder builder = new X509v3CertificateBuilder(
@@ -257,11 +259,11 @@ final class Tls {
             return (X509Certificate)
                     CertificateFactory.getInstance("X.509").generateCertificate(new ByteArrayInputStream(der));
         } catch (IOException e) {
-            throw new IllegalStateException("a certificate made here cannot be encoded", e);
+            throw new IllegalStateException("cannot encode the self-signed certificate", e);
         }
     }
 
-    /** Signs a certificate with the scheme's own signer, so that there is one implementation of signing. */
+    /** Signs certificates with a {@link Signer}, to avoid a second signing implementation. */
     private static final class CertificateSigner implements ContentSigner {
         private final Signer signer;
         private final ByteArrayOutputStream content = new ByteArrayOutputStream();
@@ -286,7 +288,7 @@ final class Tls {
         }
     }
 
-    /** The peer's key is not one that may be at the other end. */
+    /** Reports that the peer's key is unknown or not expected on this connection. */
     static final class UnknownKeyException extends CertificateException {
         UnknownKeyException(String message) {
             super(message);
@@ -294,8 +296,8 @@ final class Tls {
     }
 
     /**
-     * One key, whatever is asked for. Without it each context would put the key into a key store of its own, encrypted under
-     * a password, which takes longer than a handshake.
+     * Always selects this node's key. The default key manager would need a password-encrypted key store for each
+     * context, which takes longer to create than a handshake.
      */
     private final class OwnKey extends X509ExtendedKeyManager {
         private static final String ALIAS = "own";
@@ -343,9 +345,7 @@ final class Tls {
         }
     }
 
-    /**
-     * Extends the extended trust manager: a plain one would be wrapped by the JDK and asked about host names and dates.
-     */
+    /** Extends the extended trust manager, because the JDK wraps a plain one with host name and date checks. */
     private final class PinnedKeys extends X509ExtendedTrustManager {
         private final Predicate<NodeId> expected;
 
@@ -359,15 +359,15 @@ final class Tls {
             }
             NodeId owner = owner(chain[0]);
             if (owner == null && !farewell(chain[0]).isEmpty()) {
-                // It is told something, and not heard: see Authentication.
+                // Authentication sends this peer the farewell frames and discards its input.
                 return;
             }
             if (owner == null) {
                 throw new UnknownKeyException("the key in the certificate is not registered for any node");
             }
             if (!expected.test(owner)) {
-                throw new UnknownKeyException("the key in the certificate is that of " + owner
-                        + ", who should not be at the other end of this connection");
+                throw new UnknownKeyException("the key in the certificate belongs to " + owner
+                        + ", which is not the expected peer of this connection");
             }
         }
 

@@ -10,13 +10,13 @@ import javax.net.ssl.SSLEngine;
 import javax.net.ssl.SSLException;
 
 /**
- * Netty's TLS on one connection. NOT thread-safe: lives on its channel's event loop.
+ * Netty's TLS handler for one connection, confined to the channel's event loop.
  *
- * <p>Keeps to itself what fails after the channel has closed: by then nobody is left in the pipeline to take it, and
- * Netty would log a warning for each stranger.
+ * <p>It suppresses exceptions after the channel has closed. No handler is left to receive them, so Netty would log a
+ * warning for every unauthenticated peer.
  */
 final class TlsHandler extends SslHandler {
-    /** Type, version and length (RFC 8446, section 5.1). */
+    /** The size of a record's type, version and length fields (RFC 8446, section 5.1). */
     private static final int RECORD_HEAD_BYTES = 5;
 
     private static final int SHORT_RECORD_BYTES_MAX = 1 << 10;
@@ -29,14 +29,13 @@ final class TlsHandler extends SslHandler {
 
     TlsHandler(SSLEngine engine, Executor tasks) {
         super(engine, false, tasks);
-        // A read mostly ends within a record. What lies before that goes at once, or the buffer would grow with each
-        // read.
+        // Reads usually end inside a record. Discard consumed bytes immediately, or the buffer would keep growing.
         setDiscardAfterReads(1);
     }
 
     /**
-     * Before the handshake has ended there is nobody to say goodbye to. Netty would try, and where the handshake fails
-     * meanwhile it would complete one promise twice, and log that.
+     * Skips close_notify before the handshake has finished. If the handshake failed while Netty was sending it, Netty
+     * would complete a promise twice and log that.
      */
     @Override
     public void close(ChannelHandlerContext context, ChannelPromise promise) throws Exception {
@@ -60,9 +59,9 @@ final class TlsHandler extends SslHandler {
     }
 
     /**
-     * A long record is deciphered in an array. From a socket's direct buffer the JDK would hand it to the cipher in pieces,
-     * through new arrays, and the cipher would gather these, and wipe what it gathered them in after each later record too.
-     * A record goes into the heap only once it is whole, and for this call.
+     * Copies a long record to the heap for decryption. The JDK passes a direct buffer to the cipher in pieces through
+     * temporary arrays. The cipher collects those in a buffer, which it then also wipes after every later record. A
+     * record is copied only once it is complete, and is released after this call.
      */
     @Override
     protected void decode(ChannelHandlerContext context, ByteBuf in, List<Object> out) throws SSLException {
@@ -81,7 +80,7 @@ final class TlsHandler extends SslHandler {
         }
     }
 
-    /** Of the next record, by what its head says; 0 while a part of it is missing. */
+    /** Returns the size of the next record according to its header, or 0 if the record is incomplete. */
     private static int wholeRecordBytes(ByteBuf in) {
         if (in.readableBytes() < RECORD_HEAD_BYTES) {
             return 0;

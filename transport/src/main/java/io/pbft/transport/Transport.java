@@ -36,23 +36,22 @@ import javax.net.ssl.SSLEngine;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A node's connections with all others: moves frames, knows nothing of what is in them. Thread-safe.
+ * Manages a node's connections to its peers and exchanges opaque frames over them. Thread-safe.
  *
- * <p><b>Who dials.</b> Of two nodes the greater in the order of {@link NodeId} dials the lesser: replica 3 dials
- * 0, 1 and 2, and a client dials every replica, as does a replica that is to join. So there is one connection for
- * each pair, used in both directions, no race between two that cross, and one side whose duty it is to restore it.
- * A connection from a lesser node is refused, as is one from a client to a client.
+ * <p><b>Dialling.</b> In each pair, the node with the greater {@link NodeId} dials. For example, replica 3 dials
+ * replicas 0, 1 and 2. Clients and joining replicas dial every replica. Each pair therefore has one bidirectional
+ * connection and one side that restores it, and connection attempts never cross. Connections from a lesser node, or
+ * between clients, are rejected.
  *
- * <p><b>Who gets in.</b> TLS 1.3 on every connection, both sides authenticated, keys pinned ({@link Tls}). A stranger
- * can hold one of a bounded number of places for the time of a handshake, and gets no byte beyond it. It keeps that place
- * for all of this time, also where it fails or breaks off earlier: so strangers in a hurry cost no more handshakes than
- * patient ones. The costly part of handshakes runs on a thread of its own, so that a flood of strangers slows newcomers
- * down and not those who are in.
+ * <p><b>Authentication.</b> Every connection uses TLS 1.3 with mutual authentication and pinned keys ({@link Tls}). An
+ * unauthenticated peer can only occupy one of a limited number of handshake slots. The slot stays occupied until the
+ * handshake timeout even if the handshake fails earlier, which limits the rate of failed handshakes. Handshake
+ * cryptography runs on a separate thread, so a flood delays only new connections.
  *
- * <p><b>What is bounded.</b> Frames by {@link Limits#FRAME_BYTES_MAX}, from clients by less; queues by
- * {@link TransportConfig.Queue}; connections and handshakes by {@link TransportConfig.Admission}; what the network
- * layer buffers for one connection by {@value #WRITE_BYTES_HIGH} bytes and one frame. A full lane drops its oldest
- * frame.
+ * <p><b>Limits.</b> Frames are limited to {@link Limits#FRAME_BYTES_MAX}, or less if they come from a client. {@link
+ * TransportConfig.Queue} limits the send queues, and {@link TransportConfig.Admission} limits connections and
+ * handshakes. Netty buffers at most {@value #WRITE_BYTES_HIGH} bytes plus one frame per connection. A full lane drops
+ * its oldest frame.
  */
 public final class Transport implements AutoCloseable {
     private static final int WRITE_BYTES_LOW = 128 << 10;
@@ -84,7 +83,7 @@ public final class Transport implements AutoCloseable {
     @GuardedBy("lifecycle")
     private State state = State.NEW;
 
-    /** The keys that are registered now. */
+    /** The currently registered keys. */
     @GuardedBy("lifecycle")
     private Map<NodeId, PublicKey> served;
 
@@ -94,14 +93,14 @@ public final class Transport implements AutoCloseable {
     @GuardedBy("lifecycle")
     private @Nullable Channel listener;
 
-    /** With threads of its own. Touches no network: {@link #start} does. */
+    /** Creates a transport with its own threads. It does not use the network until {@link #start}. */
     public Transport(TransportConfig config, FrameHandler handler) {
         this(config, handler, new TransportThreads("pbft-" + config.self(), config.threads()), true);
     }
 
     /**
-     * On threads that are shared and closed by whoever made them; {@link TransportConfig#threads} does not matter then. All
-     * connections that this node dials live on one of the event loops.
+     * Creates a transport on shared threads, which the caller must close. {@link TransportConfig#threads} is ignored.
+     * If the node does not listen, all of its connections use the same event loop.
      */
     public Transport(TransportConfig config, FrameHandler handler, TransportThreads threads) {
         this(config, handler, threads, false);
@@ -120,27 +119,27 @@ public final class Transport implements AutoCloseable {
     }
 
     /**
-     * The event loop that dialled peers' frames are handed over on: one thread. Whoever handles frames there as well needs no
-     * lock and no switch of threads for it. It ends with the threads of this transport.
+     * Returns the single event loop that delivers the frames of a node that does not listen. Code that runs on it can
+     * handle those frames without locks or thread switches. It stops with the transport's threads.
      */
     public ScheduledExecutorService executor() {
         return home;
     }
 
-    /** Whether the caller is the thread of {@link #executor}. */
+    /** Returns whether the calling thread is the thread of {@link #executor}. */
     public boolean isOnExecutor() {
         return home.inEventLoop();
     }
 
     /**
-     * Listens, when configured to, and begins to dial. Frames and peers may be reported before this returns.
+     * Starts listening, if configured, and dialling. The handler may be called before this method returns.
      *
-     * @throws TransportException when the address cannot be listened on; the transport is closed then
+     * @throws TransportException if the address cannot be bound, in which case the transport is closed
      */
     public void start() {
         synchronized (lifecycle) {
             if (state != State.NEW) {
-                throw new IllegalStateException("a transport starts once; this one is " + state);
+                throw new IllegalStateException("a transport can be started only once, and this one is " + state);
             }
             state = State.STARTED;
             config.listen().ifPresent(this::listen);
@@ -148,7 +147,7 @@ public final class Transport implements AutoCloseable {
         }
     }
 
-    /** Begins to dial whoever is to be dialled and is not yet. */
+    /** Starts a dialer for each replica that needs one and has none. */
     @GuardedBy("lifecycle")
     private void dial() {
         config.replicas().forEach((replica, address) -> {
@@ -183,29 +182,28 @@ public final class Transport implements AutoCloseable {
     }
 
     /**
-     * Whoever comes with one of these keys, which nobody has any more, is told these frames, and the connection ends. Nothing
-     * that it says is heard. So one that was away learns what has changed.
+     * Sets the frames to send to a peer that connects with a retired key, so that a node that was offline learns about
+     * the change. The connection is then closed, and the peer's frames are discarded.
      */
     public void tellFormer(Map<PublicKey, List<Bytes>> frames) {
         tls.tellFormer(frames);
     }
 
-    /** From now on {@code next} is told of frames and peers, and first of all, before this returns, who is connected now. */
+    /** Replaces the handler, and reports all connected peers to {@code next} before returning. */
     public void handle(FrameHandler next) {
         connections.handle(next);
     }
 
     /**
-     * Goes on among other replicas, which know this node by the key in {@code next} and hear the greeting there. Clients are the
-     * same until {@link #serve} names others, and so is the address that it listens on. Connections with replicas that keep their
-     * key stay, unless this node has another.
+     * Switches to the replicas, key and greeting in {@code next}. The listen address is unchanged, and so are the
+     * clients until {@link #serve} replaces them. A connection to a replica stays open if neither side's key changes.
      *
-     * @throws IllegalArgumentException where that is another node
+     * @throws IllegalArgumentException if {@code next} is for a different node
      */
     public void goOn(TransportConfig next) {
         synchronized (lifecycle) {
             if (!next.self().equals(config.self())) {
-                throw new IllegalArgumentException(config.self() + " cannot go on as " + next.self());
+                throw new IllegalArgumentException(config.self() + " cannot change its identity to " + next.self());
             }
             boolean newKey = !next.privateKey().equals(config.privateKey());
             Map<NodeId, PublicKey> clients = new TreeMap<>(served);
@@ -233,17 +231,16 @@ public final class Transport implements AutoCloseable {
     }
 
     /**
-     * Queues {@code frame} on every connection with {@code to}; never blocks. That it was queued does not say that it
-     * arrives.
+     * Queues a frame on every connection to {@code to} without blocking. Delivery is not guaranteed.
      *
-     * @return false when there is no connection with {@code to}: the frame is dropped and counted
-     * @throws IllegalArgumentException when the frame is empty, or larger than the peer accepts from this node
+     * @return false if there is no connection, in which case the frame is dropped and counted
+     * @throws IllegalArgumentException if the frame is empty or larger than the peer accepts from this node
      */
     public boolean send(NodeId to, Lane lane, Bytes frame) {
         return send(to, lane, frame, connection -> true);
     }
 
-    /** The same over those connections alone that the question came over: see {@link Inbound#asked}. */
+    /** Works like {@link #send}, but only on the connections that received the request. See {@link Inbound#asked}. */
     public boolean answer(NodeId to, long question, Lane lane, Bytes frame) {
         return send(to, lane, frame, connection -> connection.hasAsked(question));
     }
@@ -265,8 +262,8 @@ public final class Transport implements AutoCloseable {
     }
 
     /**
-     * From now on these are the clients. Of all that are not among them any more, or have another key now, nothing is heard, and
-     * their connections are closed; the keys of replicas stay.
+     * Replaces the registered clients. If a client was removed or its key changed, its frames are discarded and its
+     * connections are closed. Replica keys are not affected.
      */
     public void serve(Map<NodeId, PublicKey> clients) {
         synchronized (lifecycle) {
@@ -287,12 +284,12 @@ public final class Transport implements AutoCloseable {
         }
     }
 
-    /** Whether there is a connection with {@code peer} right now. */
+    /** Returns whether {@code peer} is currently connected. */
     public boolean isUp(NodeId peer) {
         return !connections.of(peer).isEmpty();
     }
 
-    /** The address that is listened on, with the port that was chosen where 0 was configured. */
+    /** Returns the bound address, with the actual port if port 0 was configured. */
     public InetSocketAddress listenAddress() {
         synchronized (lifecycle) {
             if (listener == null) {
@@ -307,8 +304,8 @@ public final class Transport implements AutoCloseable {
     }
 
     /**
-     * Closes all connections and ends the threads that are its own; waits for that, not longer than a few seconds, unless an
-     * event loop calls. To call it again is to wait again.
+     * Closes all connections and stops the threads, unless they are shared. Waits up to a few seconds for this, except
+     * on an event loop. A repeated call waits again.
      */
     @Override
     public void close() {
@@ -362,11 +359,11 @@ public final class Transport implements AutoCloseable {
     }
 
     private TransportException cannotListen(InetSocketAddress address, Throwable cause) {
-        // By its text: the JDK's sockets and epoll's throw different types.
+        // Match the message, because the NIO and epoll transports throw different exception types.
         String advice = String.valueOf(cause.getMessage()).contains("in use")
                 ? "Another process, perhaps an earlier " + config.self() + ", holds this port: stop it, or give "
                         + config.self() + " another port in the cluster's configuration."
-                : "The address must be one of this machine, and the port one that this user may open: correct it in the"
+                : "The address must belong to this machine, and this user must be allowed to bind the port. Check the"
                         + " cluster's configuration.";
         String reason = cause instanceof UnresolvedAddressException
                 ? "the host name cannot be resolved"

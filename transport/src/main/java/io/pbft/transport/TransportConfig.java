@@ -15,17 +15,17 @@ import java.util.TreeMap;
 import java.util.stream.Collectors;
 
 /**
- * What a transport needs to know.
+ * The configuration of a {@link Transport}.
  *
- * @param self who this node is
+ * @param self this node's ID
  * @param privateKey its Ed25519 private key (seed)
- * @param listen where it accepts connections, port 0 for any; nothing for a client
- * @param replicas where the replicas are; names are resolved anew at each dial. Of two nodes the greater one dials: see
- *     {@link Transport}
- * @param keys the public key of every node of the cluster, {@code self} included
- * @param threads event-loop threads
- * @param greeting what every node that it meets is told in the handshake: see {@link FrameHandler#onGreeting}; at most
- *     {@link #GREETING_BYTES_MAX} bytes, empty for nothing
+ * @param listen the address to listen on, with port 0 for any free port; empty for a client
+ * @param replicas the replicas' addresses. Host names are resolved for every connection attempt. {@link Transport}
+ *     describes which side dials
+ * @param keys the public keys of all nodes, including {@code self}
+ * @param threads the number of event loop threads
+ * @param greeting up to {@link #GREETING_BYTES_MAX} bytes to send in every handshake, or empty for none. See {@link
+ *     FrameHandler#onGreeting}
  */
 public record TransportConfig(
         NodeId self,
@@ -40,23 +40,25 @@ public record TransportConfig(
         int threads,
         Bytes greeting) {
 
-    /** In bytes: it travels in the certificate, and a handshake has its limits. */
+    /**
+     * The maximum greeting size in bytes. The greeting is part of the certificate, and TLS limits the handshake size.
+     */
     public static final int GREETING_BYTES_MAX = 16 << 10;
 
-    /** The largest frame that a client may send, in bytes: one bundle of requests, with room for its envelope. */
+    /** The largest frame that a client may send, in bytes. It fits a request of the maximum size and its envelope. */
     static final int CLIENT_FRAME_BYTES_MAX = 2 * Limits.REQUEST_BYTES_MAX;
 
-    /** What may wait to be written to all clients together, in bytes: {@link SharedRoom}. */
+    /** The limit on the bytes queued for all clients together. See {@link SharedRoom}. */
     static final long TO_CLIENTS_BYTES_MAX = 32L << 20;
 
     /**
-     * Times, in milliseconds.
+     * Timeouts and intervals, in milliseconds.
      *
-     * @param handshakeMillisMax from the TCP connection to the end of the handshake
-     * @param pingMillis after this long without a frame to a peer it is sent an empty one
-     * @param readIdleMillisMax after this long without hearing from a peer the connection is closed
-     * @param reconnectMillisMin the first pause before dialling again; it doubles, with jitter, up to
-     * @param reconnectMillisMax which is also how long a connection must have lived for the pause to start afresh
+     * @param handshakeMillisMax the time allowed from the TCP connection to the end of the handshake
+     * @param pingMillis the idle time after which an empty keep-alive frame is sent
+     * @param readIdleMillisMax the time without incoming data after which a connection is closed
+     * @param reconnectMillisMin the initial reconnection delay, which doubles with jitter
+     * @param reconnectMillisMax the maximum reconnection delay, and the connection lifetime that resets the backoff
      */
     public record Timing(
             int handshakeMillisMax,
@@ -76,13 +78,13 @@ public record TransportConfig(
     }
 
     /**
-     * How many connections are let in.
+     * Limits on incoming connections.
      *
-     * @param handshakesMax accepted connections that have not authenticated yet, together; twice as many for an address
-     *     from which somebody has authenticated before, and no limit for that of a replica
-     * @param handshakesPerAddressMax the same from one remote address
-     * @param connectionsPerClientMax authenticated connections of one client: that many processes may use one key
-     * @param connectionsMax authenticated connections of clients, together; replicas are not counted
+     * @param handshakesMax the total number of unauthenticated connections. It is doubled for an address that has
+     *     authenticated before, and does not apply to replica addresses
+     * @param handshakesPerAddressMax the number of unauthenticated connections from one remote address
+     * @param connectionsPerClientMax the number of connections per client, and thus of processes that can share a key
+     * @param connectionsMax the total number of authenticated client connections, excluding replicas
      */
     public record Admission(
             int handshakesMax, int handshakesPerAddressMax, int connectionsPerClientMax, int connectionsMax) {
@@ -97,16 +99,16 @@ public record TransportConfig(
     }
 
     /**
-     * The bounds of one lane of one connection.
+     * The limits of one lane of one connection.
      *
-     * @param bytesMax the bytes of the frames that wait; a larger frame waits alone
-     * @param framesMax their number
+     * @param bytesMax the total size of the queued frames. A larger frame displaces all others
+     * @param framesMax the number of queued frames
      */
     public record Queue(int bytesMax, int framesMax) {
         public static final Queue REPLICA_DEFAULT = new Queue(2 * Limits.FRAME_BYTES_MAX, 65_536);
         public static final Queue CLIENT_DEFAULT = new Queue(4 << 20, 8_192);
 
-        /** From a client to a replica: more than the requests that it may have in flight. */
+        /** The default from a client to a replica, which exceeds the size of the requests in flight. */
         public static final Queue FROM_CLIENT_DEFAULT = new Queue(16 << 20, 8_192);
 
         public Queue {
@@ -136,7 +138,7 @@ public record TransportConfig(
                 "the one that belongs to the public key registered for " + self);
     }
 
-    /** One that says nothing when it meets another. */
+    /** Creates a configuration without a greeting. */
     public TransportConfig(
             NodeId self,
             Bytes privateKey,
@@ -168,7 +170,7 @@ public record TransportConfig(
         }
     }
 
-    /** A replica with the default limits. */
+    /** Creates a replica's configuration with the default limits. */
     public static TransportConfig replica(
             NodeId self,
             Bytes privateKey,
@@ -178,7 +180,7 @@ public record TransportConfig(
         return withDefaults(self, privateKey, Optional.of(listen), replicas, keys);
     }
 
-    /** A client with the default limits. */
+    /** Creates a client's configuration with the default limits. */
     public static TransportConfig client(
             NodeId self, Bytes privateKey, Map<NodeId, InetSocketAddress> replicas, Map<NodeId, PublicKey> keys) {
         return withDefaults(self, privateKey, Optional.empty(), replicas, keys)
@@ -186,9 +188,9 @@ public record TransportConfig(
     }
 
     /**
-     * A client of this cluster, with the default limits.
+     * Creates the configuration for a client of the given cluster, with the default limits.
      *
-     * @param publicKey the one that is registered for {@code self}
+     * @param publicKey the key that is registered for {@code self}
      */
     public static TransportConfig client(ClusterConfig cluster, NodeId self, PublicKey publicKey, Bytes privateKey) {
         Map<NodeId, PublicKey> keys = keys(cluster);
@@ -196,7 +198,7 @@ public record TransportConfig(
         return client(self, privateKey, addresses(cluster), keys);
     }
 
-    /** Where the replicas of a cluster are. */
+    /** Returns the unresolved addresses of a cluster's replicas. */
     public static Map<NodeId, InetSocketAddress> addresses(ClusterConfig cluster) {
         Map<NodeId, InetSocketAddress> addresses = new TreeMap<>();
         for (ClusterConfig.ReplicaInfo replica : cluster.replicas()) {
@@ -206,7 +208,7 @@ public record TransportConfig(
         return addresses;
     }
 
-    /** The keys of a cluster's replicas, to which others can be added. */
+    /** Returns the keys of a cluster's replicas in a mutable map. */
     public static Map<NodeId, PublicKey> keys(ClusterConfig cluster) {
         Map<NodeId, PublicKey> keys = new TreeMap<>();
         cluster.replicas().forEach(replica -> keys.put(NodeId.replica(replica.id()), replica.publicKey()));
@@ -287,17 +289,14 @@ public record TransportConfig(
                 self, privateKey, listen, replicas, keys, timing, admission, replicaQueue, clientQueue, threads, other);
     }
 
-    /**
-     * Whether this node dials {@code peer}, and not the other way round: of two replicas the greater one does. Who is none,
-     * or none yet, dials them all.
-     */
+    /** Returns whether this node dials {@code peer}. A member dials lesser replicas, and a non-member dials all. */
     boolean dials(NodeId peer) {
         return replicas.containsKey(peer) && (!replicas.containsKey(self) || peer.compareTo(self) < 0);
     }
 
     /**
-     * Whom it dials, so that they do not dial it. One that is to join may be a member to them already, and is dialled by the
-     * greater ones then: it hears them.
+     * Returns the nodes that must not dial this one. The set is empty for a joining replica, because greater replicas
+     * may already consider it a member and dial it.
      */
     Set<NodeId> dialled() {
         return !replicas.containsKey(self)
@@ -305,17 +304,17 @@ public record TransportConfig(
                 : replicas.keySet().stream().filter(this::dials).collect(Collectors.toUnmodifiableSet());
     }
 
-    /** The bounds of a lane to {@code peer}. */
+    /** Returns the lane limits for {@code peer}. */
     Queue queueTo(NodeId peer) {
         return peer.isReplica() ? replicaQueue : clientQueue;
     }
 
-    /** The largest frame that {@code peer} may send, in bytes. */
+    /** Returns the largest frame that {@code peer} may send, in bytes. */
     static int frameBytesMaxFrom(NodeId peer) {
         return peer.isReplica() ? Limits.FRAME_BYTES_MAX : CLIENT_FRAME_BYTES_MAX;
     }
 
-    /** Everything but the private key. */
+    /** Describes the configuration. The private key is deliberately omitted. */
     @Override
     public String toString() {
         return "TransportConfig[" + self + ", listen=" + listen + ", replicas=" + replicas + ", keys of "

@@ -13,7 +13,7 @@ final class TransportCounters {
     private final LongAdder bytesOut = new LongAdder();
 
     TransportCounters() {
-        // Filled once, so that the map itself is only ever read and needs no lock.
+        // The map is never modified afterwards, so it needs no lock.
         for (Incident incident : Incident.values()) {
             incidents.put(incident, new LongAdder());
         }

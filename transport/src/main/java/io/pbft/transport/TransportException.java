@@ -1,6 +1,6 @@
 package io.pbft.transport;
 
-/** The transport cannot start; the message says where and what to do. */
+/** Reports that the transport cannot start. The message names the address and a remedy. */
 public final class TransportException extends RuntimeException {
     TransportException(String message, Throwable cause) {
         super(message, cause);

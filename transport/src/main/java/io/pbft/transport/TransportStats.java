@@ -3,15 +3,15 @@ package io.pbft.transport;
 import java.util.Map;
 
 /**
- * What a transport has done since it was made. Each number is exact, together they are not one instant's.
+ * A transport's statistics since its creation. Each value is exact, but the snapshot is not atomic.
  *
- * @param connections authenticated connections that are open now
- * @param handshakes places that newcomers hold who have not authenticated, or failed to a moment ago
- * @param framesIn frames handed to the handler; keep-alives are not counted here or below
- * @param bytesIn their bytes, without the length fields
- * @param framesOut frames handed to the network
- * @param bytesOut their bytes, without the length fields
- * @param incidents drops, refusals and closings by reason; reasons that never occurred are not in it
+ * @param connections the number of open authenticated connections
+ * @param handshakes the number of slots held by pending or recently failed handshakes
+ * @param framesIn the frames passed to the handler. The frame and byte counts exclude keep-alives
+ * @param bytesIn the size of those frames, without the length fields
+ * @param framesOut the frames passed to the network
+ * @param bytesOut the size of those frames, without the length fields
+ * @param incidents the number of drops, rejections and closures for each reason that has occurred
  */
 public record TransportStats(
         int connections,
@@ -25,7 +25,7 @@ public record TransportStats(
         incidents = Map.copyOf(incidents);
     }
 
-    /** How often {@code incident} has occurred. */
+    /** Returns how often {@code incident} has occurred. */
     public long count(Incident incident) {
         return incidents.getOrDefault(incident, 0L);
     }

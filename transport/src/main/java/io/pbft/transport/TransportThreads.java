@@ -8,16 +8,16 @@ import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 
 /**
- * The threads of one transport, or of many: event loops, one thread that looks names up, and one for the costly part of
- * handshakes. The latter two come when they are needed and go when they are not. Thread-safe.
+ * The threads of one or more transports: the event loops, a DNS thread and a thread for handshake cryptography. The
+ * last two start on demand and stop when idle. Thread-safe.
  *
- * <p>A node has a transport to itself. A process that is a thousand clients would have thousands of threads that way, and
- * pay for each frame with a switch between them; sharing these it has a handful.
+ * <p>Each node needs its own transport. Without sharing, a process with a thousand clients would have thousands of
+ * threads and pay for a context switch per frame.
  */
 public final class TransportThreads implements AutoCloseable {
     private static final long IDLE_SECONDS_MAX = 1;
 
-    /** One step of a handshake takes a few milliseconds. */
+    /** A generous bound, because a handshake step takes a few milliseconds. */
     private static final long HANDSHAKE_STEP_SECONDS_MAX = 2;
 
     private final EventLoopGroup eventLoops;
@@ -25,8 +25,10 @@ public final class TransportThreads implements AutoCloseable {
     private final ExecutorService handshaker;
 
     /**
-     * @param name what the threads' names begin with
-     * @param eventLoops how many event loops, at least 1
+     * Creates the threads.
+     *
+     * @param name the prefix for thread names
+     * @param eventLoops the number of event loops, at least 1
      */
     public TransportThreads(String name, int eventLoops) {
         this.eventLoops = Sockets.eventLoops(eventLoops, new DefaultThreadFactory(name + "-net", true));
@@ -59,8 +61,8 @@ public final class TransportThreads implements AutoCloseable {
     }
 
     /**
-     * Ends the threads, and waits for that, not longer than a few seconds, unless one of them calls. The transports that
-     * use them are closed before. May be called twice.
+     * Stops the threads and waits up to a few seconds for them, except on an event loop. Close the transports that use
+     * them first. This method is idempotent.
      */
     @Override
     public void close() {
@@ -68,7 +70,7 @@ public final class TransportThreads implements AutoCloseable {
         handshaker.shutdown();
         boolean mayWait = !inEventLoop();
         if (mayWait) {
-            // What it has begun it hands to an event loop, which has to be there.
+            // Running handshake tasks pass their results to an event loop, so they must finish first.
             awaitHandshaker();
         }
         var ended = eventLoops.shutdownGracefully(0, 2, TimeUnit.SECONDS);
@@ -86,7 +88,7 @@ public final class TransportThreads implements AutoCloseable {
         }
     }
 
-    /** Whether the caller is one of the event loops. */
+    /** Returns whether the calling thread is one of the event loops. */
     boolean inEventLoop() {
         for (var eventLoop : eventLoops) {
             if (eventLoop.inEventLoop()) {

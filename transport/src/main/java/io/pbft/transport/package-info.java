@@ -1,13 +1,12 @@
 /**
- * Moves frames, opaque strings of bytes, between nodes that have proved who they are. The only package that sees Netty.
+ * Exchanges opaque frames between authenticated nodes over Netty. The entry point is {@link
+ * io.pbft.transport.Transport}.
  *
- * <p>{@link io.pbft.transport.Transport} is the way in. Frames may be lost (a full queue, a broken connection) and are
- * never corrupted, forged or, within one lane of one connection, reordered; what must arrive is sent again by the
- * protocol above.
+ * <p>Frames may be lost if a queue is full or a connection breaks, so the protocol layer retransmits when necessary.
+ * Frames are never corrupted or forged, and never reordered within one lane of a connection.
  *
- * <pre>
- *   on the wire, inside TLS 1.3:   length (4 bytes, big-endian, at most the limit for this peer) | that many bytes
- *   length 0:                      "I am here": the first frame of whoever accepted, and the keep-alive of both
- * </pre>
+ * <p>Inside TLS 1.3, each frame is a 4-byte big-endian length followed by that many bytes. The length must not exceed
+ * the limit for the sender. The accepting side first sends an empty frame to confirm the connection, and both sides use
+ * empty frames as keep-alives.
  */
 package io.pbft.transport;

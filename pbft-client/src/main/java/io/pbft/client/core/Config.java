@@ -9,21 +9,21 @@ import io.pbft.protocol.membership.Members;
 import io.pbft.protocol.message.client.Request;
 
 /**
- * Which client this is, of which cluster, and its limits. Times are in ticks.
+ * The identity, cluster membership and limits of a client core. Times are in ticks.
  *
- * @param members the replicas that it counts the answers of
- * @param era the number of the era in which they are the members
- * @param window numbers that a session may have outstanding: what the replicas allow
- * @param requestsMax requests in flight; while so many are, operations gather for the next one
- * @param readsMax reads in flight outside of the order
- * @param queueMax operations and reads that may wait to be sent
- * @param retransmitTicks the least time after which an unanswered request goes to all replicas; doubles each time
- * @param retransmitTicksMax where the doubling ends
- * @param fetchTicks how long a result may be missing once its digest is agreed on, before another replica is asked for it
- * @param readTicks how long a read may go without enough equal answers, before it is ordered instead
- * @param smallBytes results that were smaller than this of late are asked of all replicas in full
- * @param heldBytesMax bytes of results that are kept, for each replica, before a digest is agreed on
- * @param spreadBytes requests with so many bytes of operations, or more, go to all replicas; 0: none do
+ * @param members the replicas whose replies count
+ * @param era the era of that membership
+ * @param window the maximum number of outstanding operation numbers per session, as enforced by the replicas
+ * @param requestsMax the maximum number of requests in flight; further operations are batched for the next request
+ * @param readsMax the maximum number of unordered reads in flight
+ * @param queueMax the maximum number of operations and reads waiting to be sent
+ * @param retransmitTicks the minimum time before an unanswered request is broadcast; it doubles with each attempt
+ * @param retransmitTicksMax the upper bound for the retransmission timeout
+ * @param fetchTicks how long to wait for a result whose digest is agreed before fetching it from a different replica
+ * @param readTicks how long a read waits for enough matching replies before it falls back to ordering
+ * @param smallBytes while recent results are smaller than this, all replicas send full results
+ * @param heldBytesMax the maximum total size of the results buffered per replica before a digest is agreed
+ * @param spreadBytes the total operation size at which a request is sent to all replicas, or 0 to disable this
  */
 public record Config(
         int client,
@@ -41,7 +41,7 @@ public record Config(
         int heldBytesMax,
         int spreadBytes) {
 
-    /** Requests in flight: enough to cover the round trip, few enough that each carries more when there is much to do. */
+    /** The default limit on requests in flight. It covers the round trip, but forces larger requests under load. */
     public static final int REQUESTS_IN_FLIGHT = 4;
 
     public static final int READS = 1_024;
@@ -67,16 +67,17 @@ public record Config(
         return spreadBytes > 0 && request.operationBytes() >= spreadBytes;
     }
 
-    /** What fits the parameters of a cluster that is as it began. */
+    /** Derives the configuration for a cluster in era 0. */
     public static Config of(int client, Quorum quorum, ProtocolParameters parameters) {
         return of(client, Members.first(quorum.replicas()), 0, parameters, 0);
     }
 
     /**
-     * What fits a cluster's parameters: a request goes to all replicas after half of the time in which a replica would
-     * suspect the primary, so that the replicas know of it in time. An administrator's read may take longer. It asks which era
-     * is in force, to start a new member with the answer; where nothing can be ordered without that member, there is no other
-     * way to learn it.
+     * Derives the configuration from the cluster's parameters. A request is broadcast after half of the replicas'
+     * request timeout, so that they learn of it in time.
+     *
+     * <p>Administrators get a longer read timeout. They read the active era in order to start a new member, and falling
+     * back to ordering cannot succeed if the cluster needs that member to order requests.
      */
     public static Config of(int client, Members members, long era, ProtocolParameters parameters, int spreadBytes) {
         int retransmit = Math.max(2, parameters.requestTimeoutMillis() / 2 / parameters.tickMillis());

@@ -8,11 +8,11 @@ import io.pbft.protocol.message.client.Events;
 import io.pbft.protocol.message.client.Request;
 import java.util.List;
 
-/** What a client's core wants done. The driver carries effects out in the order in which the core emitted them. */
+/** An action that the client core requests. The driver executes effects in the order in which they were emitted. */
 public sealed interface Effect {
     /**
-     * Sends a request, signed, to these replicas. The first time, the driver signs it; each time after that it sends the very
-     * bytes that it sent before. {@link Request#first} tells requests apart.
+     * Sends a signed request to the given replicas. The driver signs the request once and resends the same bytes
+     * afterwards. {@link Request#first} identifies the request.
      */
     record SendRequest(List<Integer> to, Request request) implements Effect {
         public SendRequest {
@@ -20,51 +20,51 @@ public sealed interface Effect {
         }
     }
 
-    /** The same as a {@link io.pbft.protocol.message.client.Spread}, the first time that a request is sent. */
+    /** Sends the first transmission of a request as a {@link io.pbft.protocol.message.client.Spread}. */
     record SpreadRequest(List<Integer> to, Request request) implements Effect {
         public SpreadRequest {
             to = List.copyOf(to);
         }
     }
 
-    /** The request whose first number this is will not be sent again: its signed bytes may go. */
+    /** Releases the signed bytes of the request with this first number, which will not be sent again. */
     record ForgetRequest(long first) implements Effect {}
 
-    /** Sends a message that nobody signs to one replica. It may be lost. */
+    /** Sends an unsigned message to one replica. The message may be lost. */
     record Send(int to, Message message) implements Effect {}
 
-    /** f + 1 replicas agree on what became of an operation, whatever that is. */
+    /** Completes an operation whose outcome, successful or not, f + 1 replicas agree on. */
     record Complete(long ticket, AgreedReply answer) implements Effect {}
 
-    /** Enough replicas agree on the answer to a read. */
+    /** Completes a read that has enough matching replies. */
     record CompleteRead(long ticket, AgreedRead answer) implements Effect {}
 
     /**
-     * The outcome is not known. After {@link Failure#UNKNOWN} either a {@link Complete} follows or {@link Failure#GIVEN_UP} or
-     * {@link Failure#SESSION_LOST}, however late; after the others nothing follows.
+     * Fails a call that has no agreed outcome. {@link Failure#UNKNOWN} is eventually followed by a {@link Complete},
+     * {@link Failure#GIVEN_UP} or {@link Failure#SESSION_LOST}. All other failures are final.
      */
     record Fail(long ticket, Failure failure) implements Effect {}
 
-    /** Events of one batch for a follower. The driver says when they are taken: {@link Input.Taken}. */
+    /** Delivers events of one batch to a subscriber. The driver acknowledges them with {@link Input.Taken}. */
     record Tell(long ticket, List<Emitted> events) implements Effect {
         public Tell {
             events = List.copyOf(events);
         }
     }
 
-    /** All replicas are asked how far they are: now is the moment that {@link Quiet} will speak of. */
+    /** Marks the start of a horizon query. A later {@link Quiet} refers to this point in time. */
     record AsksHorizon(long question) implements Effect {}
 
-    /** A follower was told of everything that had been finished when this question was asked, and stands at this place. */
+    /** Reports that a subscriber is at {@code place} and has all events that were complete when the query started. */
     record Quiet(long ticket, Place place, long question) implements Effect {}
 
-    /** The answer to {@link Input.Sync}. */
+    /** The response to {@link Input.Sync}. */
     record Synced(long ticket, long sync, Place place) implements Effect {}
 
     /**
-     * There is nothing to follow, or not any more: f + 1 replicas say so.
+     * Ends a subscription because f + 1 replicas report that it cannot be served.
      *
-     * @param place with {@link Events.Standing#GONE}, what lies behind it is still there
+     * @param place for {@link Events.Standing#GONE}, the position after which events are still available
      */
     record EndFollowing(long ticket, Events.Standing why, Place place) implements Effect {}
 
@@ -74,14 +74,14 @@ public sealed interface Effect {
     /** Ends a subscription at {@code place} because a quorum of replicas keeps rejecting this client's key. */
     record FollowingRejected(long ticket, Place place) implements Effect {}
 
-    /** A replica sent other events than f + 1 others have: an operator may want to know. */
+    /** Reports, for the operator's log, that a replica sent events that differ from those of f + 1 replicas. */
     record Distrust(int replica) implements Effect {}
 
     /**
-     * The session is over, for the reason that the replicas gave: the driver answers with {@link Input.SessionBegan}. Until
-     * then what is submitted waits.
+     * Requests a new session because the replicas rejected the current one. The driver responds with {@link
+     * Input.SessionBegan}, and new operations are queued until then.
      *
-     * @param millis what the epoch's time is to be: one's own clock would be refused again
+     * @param millis the timestamp for the new epoch, because the local time would be rejected again
      */
     record BeginSession(Outcome reason, long millis) implements Effect {}
 }

@@ -3,7 +3,7 @@ package io.pbft.client.core;
 import java.util.ArrayList;
 import java.util.List;
 
-/** The effects of a step, in order. NOT thread-safe. */
+/** Collects the effects of a step in order. Not thread-safe. */
 public final class Effects {
     private final List<Effect> effects = new ArrayList<>();
 
@@ -11,7 +11,7 @@ public final class Effects {
         effects.add(effect);
     }
 
-    /** What was gathered since the last call. */
+    /** Removes and returns the collected effects. */
     public List<Effect> drain() {
         List<Effect> drained = List.copyOf(effects);
         effects.clear();

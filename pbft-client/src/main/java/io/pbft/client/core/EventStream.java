@@ -23,24 +23,26 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The events of one follower: each once, in order, and none that f + 1 replicas do not have.
+ * Delivers the events of one subscription once and in order, after f + 1 replicas have confirmed them.
  *
- * <p>All replicas are asked the same question: what is there behind this place? One of them, the source, answers with
- * the events, the others with the digests of their {@link EventChain}s. What comes is believed up to the last place at
- * which f + 1 replicas have the digest that the events have: one of them is correct, so nothing is missing up to there,
- * and nothing was added. Then the next question begins at that place. A source that sends nothing, or something else
- * than f + 1 others have, loses its office.
+ * <p>The stream asks all replicas for the events after its position. One replica, the source, replies with the events,
+ * and its peers reply with the digests of their {@link EventChain}s. The stream accepts events up to the last position
+ * at which f + 1 replicas report the digest of the received events. One of those replicas is correct, so no event was
+ * omitted or inserted. The next query starts at that position. The source is replaced if it does not reply or if its
+ * events differ from those of f + 1 replicas.
  *
- * <p>Between events the question waits at the replicas. It names a number at which they answer in any case, so that the place
- * moves on where nothing happens, and the application learns that nothing did.
+ * <p>If there are no events, the replicas hold the query, as in long polling. The query names a sequence number at
+ * which they must reply anyway, so that the position advances and the application is notified during idle periods.
  *
- * <p>NOT thread-safe.
+ * <p>Not thread-safe.
  */
 final class EventStream {
-    /** Questions to the horizon that are kept: the oldest, which are reached first, and the newest. */
+    /**
+     * The maximum number of tracked horizon queries. The oldest, which are reached first, and the newest are retained.
+     */
     private static final int HORIZONS_MAX = 16;
 
-    /** Bytes of events that the application has not taken yet, from which on no more are asked for. */
+    /** Backpressure threshold: no events are requested while the application has this many unconsumed bytes. */
     static final long UNTAKEN_BYTES_MAX = 1 << 20;
 
     final long ticket;
@@ -50,10 +52,10 @@ final class EventStream {
     private final Supplier<Config> config;
     private final Replicas replicas;
 
-    /** Everything up to here was handed out. {@link Place#NOW} until it is known where that is. */
+    /** The position up to which events were delivered, or {@link Place#NOW} until that position is resolved. */
     private Place after;
 
-    /** The position that the subscriber asked for, and the first horizon question that was asked after it did. */
+    /** The requested start position, and the first horizon query that was sent after the subscription started. */
     private final Place start;
 
     private long firstQuestion = Long.MAX_VALUE;
@@ -67,22 +69,22 @@ final class EventStream {
     private List<Link> links = List.of();
     private List<Mark> own = List.of();
 
-    /** Since when f + 1 replicas have something that the source has not sent; -1: they do not. */
+    /** The tick since which f + 1 replicas have reported events that the source has not sent, or -1. */
     private long lacksSince = -1;
 
-    /** How often another source was asked the same question. */
+    /** The number of source changes during the current query. */
     private int changes;
 
     private long untakenBytes;
     private boolean ended;
 
-    /** Questions to the {@link Horizon} that are not reached yet, and where they lie. */
+    /** The target sequence numbers of the {@link Horizon} queries that the stream has not reached, by query number. */
     private final TreeMap<Long, Long> horizons = new TreeMap<>();
 
-    /** The last one that was. */
+    /** The latest horizon query that the stream has reached. */
     private long horizonReached;
 
-    /** Who waits for a question to the horizon, or a later one, to be reached; by their tickets. */
+    /** The horizon query that each pending sync waits for, by sync ticket. */
     private final TreeMap<Long, Long> syncs = new TreeMap<>();
 
     EventStream(Input.Follow follow, long id, int source, Supplier<Config> config, Replicas replicas) {
@@ -98,7 +100,7 @@ final class EventStream {
         this.answers = new Events[replicas.end()];
     }
 
-    // Asking
+    // Queries
 
     void begin(long tick, Effects out) {
         if (!after.equals(Place.NOW)) {
@@ -115,7 +117,7 @@ final class EventStream {
         return after;
     }
 
-    /** @param number at which the replicas answer whether or not there are events */
+    /** @param number the sequence number at which the replicas reply even if there are no events */
     private void ask(long number, long tick, Effects out) {
         asks = untakenBytes < UNTAKEN_BYTES_MAX;
         if (!asks) {
@@ -153,7 +155,7 @@ final class EventStream {
         }
     }
 
-    /** Others are members now, and are asked anew. */
+    /** Repeats the current query for a new membership. */
     void regroup(long tick, Effects out) {
         answers = new Events[replicas.end()];
         source %= replicas.end();
@@ -162,7 +164,7 @@ final class EventStream {
         }
     }
 
-    /** The application has taken so many bytes of events. */
+    /** Records that the application has consumed events, and resumes querying if backpressure has ended. */
     void taken(long bytes, long tick, Effects out) {
         untakenBytes -= bytes;
         if (!asks && !after.equals(Place.NOW)) {
@@ -174,14 +176,14 @@ final class EventStream {
         if (!asks) {
             return;
         }
-        // Once all were asked it is the network that is slow, and not they.
+        // Back off after each full rotation, because the network is then the likely cause of the delay.
         long patience = (long) config.get().fetchTicks()
                 << Math.min(changes / replicas.members().ids().size(), 20);
         if (lacksSince >= 0 && tick - lacksSince >= patience) {
             askAnother(tick, out);
         }
         if (tick - askedTick >= 2L * config.get().retransmitTicks()) {
-            // It may have been lost, and replicas forget what nobody repeats.
+            // The query may have been lost, and replicas discard queries that are not repeated.
             askedTick = tick;
             for (int replica : replicas.allUp()) {
                 onUp(replica, out);
@@ -189,12 +191,12 @@ final class EventStream {
         }
     }
 
-    /** The next replica is the source. */
+    /** Makes the next replica the source. */
     private void askAnother(long tick, Effects out) {
         source = another();
         changes++;
         lacksSince = tick;
-        // It may have answered already, without the events.
+        // The new source may already have replied with digests only.
         answers[source] = null;
         sent(List.of());
         send(source, out);
@@ -208,14 +210,14 @@ final class EventStream {
         return next;
     }
 
-    // Answers
+    // Replies
 
     Optional<Ignored> onAnswer(int from, Events answer, long tick, Effects out) {
         if (!asks || answer.nonce() != nonce) {
             return Optional.of(Ignored.UNKNOWN_READ);
         }
         answers[from] = answer;
-        // An earlier source may have been slow, and no liar.
+        // Events from a previous source are usable too, because it may only have been slow.
         if (answer.content().isPresent() && (from == source || links.isEmpty())) {
             try {
                 sent(EventChain.links(answer.content().get()));
@@ -234,7 +236,7 @@ final class EventStream {
         return Optional.empty();
     }
 
-    /** Whether f + 1 replicas say that there is nothing to follow here (any more). */
+    /** Ends the subscription and returns true if f + 1 replicas report that it cannot be served. */
     private boolean ends(Effects out) {
         for (Standing why : List.of(Standing.GONE, Standing.NONE, Standing.REFUSED)) {
             Optional<Place> place = answered()
@@ -263,7 +265,7 @@ final class EventStream {
         return Arrays.stream(answers).filter(Objects::nonNull).map(Objects::requireNonNull);
     }
 
-    /** The last place up to which f + 1 replicas have what came from the source, where that is further than before. */
+    /** Returns the furthest new position up to which f + 1 replicas confirm the source's events. */
     private Optional<Place> believed() {
         return Stream.concat(answered().map(Events::upTo), own.stream().map(Mark::place))
                 .filter(place -> place.compareTo(after) > 0)
@@ -281,13 +283,15 @@ final class EventStream {
                         .count();
     }
 
-    /** What a replica says of everything up to {@code place}; nothing where it does not say. */
+    /**
+     * Returns a replica's digest of all events up to {@code place}, or empty if its reply does not cover that position.
+     */
     private static Optional<Digest> digestAt(Events answer, Place place) {
         boolean says = answer.standing() == Standing.KEPT && answer.upTo().compareTo(place) >= 0;
         return says ? digestAt(answer.marks(), place) : Optional.empty();
     }
 
-    /** Nothing for a place in the midst of a link: some of its events lie before it, and some behind. */
+    /** Returns empty for a position inside a link, because that link has events on both sides of the position. */
     private static Optional<Digest> digestAt(List<Mark> marks, Place place) {
         int low = 0;
         int high = marks.size();
@@ -305,7 +309,7 @@ final class EventStream {
         return Optional.of(low == 0 ? Digest.ZERO : marks.get(low - 1).digest());
     }
 
-    /** Hands out what is believed, and asks what comes then. */
+    /** Delivers the confirmed events and queries for the following ones. */
     private void moveTo(Place place, long tick, Effects out) {
         for (Link link : links) {
             if (link.place().compareTo(place) <= 0) {
@@ -318,7 +322,7 @@ final class EventStream {
         ask(nextHorizon(), tick, out);
     }
 
-    /** Whether f + 1 replicas agree on something else than what the source has sent. */
+    /** Checks whether f + 1 replicas agree on events that the source has altered or not yet sent. */
     private void lookForLies(long tick, Effects out) {
         Optional<Place> lacking = answered()
                 .flatMap(answer -> Stream.concat(
@@ -334,10 +338,10 @@ final class EventStream {
         }
         Events told = answers[source];
         if (told != null && told.standing() != Standing.KEPT) {
-            // It may have taken a checkpoint earlier than the others, at which the oldest events go.
+            // The source may be correct: it may have reached a checkpoint first and discarded the oldest events.
             askAnother(tick, out);
         } else if (told != null && told.content().isPresent() && told.upTo().compareTo(lacking.get()) >= 0) {
-            // Without events it is an answer from before it was the source.
+            // A reply without events would predate its selection as the source, and would prove no fault.
             out.add(new Effect.Distrust(source));
             askAnother(tick, out);
         } else if (lacksSince < 0) {
@@ -345,9 +349,9 @@ final class EventStream {
         }
     }
 
-    // Quiet or withheld
+    // Distinguishing an idle cluster from withheld events
 
-    /** The question to the horizon was answered, or its answer is better known. */
+    /** Handles the first or a refined result of a horizon query. */
     void onHorizon(Horizon.Question asked, long tick, Effects out) {
         if (!start.equals(Place.NOW) && asked.number >= firstQuestion && start.seq() > asked.seq()) {
             // The horizon covers every position that this cluster has reported to any client. Waiting for the start
@@ -370,7 +374,7 @@ final class EventStream {
         }
     }
 
-    /** Keeps a question only where no later one lies before it, since that one answers it too. */
+    /** Tracks a query, unless a later query has the same or a lower target and therefore subsumes it. */
     private void remember(long question, long seq) {
         horizons.remove(question);
         if (horizons.tailMap(question).values().stream().anyMatch(later -> later <= seq)) {
@@ -387,7 +391,7 @@ final class EventStream {
         return horizons.values().stream().mapToLong(seq -> seq).min().orElse(Long.MAX_VALUE);
     }
 
-    /** Says which questions are reached. A later one that is reached answers those before. */
+    /** Reports the latest horizon query that the stream has reached, which also satisfies all earlier ones. */
     private void tellHorizon(Effects out) {
         Optional<Long> reached = horizons.descendingMap().entrySet().stream()
                 .filter(horizon -> after.compareTo(Place.endOf(horizon.getValue())) >= 0)
@@ -408,7 +412,7 @@ final class EventStream {
         }
     }
 
-    /** Tells {@link Effect.Synced} once this question, or a later one, is reached. */
+    /** Emits {@link Effect.Synced} once the stream reaches the given horizon query or a later one. */
     void sync(long syncTicket, long question) {
         syncs.put(syncTicket, question);
     }

@@ -1,17 +1,19 @@
 package io.pbft.client.core;
 
-/** Why a ticket has no answer. */
+/** The reason why a call has no result. */
 public enum Failure {
-    /** It was never sent, so it is certain that it is not executed and never will be. */
+    /** The operation was never sent, so it will never be executed. */
     NOT_SENT,
-    /** Too much waits already; it was never sent. */
+    /** The queue was full, and the call was never sent. */
     OVERLOADED,
-    /** It was sent and may be executed, now or later, once; or never. */
+    /** The operation was sent and may be executed, at most once. */
     UNKNOWN,
-    /** It failed as {@link #UNKNOWN} before, and now its place went to another: its outcome will not become known any more. */
+    /**
+     * The operation previously failed as {@link #UNKNOWN} and has now lost its slot. Its outcome will remain unknown.
+     */
     GIVEN_UP,
-    /** It was sent, and then the replicas forgot the session: whether it was executed cannot be learned any more. */
+    /** The operation was sent, and then the replicas evicted the session. Its outcome will remain unknown. */
     SESSION_LOST,
-    /** A read without an answer: nothing has happened. */
+    /** A read received no reply. It had no effect. */
     READ_UNANSWERED
 }

@@ -6,7 +6,7 @@ import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.Supplier;
 
-/** What this client follows: an {@link EventStream} for each follower, and one {@link Horizon} for all. NOT thread-safe. */
+/** The client's subscriptions, with one {@link EventStream} each and a shared {@link Horizon}. Not thread-safe. */
 final class Followers {
     private final Supplier<Config> config;
     private final Replicas replicas;
@@ -19,7 +19,7 @@ final class Followers {
     /** For how many consecutive ticks a quorum of replicas has rejected this client's key. */
     private long rejectedTicks;
 
-    /** @param idBefore ids begin behind it; not shared with any process that has the same key */
+    /** @param idBefore the value that precedes the first ID. Processes that share a key must use different IDs */
     Followers(Supplier<Config> config, Replicas replicas, long idBefore) {
         this.config = config;
         this.replicas = replicas;
@@ -44,7 +44,7 @@ final class Followers {
         }
         EventStream stream = byTicket.get(input.ticket());
         if (stream == null) {
-            // It ended while this was on its way.
+            // The subscription ended while this input was queued.
             return;
         }
         if (input instanceof Input.Taken taken) {

@@ -1,8 +1,8 @@
 package io.pbft.client.core;
 
 /**
- * Counts the bytes of results that are not agreed on yet, for each replica, so that f liars cannot fill the memory with
- * results that nobody will believe. NOT thread-safe.
+ * Limits the size of the unconfirmed results that are buffered for each replica, so that faulty replicas cannot exhaust
+ * the client's memory. Not thread-safe.
  */
 final class HeldBytes {
     private final long[] held;

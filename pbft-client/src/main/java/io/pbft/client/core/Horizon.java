@@ -11,32 +11,34 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * How far the cluster had come when this client asked: one question to all replicas, shared by all who want to know.
+ * Determines the horizon: a sequence number that covers every operation that had completed when the client asked. One
+ * query goes to all replicas and is shared by all subscriptions.
  *
- * <p>A replica answers once it has executed everything that it had promised COMMIT for when the question came. Of the
- * numbers that the replicas name, the one whose rank from below is the size of a quorum counts. It and those below are
- * a quorum, so one of them is of a correct replica that had promised COMMIT for whatever anybody had been told of by
- * then. A replica that names a number too high is outvoted once the others have answered.
+ * <p>A replica replies once it has executed everything for which it had sent COMMIT when the query arrived. For quorum
+ * size q, the horizon is the q-th lowest reported sequence number. The q replies up to that value form a quorum, so one
+ * of them is from a correct replica that had sent COMMIT for every result that any client had seen. An inflated value
+ * is outvoted once the remaining replicas have replied.
  *
- * <p>Some of the others may always be slower than the next question comes. So one question that no correct replica has reached
- * yet stays open beside the last one, until it is: all correct replicas answer it at some time, and they are a quorum.
+ * <p>Some replicas may always reply after the next query has started. Therefore one earlier query stays open alongside
+ * the latest one until a correct replica is known to have reached its horizon. This eventually happens, because all
+ * correct replicas reply and they form a quorum.
  *
- * <p>NOT thread-safe.
+ * <p>Not thread-safe.
  */
 final class Horizon {
     private static final long UNANSWERED = -1;
 
-    /** Questions that are open at the same time, each with an id of its own: a replica answers the last one of an id. */
+    /** The number of concurrent queries. Each needs its own ID, because a replica answers only the latest per ID. */
     static final int IDS = 2;
 
-    /** All replicas, asked at one moment. NOT thread-safe. */
+    /** One query to all replicas, with their replies. Not thread-safe. */
     static final class Question {
         final long number;
         private final long id;
         private final Quorum quorum;
         private long askedTick;
 
-        /** What each replica has executed, or {@link #UNANSWERED}. */
+        /** Each replica's last executed sequence number, or {@link #UNANSWERED}. */
         private final long[] executed;
 
         private Question(long number, long id, Replicas replicas, long askedTick) {
@@ -45,7 +47,7 @@ final class Horizon {
             this.quorum = replicas.quorum();
             this.askedTick = askedTick;
             this.executed = new long[replicas.end()];
-            // Before the first question it is as if one had been answered.
+            // Query 0 is a placeholder that counts as answered.
             Arrays.fill(executed, number == 0 ? 0 : UNANSWERED);
         }
 
@@ -53,7 +55,7 @@ final class Horizon {
             return Arrays.stream(executed).filter(seq -> seq != UNANSWERED).count() >= quorum.quorum();
         }
 
-        /** Whatever anybody had been told of when this was asked stands up to here. To be asked once it is answered. */
+        /** Returns the horizon for this query. Requires {@link #isAnswered}. */
         long seq() {
             return Arrays.stream(executed)
                     .filter(seq -> seq != UNANSWERED)
@@ -63,7 +65,7 @@ final class Horizon {
                     .orElseThrow();
         }
 
-        /** A correct replica has executed this much. */
+        /** Returns a sequence number that at least one correct replica has executed. */
         long reached() {
             return Arrays.stream(executed)
                     .map(seq -> -seq)
@@ -81,16 +83,16 @@ final class Horizon {
 
     private Question last;
 
-    /** An earlier one that is open still, as some replicas have not answered it. */
+    /** An earlier query that is still open because some replicas have not replied. */
     private @Nullable Question slow;
 
-    /** A correct replica has executed this much, by the answers to all questions. */
+    /** The highest sequence number that a correct replica is known to have executed, across all queries. */
     private long reached;
 
-    /** Somebody wants to know how far it is at a later moment than that of the last question. */
+    /** Whether a query is needed that starts later than the latest one. */
     private boolean again;
 
-    /** @param firstId of {@link #IDS} that nobody else uses */
+    /** @param firstId the first of {@link #IDS} consecutive IDs that are reserved for this instance */
     Horizon(Supplier<Config> config, Replicas replicas, long firstId) {
         this.config = config;
         this.replicas = replicas;
@@ -98,7 +100,7 @@ final class Horizon {
         this.last = new Question(0, firstId, replicas, 0);
     }
 
-    /** Others are members now, and are asked the last question too. */
+    /** Discards all replies, so that the latest query is repeated for the new membership. */
     void regroup() {
         slow = null;
         last = new Question(last.number, last.id, replicas, last.askedTick);
@@ -108,7 +110,7 @@ final class Horizon {
         return askedId >= firstId && askedId < firstId + IDS;
     }
 
-    /** The next question that is asked from now on, as soon as it may be. */
+    /** Requests a new query as soon as possible, and returns its number. */
     long wantLater(long tick, Effects out) {
         again = true;
         long next = last.number + 1;
@@ -116,7 +118,7 @@ final class Horizon {
         return next;
     }
 
-    /** Time has passed: asks anew now and then, and repeats what was lost. */
+    /** Starts a new query periodically, and retransmits the unanswered ones. */
     void tick(long tick, Effects out) {
         if (tick - last.askedTick >= config.get().retransmitTicks()) {
             if (last.isAnswered()) {
@@ -139,8 +141,8 @@ final class Horizon {
     }
 
     /**
-     * Asks the next question, where somebody wants it and the last one is answered. All whom this client can reach get
-     * some time to be heard: one that names a number too high may be among those that were first.
+     * Starts the next query if one is needed and the latest has a quorum of replies. Waits briefly for all reachable
+     * replicas first, because the earliest replies may include an inflated value.
      */
     void askAgain(long tick, Effects out) {
         boolean heard = replicas.allUp().stream().noneMatch(replica -> last.executed[replica] == UNANSWERED);
@@ -189,7 +191,7 @@ final class Horizon {
         }
     }
 
-    /** @return the question, where this is the replica's first answer to one that is open */
+    /** Records a replica's first reply to an open query and returns that query. Returns empty for any other reply. */
     Optional<Question> onAnswer(int from, Events answer) {
         Question asked = slow != null && slow.number == answer.nonce() ? slow : last;
         if (asked.number != answer.nonce() || asked.executed[from] != UNANSWERED) {

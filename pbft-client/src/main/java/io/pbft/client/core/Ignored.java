@@ -1,28 +1,28 @@
 package io.pbft.client.core;
 
-/** Why something that a replica sent changed nothing. Counted, by these names. */
+/** The reason why a replica's message was ignored. The client counts messages under these names. */
 public enum Ignored {
-    /** It did not come from a replica of the cluster. */
+    /** The sender is not a member of the cluster. */
     NOT_A_REPLICA,
-    /** A type of message that clients have no use for. */
+    /** Clients do not handle this message type. */
     WRONG_TYPE,
-    /** For another client. */
+    /** The reply is for a different client. */
     WRONG_CLIENT,
-    /** Of another session of this client. */
+    /** The reply is for a different session of this client. */
     WRONG_SESSION,
-    /** The operation was answered already, or given up. */
+    /** The operation has already completed or been dropped. */
     ALREADY_DONE,
-    /** For a number that was never sent. */
+    /** The operation number was never sent. */
     NEVER_SENT,
-    /** About other bytes than those that were submitted under this number. */
+    /** The operation's digest does not match the bytes that were submitted under this number. */
     WRONG_OPERATION,
-    /** A repetition. */
+    /** The message is a duplicate. */
     REPEATED,
-    /** This replica said something else before: one of the two is a lie. */
+    /** The reply contradicts an earlier one from the same replica. */
     CONTRADICTION,
-    /** More bytes than are kept for one replica: the digest was taken, the bytes dropped. */
+    /** The replica's buffer is full. The digest was counted, but the result bytes were dropped. */
     TOO_MUCH_HELD,
-    /** For a read that is not known, or over. */
+    /** The read is unknown or has already completed. */
     UNKNOWN_READ,
     /** An operation exceeded a session window that was reduced after it was sent. The client sends it again. */
     WINDOW_REDUCED

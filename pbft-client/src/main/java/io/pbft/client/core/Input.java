@@ -6,69 +6,67 @@ import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.Verified;
 import io.pbft.protocol.membership.Members;
 
-/** Everything that the core of a client learns. */
+/** An event that the driver passes to the client core. */
 public sealed interface Input {
     /**
-     * An operation to be ordered and executed.
+     * An operation to order and execute.
      *
-     * @param ticket names it in all that follows; greater than every ticket before
+     * @param ticket identifies the call in later inputs and effects; must exceed every earlier ticket
      * @param operation at most {@link io.pbft.protocol.Limits#OPERATION_BYTES_MAX} bytes
      */
     record Submit(long ticket, Bytes operation) implements Input {}
 
     /**
-     * A query to be answered without being ordered, if that can be done.
+     * A query to answer without ordering, if possible.
      *
-     * @param ticket names it in all that follows; greater than every ticket before
-     * @param upToDate a linearizable answer; otherwise one that may be old
+     * @param ticket identifies the call in later inputs and effects; must exceed every earlier ticket
+     * @param upToDate true for a linearizable read, false if a stale result is acceptable
      */
     record Read(long ticket, Bytes operation, boolean upToDate) implements Input {}
 
-    /**
-     * Nobody waits for this any longer: its deadline passed, or it was cancelled. Answered with {@link Effect.Fail}.
-     */
+    /** Abandons a call that has timed out or was cancelled. The core responds with {@link Effect.Fail}. */
     record Abandon(long ticket) implements Input {}
 
-    /** What concerns one follower of events. */
+    /** An input for one subscription. */
     sealed interface ForFollower extends Input {
-        /** Names the follower in all that comes after {@link Follow}. */
+        /** Returns the ticket that identifies the subscription. */
         long ticket();
     }
 
     /**
-     * Events are to be told from now on, with {@link Effect.Tell}.
+     * Starts a subscription, whose events are delivered with {@link Effect.Tell}.
      *
-     * @param ticket that no other follower ever had
-     * @param prefix with which their keys begin
-     * @param below a key that they come before; empty: none
-     * @param after the place behind which they begin
+     * @param ticket a ticket that no subscription has used before
+     * @param prefix the key prefix of the events
+     * @param below the exclusive upper bound for keys, or empty for no bound
+     * @param after the position to start after
      */
     record Follow(long ticket, Bytes prefix, Bytes below, Place after) implements ForFollower {}
 
-    /** The follower is through with so many of the bytes that it was told. */
+    /** Acknowledges that the subscriber has consumed this many bytes of events. */
     record Taken(long ticket, long bytes) implements ForFollower {}
 
     /**
-     * {@link Effect.Synced} is to come once the follower was told of everything that had been finished by now.
+     * Requests an {@link Effect.Synced} once the subscriber has the events of all operations completed so far.
      *
-     * @param sync names this question
+     * @param sync identifies this request
      */
     record Sync(long ticket, long sync) implements ForFollower {}
 
-    /** Nobody follows any longer. Nothing comes after this. */
+    /** Ends a subscription. No further effects are emitted for it. */
     record Unfollow(long ticket) implements ForFollower {}
 
-    /** A message came from a replica. */
+    /** A verified message from a replica. */
     record Received(Verified<?> message) implements Input {}
 
-    /** The connection to a replica came up or went down. Until told otherwise the core takes it for up. */
+    /** Reports that the connection to a replica went up or down. The core initially assumes that it is up. */
     record Connection(int replica, boolean up) implements Input {}
 
     /**
-     * Others are members of the cluster from now on. What waits is asked of them, under the same numbers: a request outlives the
-     * era in which it was made. None of them is connected until that is told.
+     * Reports a new membership. Outstanding requests remain valid across eras, and are sent to the new members under
+     * the same numbers. All members count as disconnected until a {@link Connection} reports otherwise.
      *
-     * @param era the number of the era in which they are the members
+     * @param era the number of the new era
      * @param parameters the parameters of that era
      */
     record Regrouped(Members members, long era, ProtocolParameters parameters) implements Input {}
@@ -76,23 +74,21 @@ public sealed interface Input {
     /** A replica rejected this client's key. This holds until a connection to that replica comes up. */
     record KeyRejected(int replica) implements Input {}
 
-    /** A tick of the clock. */
+    /** A clock tick. */
     record Tick() implements Input {}
 
     /**
-     * A new session: the answer to {@link Effect.BeginSession}, or at any time while no operation is outstanding. A
-     * driver does the latter after a pause: the replicas remember a limited number of sessions of a client, those in
-     * use.
+     * Starts a new session, in response to {@link Effect.BeginSession} or whenever no operation is outstanding. The
+     * driver does the latter after an idle period, because replicas retain only a client's most recently used sessions.
      *
-     * @param epoch greater than that of the session before, unless that one lay in the future
-     * @param asks whether the replicas are asked for the session before an operation is sent in it: where the clock that the
-     *     epoch comes from may be wrong
+     * @param epoch must exceed the previous epoch, unless that one was rejected as being in the future
+     * @param asks whether to probe the session before sending operations, because the epoch's clock may be wrong
      */
     record SessionBegan(long epoch, boolean asks) implements Input {
-        /** Bits of an epoch below its milliseconds. */
+        /** The number of random bits below the timestamp in an epoch. */
         public static final int RANDOM_BITS = 20;
 
-        /** Of a clock that was right before. */
+        /** Starts a session without requesting a probe. */
         public SessionBegan(long epoch) {
             this(epoch, false);
         }

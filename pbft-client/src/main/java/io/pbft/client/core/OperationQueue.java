@@ -8,14 +8,14 @@ import java.util.List;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
-/** What waits to be ordered, in the order of tickets. NOT thread-safe. */
+/** The operations that are waiting to be sent for ordering, in ticket order. Not thread-safe. */
 final class OperationQueue {
-    /** @param read a read that could not be answered outside of the order */
+    /** @param read whether this is a read that fell back to ordering */
     record Waiting(long ticket, Bytes operation, boolean read) {}
 
     private final TreeMap<Long, Waiting> queue = new TreeMap<>();
 
-    /** Of the operations. */
+    /** The total size of the queued operations. */
     private long bytes;
 
     int size() {
@@ -35,7 +35,7 @@ final class OperationQueue {
         bytes += waiting.operation().size();
     }
 
-    /** Takes one out; null: it does not wait here. */
+    /** Removes and returns the operation with this ticket, or null if it is not queued. */
     @Nullable
     Waiting remove(long ticket) {
         Waiting waiting = queue.remove(ticket);
@@ -45,7 +45,7 @@ final class OperationQueue {
         return waiting;
     }
 
-    /** Takes what goes into one request, {@code operationsMax} at most. */
+    /** Removes as many operations as fit into one request, up to {@code operationsMax}. */
     List<Waiting> take(int operationsMax) {
         List<Waiting> taken = new ArrayList<>();
         long takenBytes = 0;

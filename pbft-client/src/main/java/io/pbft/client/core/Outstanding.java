@@ -10,8 +10,8 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The operations that were sent and whose outcome is not known, by their numbers in the session, and the requests that carry
- * them. NOT thread-safe.
+ * Tracks the sent operations whose outcome is unknown, by their number in the session, and the requests that carry
+ * them. Not thread-safe.
  */
 final class Outstanding {
     private final Supplier<Config> config;
@@ -19,7 +19,7 @@ final class Outstanding {
     private final TreeMap<Long, PendingOperation> operations = new TreeMap<>();
     private final TreeMap<Long, Long> numberOfTicket = new TreeMap<>();
 
-    /** Requests that are sent again until all in them is agreed on, by their first numbers. */
+    /** Requests by first number. Each is retransmitted until all of its operations have an agreed outcome. */
     private final TreeMap<Long, RequestInFlight> requests = new TreeMap<>();
 
     /** The number of the next operation. */
@@ -33,7 +33,7 @@ final class Outstanding {
         this.fetches = fetches;
     }
 
-    /** Numbers start again. */
+    /** Restarts the numbering. */
     void beginSession() {
         next = 1;
     }
@@ -42,12 +42,12 @@ final class Outstanding {
         return next;
     }
 
-    /** The lowest number whose outcome is still of interest. */
+    /** Returns the lowest number whose outcome is still needed. */
     long lowest() {
         return operations.isEmpty() ? next : operations.firstKey();
     }
 
-    /** How many more numbers the window allows. */
+    /** Returns how many more numbers fit into the window. */
     long room() {
         return config.get().window() - (next - lowest());
     }
@@ -71,7 +71,7 @@ final class Outstanding {
         return number == null ? null : operations.get(number);
     }
 
-    /** Why something that was said about a number that is not outstanding is ignored. */
+    /** Returns the reason for ignoring a reply to a number that is not outstanding. */
     Ignored unknown(long number) {
         return number >= 1 && number < next ? Ignored.ALREADY_DONE : Ignored.NEVER_SENT;
     }
@@ -80,14 +80,14 @@ final class Outstanding {
         return requests.values();
     }
 
-    /** The request in flight that carries a number, or null. */
+    /** Returns the request in flight that contains this number, or null. */
     @Nullable
     RequestInFlight request(long number) {
         Map.Entry<Long, RequestInFlight> entry = requests.floorEntry(number);
         return entry == null || number > entry.getValue().request.last() ? null : entry.getValue();
     }
 
-    /** Operations in flight that somebody waits for. */
+    /** Returns the number of operations in flight that have not been abandoned. */
     int awaited() {
         int awaited = 0;
         for (RequestInFlight inFlight : requests.values()) {
@@ -100,14 +100,14 @@ final class Outstanding {
         requests.put(inFlight.request.first(), inFlight);
     }
 
-    /** Takes the {@link #next} number. */
+    /** Adds an operation, which consumes the {@link #next} number. */
     void add(PendingOperation operation) {
         operations.put(operation.number, operation);
         numberOfTicket.put(operation.ticket, operation.number);
         next++;
     }
 
-    /** Whether one more request may be sent: operations that were given up make place where there is none. */
+    /** Returns whether one more request may be sent. Drops abandoned operations if that frees capacity. */
     boolean makeRoom(Effects out) {
         while (room() <= 0) {
             PendingOperation first = operations.firstEntry().getValue();
@@ -129,7 +129,7 @@ final class Outstanding {
         return false;
     }
 
-    /** Forgets all operations that were given up. */
+    /** Drops all abandoned operations. */
     void dropAbandoned(Effects out) {
         dropAbandoned(operations, out);
     }
@@ -149,7 +149,7 @@ final class Outstanding {
         remove(operation, out);
     }
 
-    /** The session is lost: what became of its operations cannot be learned any more. */
+    /** Fails all operations because the session, and with it their outcomes, was lost. */
     void failAll(Effects out) {
         for (PendingOperation operation : List.copyOf(operations.values())) {
             if (operation.abandoned()) {
@@ -176,7 +176,7 @@ final class Outstanding {
         }
     }
 
-    /** Its outcome is known. */
+    /** Stops tracking an operation. */
     void forget(PendingOperation operation) {
         operation.releaseHeld();
         operations.remove(operation.number);
@@ -185,7 +185,7 @@ final class Outstanding {
         overLimits &= !operations.isEmpty();
     }
 
-    /** A request need not be sent again. Returns whether it was in flight. */
+    /** Stops retransmitting a request, and returns whether it was in flight. */
     boolean close(RequestInFlight inFlight, Effects out) {
         boolean wasOpen = requests.remove(inFlight.request.first()) != null;
         if (wasOpen) {
@@ -194,7 +194,7 @@ final class Outstanding {
         return wasOpen;
     }
 
-    /** Others are members of the cluster now: {@code places} is one more than the highest number of a replica. */
+    /** Switches to a new membership. {@code places} is the highest replica ID plus one. */
     void regroup(int places, long tick) {
         operations.values().forEach(operation -> operation.regroup(places));
         for (RequestInFlight inFlight : requests.values()) {

@@ -13,23 +13,24 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One operation that was sent, and what the replicas said of it: at most one leaf, one root and one path from each, and
- * until they agree at most one result from each, out of {@link HeldBytes}. NOT thread-safe.
+ * Collects the replies to one sent operation. It stores at most one leaf, root and path per replica. Until the replicas
+ * agree, it also stores at most one result per replica, limited by {@link HeldBytes}. Not thread-safe.
  *
- * <p>A replica's first leaf counts. A correct replica never sends two different leaves for one number, since the leaf
- * is part of the replicated state. So a second, different one is ignored, and f liars have f votes, whatever they send.
- * A refusal alone is not kept there: a request that is ordered again is refused again, at another place in the order.
- * So the latest refusal of a replica counts. Were it the first, and some answers got lost, the replicas might never
- * agree.
+ * <p>Only a replica's first leaf counts. The leaf is replicated state, so a correct replica never sends two different
+ * leaves for one number. Ignoring later leaves limits f faulty replicas to f votes.
+ *
+ * <p>Rejections are the exception, because replicas do not store them. A request that is ordered again is rejected
+ * again at a different sequence number. A replica's latest rejection therefore replaces its earlier one; otherwise lost
+ * replies could prevent agreement permanently.
  */
 final class PendingOperation {
     final long number;
     final long ticket;
 
-    /** The request that carries it. Changes only if that request is split. */
+    /** The request that carries this operation. It changes only if that request is split. */
     RequestInFlight inFlight;
 
-    /** Whether this is a read that had to be ordered. */
+    /** Whether this is a read that fell back to ordering. */
     final boolean read;
 
     private final Digest operation;
@@ -39,10 +40,10 @@ final class PendingOperation {
     private @Nullable Bytes result;
     private boolean abandoned;
 
-    /** Whether nobody's word is taken any more, and only the result's bytes: the proof is one of members of one era. */
+    /** Whether only result bytes are still accepted. Votes are frozen, because a proof must come from a single era. */
     private boolean settled;
 
-    /** When the next replica is asked for the result, and how often that was done; of use once a leaf is agreed on. */
+    /** The time of the next result fetch, and the number of fetches so far. Used only after a leaf is agreed. */
     long fetchAtTick;
 
     int fetches;
@@ -64,7 +65,7 @@ final class PendingOperation {
         this.held = held;
     }
 
-    /** What one replica said. */
+    /** One replica's reply. */
     private static final class Vote {
         private final ReplyLeaf leaf;
         private final AgreedReply.Attestation attestation;
@@ -76,7 +77,7 @@ final class PendingOperation {
         }
     }
 
-    /** Takes one replica's word, or says why not. */
+    /** Records a replica's reply, or returns the reason for ignoring it. */
     Optional<Ignored> offer(Signed<ReplyRoot> root, Reply.Item item) {
         int replica = root.statement().replica();
         ReplyLeaf leaf = item.leaf();
@@ -114,7 +115,7 @@ final class PendingOperation {
         };
     }
 
-    /** That the bytes have the digest in the leaf, the verifier has seen to. */
+    /** The verifier has already checked that the bytes match the digest in the leaf. */
     private Optional<Ignored> offerResult(int replica, Vote vote, Bytes bytes) {
         if (agreed != null) {
             if (vote.leaf.result().equals(agreed.result())) {
@@ -130,8 +131,8 @@ final class PendingOperation {
     }
 
     /**
-     * Others are members now. Where f + 1 of those from before agreed, a correct one did; where they had not, their words must
-     * not add up with those of others, of whom f may lie as well.
+     * Switches to a new membership. An existing agreement remains valid, because it includes a correct replica.
+     * Incomplete votes are discarded, because each membership may contain f faulty replicas.
      */
     void regroup(int places) {
         if (agreed == null) {
@@ -142,9 +143,7 @@ final class PendingOperation {
         }
     }
 
-    /**
-     * Whether f + 1 replicas have just come to say the same. From then on only the result's bytes may be missing.
-     */
+    /** Returns true once, when f + 1 replicas first agree on a leaf. The result bytes may still be missing. */
     boolean agree(Quorum quorum) {
         if (agreed != null) {
             return false;
@@ -179,7 +178,7 @@ final class PendingOperation {
         releaseHeld();
     }
 
-    /** Gives back what {@link HeldBytes} counts for this operation. */
+    /** Releases this operation's share of {@link HeldBytes}. */
     void releaseHeld() {
         for (int i = 0; i < votes.length; i++) {
             Vote vote = votes[i];
@@ -200,7 +199,7 @@ final class PendingOperation {
         return agreed != null;
     }
 
-    /** The answer, once f + 1 replicas agree on it and its bytes are here. */
+    /** Returns the reply once f + 1 replicas agree and the result bytes have arrived. */
     Optional<AgreedReply> answer(Quorum quorum) {
         if (agreed == null || result == null) {
             return Optional.empty();
@@ -214,7 +213,7 @@ final class PendingOperation {
         return Optional.of(new AgreedReply(agreed, result, attestations));
     }
 
-    /** Whether this replica stands for the leaf that was agreed on, and so has the result's bytes if it is correct. */
+    /** Returns whether the replica signed the agreed leaf, in which case it has the result if it is correct. */
     boolean vouches(int replica) {
         Vote vote = settled ? null : votes[replica];
         return vote != null && agreed != null && vote.leaf.equals(agreed);

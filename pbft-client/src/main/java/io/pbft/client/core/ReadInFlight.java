@@ -9,12 +9,13 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One read outside of the order and the answers to it, one from each replica at most. NOT thread-safe.
+ * Collects the replies to one unordered read, at most one per replica. Not thread-safe.
  *
- * <p>A linearizable read needs a quorum of equal answers. A write is finished when f + 1 replicas have answered, which they do
- * once a quorum has sent COMMIT; each quorum of answers to a later read shares a correct replica with those senders, and that
- * one answers only after it has executed what it had sent COMMIT for. So the common answer contains the write (after Berger,
- * Reiser, Bessani, SRDS'21, and Paxos Quorum Reads). A read that may be old needs f + 1, so that one of them is correct.
+ * <p>A linearizable read needs a quorum of matching replies. A write completes when f + 1 replicas have replied, which
+ * they do after a quorum has sent COMMIT. Every quorum of replies to a later read shares a correct replica with that
+ * COMMIT quorum, and this replica replies only after executing everything for which it has sent COMMIT. The matching
+ * replies therefore reflect the write (based on Berger, Reiser, Bessani, SRDS'21, and Paxos Quorum Reads). A stale read
+ * needs f + 1 matching replies, so that one of them is correct.
  */
 final class ReadInFlight {
     final long nonce;
@@ -23,7 +24,7 @@ final class ReadInFlight {
     final boolean upToDate;
     final long sentAtTick;
 
-    /** The replica that sends the result in full, or -1: all. */
+    /** The replica that sends the full result, or -1 if all replicas do. */
     final int replier;
 
     private final int needed;
@@ -84,7 +85,7 @@ final class ReadInFlight {
         }
     }
 
-    /** The answer, once enough replicas give it and its bytes are here. */
+    /** Returns the result once enough replies match and the result bytes have arrived. */
     Optional<AgreedRead> answer(Quorum quorum) {
         for (ReadReply candidate : answers) {
             if (candidate != null && candidate.result().isPresent() && countEqual(candidate) >= needed) {
@@ -98,7 +99,7 @@ final class ReadInFlight {
         return Optional.empty();
     }
 
-    /** Whether the answers that may still come from {@code reachable} replicas cannot make an answer any more. */
+    /** Returns whether the missing replies from {@code reachable} replicas can no longer complete the read. */
     boolean hopeless(boolean[] reachable) {
         int missing = 0;
         boolean fullMissing = false;
@@ -139,8 +140,8 @@ final class ReadInFlight {
     }
 
     /**
-     * The greatest value that f + 1 of the replicas with this answer have reached: equal answers may come from different
-     * sequence numbers, and liars may claim any.
+     * Returns the highest sequence number or time that f + 1 of the matching replies have reached. Matching replies may
+     * come from different sequence numbers, and faulty replicas may claim any value.
      */
     private long vouched(ReadReply answer, Quorum quorum, boolean seq) {
         long[] claimed = new long[answers.length];

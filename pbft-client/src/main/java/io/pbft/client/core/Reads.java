@@ -10,11 +10,11 @@ import java.util.TreeMap;
 import java.util.function.Supplier;
 
 /**
- * Reads outside of the order: those that wait to be sent, and those in flight. One that cannot be answered there, or not in time,
- * is handed back to be ordered. NOT thread-safe.
+ * Manages the queued and in-flight unordered reads. A read that cannot get enough matching replies in time is handed
+ * back for ordering. Not thread-safe.
  */
 final class Reads {
-    /** Takes a read that has to be ordered. */
+    /** Receives the reads that fall back to ordering. */
     interface Order {
         void order(long ticket, Bytes operation);
     }
@@ -56,7 +56,7 @@ final class Reads {
         queue.put(ticket, new Waiting(operation, upToDate));
     }
 
-    /** Whether this was a read that nobody waits for any more. */
+    /** Abandons a read, and returns whether the ticket belonged to one. */
     boolean abandon(long ticket) {
         Long sent = nonceOfTicket.get(ticket);
         if (sent != null) {
@@ -102,7 +102,7 @@ final class Reads {
                 new ReadRequest(read.nonce, read.upToDate, read.full(replica), read.operation, replicas.era())));
     }
 
-    /** Takes a replica's answer, or says why not. */
+    /** Processes a replica's reply, and returns the reason if it was ignored. */
     Optional<Ignored> onReply(int from, ReadReply answer, Effects out) {
         ReadInFlight read = inFlight.get(answer.nonce());
         if (read == null) {
@@ -120,7 +120,7 @@ final class Reads {
         return ignored;
     }
 
-    /** They are sent in the order of their nonces and all wait equally long, so the first that is not late ends the search. */
+    /** Reads are sent in nonce order and have the same timeout, so the scan stops at the first unexpired one. */
     void tick(long tick) {
         while (!inFlight.isEmpty()
                 && inFlight.firstEntry().getValue().sentAtTick + config.get().readTicks() <= tick) {
@@ -144,7 +144,7 @@ final class Reads {
         }
     }
 
-    /** Others are members now: answers of both do not add up. */
+    /** Orders all reads in flight, because replies from different memberships must not be combined. */
     void regroup() {
         List.copyOf(inFlight.values()).forEach(this::orderInstead);
     }
@@ -163,7 +163,7 @@ final class Reads {
         }
     }
 
-    /** Whether each read in flight has its ticket, and no more are than may be. */
+    /** Returns whether every read in flight has a ticket and their number is within the limit. */
     boolean isWhole() {
         return inFlight.size() == nonceOfTicket.size()
                 && inFlight.size() <= config.get().readsMax();

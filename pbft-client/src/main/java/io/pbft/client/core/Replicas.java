@@ -6,8 +6,8 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Whose answers count, which of them can be reached, and whose turn it is to send results in full. Until told otherwise all
- * members are reachable. NOT thread-safe.
+ * Tracks the members, their reachability and the rotation of the replica that sends full results. All members initially
+ * count as reachable. Not thread-safe.
  */
 final class Replicas {
     boolean[] up;
@@ -20,7 +20,7 @@ final class Replicas {
     private final int smallBytes;
     private int replier;
 
-    /** Smoothed: eight times the bytes of a result. */
+    /** The moving average of the result size in bytes, scaled by eight. */
     private long resultBytes8;
 
     Replicas(Config config, int firstReplier) {
@@ -32,7 +32,7 @@ final class Replicas {
         members.ids().forEach(replica -> up[replica] = true);
     }
 
-    /** Others are members from now on. None of them is reachable until that is told. */
+    /** Switches to a new membership and marks all members as unreachable. */
     void regroup(Members next, long nextEra) {
         members = next;
         era = nextEra;
@@ -58,12 +58,12 @@ final class Replicas {
         return members.quorum();
     }
 
-    /** The number of the era in which they are the members. */
+    /** Returns the era of the current membership. */
     long era() {
         return era;
     }
 
-    /** One more than the highest number of a replica. */
+    /** Returns the highest replica ID plus one. */
     int end() {
         return up.length;
     }
@@ -86,7 +86,7 @@ final class Replicas {
         resultBytes8 += resultBytes - resultBytes8 / 8;
     }
 
-    /** While results are small all replicas send them in full, which needs no second round; otherwise one, in turn. */
+    /** Returns the next replica to send full results, or -1 for all. Small results come from all, to avoid a fetch. */
     int nextReplier() {
         if (resultBytes8 < 8L * smallBytes) {
             return -1;

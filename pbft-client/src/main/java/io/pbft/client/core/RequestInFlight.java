@@ -2,18 +2,18 @@ package io.pbft.client.core;
 
 import io.pbft.protocol.message.client.Request;
 
-/** A request in flight: operations that share one signature, and when it is sent again. NOT thread-safe. */
+/** A group of sent operations that share one signature, with its retransmission state. Not thread-safe. */
 final class RequestInFlight {
     final Request request;
     final long sentAtTick;
 
-    /** Operations that no leaf is agreed on yet; at 0 the request need not be sent again. */
+    /** The number of operations without an agreed leaf. Retransmission stops at 0. */
     int open;
 
-    /** Those of them that somebody waits for. */
+    /** The number of open operations that have not been abandoned. */
     int awaited;
 
-    /** Whether it went to all replicas already, and not only to the primary. */
+    /** Whether the request was sent to all replicas rather than only to the primary. */
     boolean broadcast;
 
     /** The era that the client knew when it first sent these operations. */
@@ -28,7 +28,7 @@ final class RequestInFlight {
     long retransmitAtTick;
     long retransmitTicks;
 
-    /** Replicas that refuse it for being overloaded, and for its session being forgotten: bit i for replica i. */
+    /** Bit sets, indexed by replica ID, of the replicas that reported overload or an expired session. */
     int overloaded;
 
     int expired;
@@ -42,7 +42,9 @@ final class RequestInFlight {
         this.retransmitAtTick = nowTick + retransmitTicks;
     }
 
-    /** Others are members now: each gets it once it is connected, and those from before refuse nothing any more. */
+    /**
+     * Prepares for a new membership: every member gets the request when it connects, and old rejections are cleared.
+     */
     void regroup() {
         broadcast = true;
         overloaded = 0;

@@ -7,14 +7,14 @@ import java.util.TreeMap;
 import java.util.function.Supplier;
 
 /**
- * Operations whose outcome f + 1 replicas agree on while the result's bytes are missing. They are waited for a little where one
- * replica was named to send them; then the replicas are asked, one after the other. NOT thread-safe.
+ * Fetches the result bytes of operations whose outcome is already agreed. If a replica was designated to send the
+ * result, the client waits briefly for it. It then asks the replicas one at a time. Not thread-safe.
  */
 final class ResultFetches {
     private final Supplier<Config> config;
     private final Replicas replicas;
 
-    /** By number. */
+    /** Keyed by operation number. */
     private final TreeMap<Long, PendingOperation> withoutBytes = new TreeMap<>();
 
     private long sent;
@@ -24,7 +24,7 @@ final class ResultFetches {
         this.replicas = replicas;
     }
 
-    /** How often a replica was asked. */
+    /** Returns the number of fetches sent. */
     long sent() {
         return sent;
     }
@@ -46,7 +46,7 @@ final class ResultFetches {
         }
     }
 
-    /** The replica that was to send a result in full does not any more. */
+    /** Fetches immediately the results that the disconnected replica was designated to send. */
     void onDown(int replica, long tick, Effects out) {
         for (PendingOperation operation : withoutBytes.values()) {
             if (operation.inFlight.request.replier() == replica && operation.fetches == 0) {
@@ -56,7 +56,9 @@ final class ResultFetches {
         }
     }
 
-    /** Asks the next replica for a result: first those that vouch for it, the named one last, then any. */
+    /**
+     * Asks the next replica for the result. Signers of the agreed leaf come first, except for the designated replica.
+     */
     void fetchWhenDue(PendingOperation operation, long tick, Effects out) {
         if (operation.fetchAtTick > tick) {
             return;

@@ -10,17 +10,16 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The session in which operations are numbered: whether the replicas take it, and when it ends and another one begins. NOT
- * thread-safe.
+ * Manages the lifecycle of the session in which operations are numbered. Not thread-safe.
  *
  * <pre>
- *   asked for -> open    the replicas take it
- *   asked for -> over    they refuse it
- *   open      -> over    an outcome says that they have forgotten it, or that it lies in the future
- *   over      -> asked for, or open    the driver begins another one, once nothing is outstanding
+ * probing -> open               the replicas accept the session
+ * probing -> ended              the replicas reject the session
+ * open    -> ended              an outcome reports that the session has expired or is in the future
+ * ended   -> probing or open    the driver starts a new session once nothing is outstanding
  * </pre>
  *
- * It is asked for only where the clock that its epoch comes from may be wrong: see {@link SessionOpening}.
+ * A session is probed only if the clock behind its epoch may be wrong. See {@link SessionOpening}.
  */
 final class Session {
     private final Config config;
@@ -29,22 +28,22 @@ final class Session {
     private final SessionTime time = new SessionTime();
     private long epoch;
 
-    /** While the replicas are asked whether they take the session, no operation is sent in it. */
+    /** The probe in progress, if any. No operation is sent until it completes. */
     private @Nullable SessionOpening opening;
 
-    /** Why it is over, or ending: nothing more is sent in it. */
+    /** The reason why the session is ending or has ended. No further operations are sent once it is set. */
     private Optional<Outcome> ends = Optional.empty();
 
-    /** Whether the driver was told to begin the next one. */
+    /** Whether the driver was asked to start the next session. */
     private boolean nextAsked;
 
-    /** When the next session may begin, after one that was refused. */
+    /** The timestamp for the next session after a rejection. */
     private long nextMillis;
 
-    /** The latest agreed time that f + 1 replicas have told of; 0 before the first answer. */
+    /** The latest agreed time that f + 1 replicas have reported, or 0 before the first reply. */
     private long agreedMillis;
 
-    /** Whether sessions of this client's clock were taken, and need not be asked for. */
+    /** Whether the replicas accept epochs from this client's clock, so that no probe is needed. */
     private boolean clockFits = true;
 
     Session(Config config, Replicas replicas, HeldBytes held, long epoch) {
@@ -66,19 +65,19 @@ final class Session {
         agreedMillis = Math.max(agreedMillis, millis);
     }
 
-    /** Whether operations may be sent in it. */
+    /** Returns whether operations may be sent. */
     boolean isOpen() {
         return ends.isEmpty() && opening == null;
     }
 
-    /** Others are members of the cluster now. */
+    /** Switches the probe to a new membership. */
     void regroup() {
         if (opening != null) {
             opening.regroup();
         }
     }
 
-    /** The request that asks whether the replicas take the session; null where nobody is asked. */
+    /** Returns the probe request, or null if no probe is in progress. */
     @Nullable
     RequestInFlight question() {
         return opening == null ? null : opening.inFlight;
@@ -104,7 +103,7 @@ final class Session {
         }
     }
 
-    /** The replicas take the session, or refuse it: then another one is to begin, at a better time. */
+    /** Handles the probe's outcome. A rejection ends the session and selects a better time for the next one. */
     private void onAnswer(Outcome outcome, long atMillis, Effects out) {
         closeOpening(out);
         reached(atMillis);
@@ -122,9 +121,9 @@ final class Session {
     }
 
     /**
-     * Ends the session where an outcome says that the replicas do not take it. Returns whether it says so.
+     * Ends the session and returns true if the outcome is a rejection of the session.
      *
-     * @param atMillis the agreed time of the outcome; 0 where it is not known
+     * @param atMillis the agreed time of the outcome, or 0 if unknown
      */
     boolean endsWith(Outcome outcome, long atMillis) {
         if (outcome != Outcome.SESSION_EXPIRED && outcome != Outcome.SESSION_IN_FUTURE) {
@@ -138,7 +137,7 @@ final class Session {
         return true;
     }
 
-    /** A session that ends waits for the answers to what is outstanding, but not to what was given up. */
+    /** Requests the next session once an ending session has drained. Abandoned operations are dropped, not awaited. */
     void endWhenDrained(Outstanding outstanding, Effects out) {
         if (ends.isEmpty() || nextAsked) {
             return;
@@ -150,9 +149,9 @@ final class Session {
         }
     }
 
-    /** Begins the next one; its {@link #question}, where there is one, is still to be sent. */
+    /** Starts the next session. The caller must send its {@link #question}, if there is one. */
     void begin(Input.SessionBegan began, Outstanding outstanding, long tick, long retransmitTicks, Effects out) {
-        // After one that lay in the future an earlier one may begin.
+        // The epoch may decrease only after a session that was in the future.
         boolean earlier = ends.equals(Optional.of(Outcome.SESSION_IN_FUTURE)) && began.epoch() < epoch;
         if (!outstanding.isEmpty() || (began.epoch() <= epoch && !earlier)) {
             throw new IllegalArgumentException("session " + began.epoch() + " after " + epoch + " with "

@@ -11,15 +11,16 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Asks the replicas whether they take a session before any operation is sent in it. A session's epoch comes from a clock, and
- * they refuse one that is too far ahead of the agreed time, or behind a session that they have forgotten. An operation that met
- * such a refusal could not be submitted again: nobody remembers that it was refused.
+ * Probes whether the replicas accept a session before any operation is sent in it. Replicas reject an epoch that is too
+ * far ahead of the agreed time, or older than an evicted session. They do not record such rejections, so a real
+ * operation that was rejected could not be resubmitted safely.
  *
- * <p>The question is a request whose number lies beyond every window. So its answer is always a refusal, and it changes nothing,
- * whoever repeats it: of the number, where the session is open; of the session, where it is not. NOT thread-safe.
+ * <p>The probe is a request whose number is beyond every window. It is always rejected and has no effect, even if it is
+ * replayed. A valid session yields a rejection of the number, and an invalid one a rejection of the session. Not
+ * thread-safe.
  */
 final class SessionOpening {
-    /** No session ever comes that far. */
+    /** An operation number that no session ever reaches. */
     static final long NUMBER = 1L << 40;
 
     final RequestInFlight inFlight;
@@ -37,7 +38,7 @@ final class SessionOpening {
         return leaf.epoch() == inFlight.request.epoch() && leaf.number() == NUMBER;
     }
 
-    /** What f + 1 replicas answer, once they do. */
+    /** Records a reply, and returns the leaf once f + 1 replicas agree on it. */
     Optional<ReplyLeaf> offer(Signed<ReplyRoot> root, Reply.Item item) {
         question.offer(root, item);
         if (!question.agree(replicas.quorum())) {
@@ -47,7 +48,7 @@ final class SessionOpening {
         return Optional.of(item.leaf());
     }
 
-    /** Whether f + 1 replicas have refused the session without ordering the question. */
+    /** Records an unordered rejection of the session, and returns whether f + 1 replicas have sent one. */
     boolean isRefusedBy(int replica) {
         inFlight.expired |= 1 << replica;
         return Integer.bitCount(inFlight.expired) >= replicas.quorum().weak();

@@ -3,9 +3,9 @@ package io.pbft.client.core;
 import io.pbft.protocol.Outcome;
 
 /**
- * At which time a session may begin, where one's own clock does not fit the cluster's: after what was refused as forgotten, and
- * before what was refused as in the future. Doubles its steps until it has passed the one or the other, and halves what lies
- * between them then. NOT thread-safe.
+ * Searches for an acceptable session timestamp if the local clock disagrees with the cluster. The timestamp must be
+ * later than those rejected as expired and earlier than those rejected as being in the future. The search doubles its
+ * step until it has both bounds, and then bisects. Not thread-safe.
  */
 final class SessionTime {
     private static final long FIRST_STEP_MILLIS = 1_000;
@@ -16,7 +16,7 @@ final class SessionTime {
     private long futureMillis = NONE;
     private long stepMillis = FIRST_STEP_MILLIS;
 
-    /** The replicas take a session: the next search starts anew. Whether they took the first one of this search. */
+    /** Resets the search after a session was accepted, and returns whether the first attempt succeeded. */
     boolean found() {
         boolean first = forgottenMillis == NONE && futureMillis == NONE;
         forgottenMillis = NONE;
@@ -26,9 +26,9 @@ final class SessionTime {
     }
 
     /**
-     * When to begin the next session.
+     * Returns the timestamp to try after a rejection.
      *
-     * @param agreedMillis the agreed time at which the last one was refused; 0 where it is not known
+     * @param agreedMillis the agreed time of the rejection, or 0 if unknown
      */
     long after(Outcome refusal, long refusedMillis, long agreedMillis) {
         if (refusal == Outcome.SESSION_IN_FUTURE) {
@@ -37,7 +37,7 @@ final class SessionTime {
             forgottenMillis = Math.max(forgottenMillis, refusedMillis);
         }
         if (futureMillis != NONE && forgottenMillis != NONE && futureMillis - forgottenMillis <= 1) {
-            // The agreed time has moved on since it was in the future.
+            // The upper bound is outdated, because the agreed time has advanced since that rejection.
             futureMillis = NONE;
             stepMillis = FIRST_STEP_MILLIS;
         }
@@ -46,7 +46,7 @@ final class SessionTime {
             stepMillis *= 2;
             return next;
         }
-        // Where the agreed time itself was refused just now, that it has moved on by a moment does not help.
+        // Use the agreed time only if it is well past the expired timestamp; a slight advance would fail again.
         if (agreedMillis >= forgottenMillis + FIRST_STEP_MILLIS && agreedMillis < futureMillis) {
             return agreedMillis;
         }

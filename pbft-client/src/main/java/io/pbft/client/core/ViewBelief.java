@@ -4,9 +4,9 @@ import io.pbft.protocol.membership.Members;
 import java.util.Arrays;
 
 /**
- * The view that a client believes in: the greatest that f + 1 replicas have reached or passed by their own signed word. One
- * of them is correct, so f liars can neither push it beyond a view that exists nor, with what they said before, pull it back.
- * NOT thread-safe.
+ * Estimates the current view as the highest view that f + 1 replicas have reached according to their signed replies.
+ * One of them is correct, so faulty replicas cannot advance the estimate to a view that does not exist. Replaying old
+ * replies cannot lower it either. Not thread-safe.
  */
 final class ViewBelief {
     private Members members;
@@ -18,7 +18,7 @@ final class ViewBelief {
         this.views = new long[members.end()];
     }
 
-    /** What others said before counts no more. Views of a later era are greater than all before. */
+    /** Discards the reports of the previous membership. Views of a later era exceed all earlier views. */
     void regroup(Members next) {
         members = next;
         views = new long[next.end()];
@@ -32,7 +32,7 @@ final class ViewBelief {
         return members.primary(view);
     }
 
-    /** Whether the view that is believed in changed by what {@code replica} reports. */
+    /** Records a replica's view, and returns whether the estimate advanced. */
     boolean learn(int replica, long reported) {
         if (reported <= views[replica]) {
             return false;

@@ -1,5 +1,5 @@
 /**
- * The protocol of a client as a function of its inputs: bundling, retransmission, reply quorums, reads. No clock, thread,
- * socket, randomness or log; see {@link io.pbft.client.core.ClientCore}.
+ * The deterministic client protocol: batching, retransmission, reply quorums, reads and event subscriptions. This
+ * package uses no clocks, threads, sockets, randomness or logging. Start with {@link io.pbft.client.core.ClientCore}.
  */
 package io.pbft.client.core;

@@ -4,22 +4,24 @@ import io.pbft.crypto.Bytes;
 import java.util.Optional;
 
 /**
- * A value that is written under a lock, and that refuses a holder from the past: one that slept, lost its lock and does not know
- * it yet. With each value stands the number of the lock under which it was written; a smaller one is refused.
+ * A value that is protected by fencing tokens. It rejects writes from a former lock holder, such as a process that was
+ * paused and has not noticed that it lost the lock. Each value is stored with the writer's token, and a write with a
+ * lower token is rejected.
  *
  * <pre>{@code
- *   KvClient.Answer<Boolean> taken = KvClient.await(kv.compareAndSetAsync(lock, Optional.empty(), me));
- *   if (taken.value()) {
- *       boolean written = new FencedValue(kv, key).put(taken.seq(), value);      // false: somebody has taken the lock since
- *   }
+ * KvClient.Answer<Boolean> taken = KvClient.await(kv.compareAndSetAsync(lock, Optional.empty(), me));
+ * if (taken.value()) {
+ *     boolean written = new FencedValue(kv, key).put(taken.seq(), value);  // false if a later holder has written
+ * }
  * }</pre>
  *
- * <p>The number grows from holder to holder. For a lock in the key-value service it is the sequence number at which the lock was
- * taken, as above; for one in ZooKeeper's tree it is the czxid of the lock's node, as the call that made the node said. One value
- * takes numbers of one lock. It lies in the key-value service as text: the number, a space, and the value. Thread-safe.
+ * <p>The token must increase with each holder, and all tokens for one value must come from the same lock. For a lock in
+ * the key-value service, use the sequence number at which it was acquired, as above. For a ZooKeeper lock, use the
+ * czxid that the call which created the lock's node returned. The value is stored in the key-value service as the
+ * decimal token, a space and the value. This class is thread-safe.
  *
- * <p>Such a lock is freed, too, by {@code compareAndSet}, from what its holder wrote. Whoever deletes it may take it from a new
- * holder, and where that happens within one batch two holders have one number.
+ * <p>Release a key-value lock with {@code compareAndSet} on the value that the holder wrote. An unconditional delete
+ * may remove a new holder's lock, and if that happens within one batch, two holders get the same token.
  */
 public final class FencedValue {
     private static final byte SPACE = ' ';
@@ -33,22 +35,22 @@ public final class FencedValue {
     }
 
     /**
-     * What was written last.
+     * A stored value.
      *
-     * @param number of the lock under which it was written
+     * @param number the fencing token of its writer
      */
     public record Written(long number, Bytes value) {}
 
     /**
-     * Writes the value, unless a later holder of the lock has written one.
+     * Writes the value, unless a later lock holder has already written one.
      *
-     * @param number of the caller's lock, at least 0
-     * @return whether it was written; if not, the caller does not hold the lock any more
-     * @throws IllegalStateException when the key has a value that was written in another way
+     * @param number the caller's fencing token, at least 0
+     * @return whether the value was written. If not, the caller no longer holds the lock
+     * @throws IllegalStateException if the key contains a value that this class did not write
      */
     public boolean put(long number, Bytes value) {
         if (number < 0) {
-            throw new IllegalArgumentException("the number of a lock is at least 0, not " + number);
+            throw new IllegalArgumentException("a fencing token must be at least 0, not " + number);
         }
         Bytes written = Bytes.utf8(number + " ").concat(value);
         while (true) {
@@ -63,9 +65,9 @@ public final class FencedValue {
     }
 
     /**
-     * What was written last, or empty where nothing was.
+     * Returns the most recently written value, or empty if there is none.
      *
-     * @throws IllegalStateException when the key has a value that was written in another way
+     * @throws IllegalStateException if the key contains a value that this class did not write
      */
     public Optional<Written> get() {
         return client.get(key).map(this::decode);
@@ -82,7 +84,7 @@ public final class FencedValue {
             return new Written(number, found.slice(digits + 1, found.size()));
         } catch (IllegalArgumentException | IndexOutOfBoundsException e) {
             throw new IllegalStateException(
-                    "the value of " + key.toUtf8() + " does not begin with the number of a lock: it was not written by"
+                    "the value of " + key.toUtf8() + " does not start with a fencing token: it was not written by"
                             + " FencedValue, so delete it or use another key",
                     e);
         }

@@ -23,25 +23,30 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 
 /**
- * The built-in key-value service, typed. Every method has a form that returns a future and one that waits; both fail as
- * {@link PbftClient} says, and with {@link WrongServiceException} where the cluster runs another service. Keys, values and
- * limits are those of {@link KvOperation}: what breaks them is refused at once with an {@link IllegalArgumentException}.
- * Thread-safe; closing it is closing the {@link PbftClient}, which is the caller's.
+ * A typed client for the built-in key-value service. Operations have an asynchronous and a blocking form. Both fail as
+ * described in {@link PbftClient}, or with a {@link WrongServiceException} if the cluster runs a different service.
+ * Arguments that violate the limits of {@link KvOperation} immediately cause an {@link IllegalArgumentException}.
+ *
+ * <p>This class is thread-safe. The caller owns the {@link PbftClient} and must close it.
  */
 public final class KvClient {
     private final PbftClient client;
 
-    /** @param client whose cluster runs the key-value service; it may serve others at the same time */
+    /**
+     * Creates a key-value client.
+     *
+     * @param client a client of a cluster that runs the key-value service; it may be shared
+     */
     public KvClient(PbftClient client) {
         this.client = client;
     }
 
     /**
-     * A value with where it comes from.
+     * A result with its position in the cluster's history.
      *
-     * @param seq the sequence number at which it was the answer, see {@link Reply#seq()}
-     * @param timeMillis the agreed time of it
-     * @param receipt the proof, for whatever was ordered
+     * @param seq the sequence number of the result; see {@link Reply#seq()}
+     * @param timeMillis the cluster's agreed time at that point
+     * @param receipt the proof of execution, or empty for an unordered read
      */
     public record Answer<T>(T value, long seq, long timeMillis, Optional<Receipt> receipt) {}
 
@@ -55,52 +60,53 @@ public final class KvClient {
         call(new KvOperation.Put(key, value), KvResult.Done.class);
     }
 
-    /** The value of {@code key}, or empty where there is none. */
+    /** Reads the value of {@code key}, which is empty if the key does not exist. */
     public CompletableFuture<Answer<Optional<Bytes>>> getAsync(Bytes key, ReadMode mode) {
         return read(new KvOperation.Get(key), mode, KvResult.Value.class, KvResult.Value::value);
     }
 
-    /** A fast read, which is linearizable. */
+    /** Returns the value of {@code key}, or empty if it does not exist. Uses a fast read, which is linearizable. */
     public Optional<Bytes> get(Bytes key) {
         return query(new KvOperation.Get(key), KvResult.Value.class).value();
     }
 
-    /** Deletes {@code key}; whether there was something to delete. */
+    /** Deletes {@code key}. The result indicates whether the key existed. */
     public CompletableFuture<Answer<Boolean>> deleteAsync(Bytes key) {
         return submit(new KvOperation.Delete(key), KvResult.Deleted.class, KvResult.Deleted::existed);
     }
 
-    /** Deletes {@code key}; whether there was something to delete. */
+    /** Deletes {@code key} and returns whether it existed. */
     public boolean delete(Bytes key) {
         return call(new KvOperation.Delete(key), KvResult.Deleted.class).existed();
     }
 
-    /** Sets {@code key} to {@code value} if it has the value {@code expected}: as {@link #compareAndSet}. */
+    /** The asynchronous form of {@link #compareAndSet}. */
     public CompletableFuture<Answer<Boolean>> compareAndSetAsync(Bytes key, Optional<Bytes> expected, Bytes value) {
         KvOperation operation = new KvOperation.CompareAndSet(key, expected, value);
         return submit(operation, KvResult.Swapped.class, KvResult.Swapped::done);
     }
 
     /**
-     * Sets {@code key} to {@code value} if it has the value {@code expected}; empty: if there is no such key.
+     * Sets {@code key} to {@code value} if its current value is {@code expected}. An empty {@code expected} requires
+     * that the key does not exist.
      *
-     * @return whether it had that value, and was set
+     * @return whether the key was set
      */
     public boolean compareAndSet(Bytes key, Optional<Bytes> expected, Bytes value) {
         return call(new KvOperation.CompareAndSet(key, expected, value), KvResult.Swapped.class)
                 .done();
     }
 
-    /** Adds {@code by} to the decimal number at {@code key}: as {@link #increment}. */
+    /** The asynchronous form of {@link #increment}. */
     public CompletableFuture<Answer<Long>> incrementAsync(Bytes key, long by) {
         return submit(new KvOperation.Increment(key, by), KvResult.Incremented.class, KvResult.Incremented::value);
     }
 
     /**
-     * Adds {@code by} to the decimal number at {@code key}; a missing key counts as 0.
+     * Adds {@code by} to the decimal number at {@code key}. A missing key counts as 0.
      *
-     * @return the sum
-     * @throws io.pbft.client.OperationFailedException when the value is no number, or the sum leaves the range of a long
+     * @return the new value
+     * @throws io.pbft.client.OperationFailedException if the value is not a number or the sum overflows a long
      */
     public long increment(Bytes key, long by) {
         return call(new KvOperation.Increment(key, by), KvResult.Incremented.class)
@@ -108,28 +114,29 @@ public final class KvClient {
     }
 
     /**
-     * The first entries whose keys begin with {@code prefix}, in ascending order of key.
+     * Reads one page of the entries whose keys start with {@code prefix}, in ascending key order.
      *
-     * @param after only keys above this one: the last key of the page before
-     * @param limit entries at most, 1 to {@link KvOperation#SCAN_ENTRIES_MAX}
+     * @param after the exclusive lower bound, typically the last key of the previous page
+     * @param limit the maximum number of entries, from 1 to {@link KvOperation#SCAN_ENTRIES_MAX}
      */
     public CompletableFuture<Answer<KvResult.Entries>> scanAsync(
             Bytes prefix, Optional<Bytes> after, int limit, ReadMode mode) {
         return read(new KvOperation.Scan(prefix, after, limit), mode, KvResult.Entries.class, entries -> entries);
     }
 
-    /** A fast scan of one page, which is linearizable. */
+    /** Returns one page of entries, like {@link #scanAsync}. Uses a fast read, which is linearizable. */
     public KvResult.Entries scan(Bytes prefix, Optional<Bytes> after, int limit) {
         return query(new KvOperation.Scan(prefix, after, limit), KvResult.Entries.class);
     }
 
     /**
-     * Follows the keys that begin with {@code prefix}: each change once, in order. What was read at {@link Answer#seq}
-     * and what is told after {@code Place.endOf(seq)} have no gap between them.
+     * Watches the keys that start with {@code prefix}, and delivers each change once and in order. To miss no change
+     * after a read, watch from {@code Place.endOf(seq)} with the read's {@link Answer#seq}.
      *
-     * @param prefix empty: all keys, but for those whose first byte is 255, which services with a name have
-     * @param after the place behind which to begin: that of the last change that the application has dealt with,
-     *     {@link Place#START} or {@link Place#NOW}
+     * @param prefix the key prefix. An empty prefix matches all keys except those that start with byte 255, which
+     *     belong to named services
+     * @param after the position to start after: the position of the last change that the application processed, {@link
+     *     Place#START} or {@link Place#NOW}
      */
     public Following watch(Bytes prefix, Place after, Follower<KvEvent> follower) {
         Bytes below = prefix.isEmpty() ? Bytes.wrap(new byte[] {Service.NAMED}) : Bytes.EMPTY;
@@ -156,7 +163,7 @@ public final class KvClient {
             return KvEvent.of(emitted);
         } catch (MalformedMessage e) {
             throw new WrongServiceException(
-                    "the replicas do not run the key-value service: they tell of an event that is not one of its", e);
+                    "the replicas do not run the key-value service: they sent an event in a different format", e);
         }
     }
 
@@ -182,7 +189,7 @@ public final class KvClient {
         return new Answer<>(value.apply(decode(reply, kind)), reply.seq(), reply.timeMillis(), reply.receipt());
     }
 
-    /** The replicas agree on the result, so one that does not fit means that they run another service. */
+    /** The replicas agree on the result, so a decoding failure means that they run a different service. */
     private static <R extends KvResult> R decode(Reply reply, Class<R> kind) {
         try {
             return kind.cast(KvResult.decode(reply.result()));
@@ -196,9 +203,9 @@ public final class KvClient {
     }
 
     /**
-     * Waits for a future of this client.
+     * Waits for a future of this client and returns its result.
      *
-     * @throws PbftException the future's
+     * @throws PbftException if the future fails
      */
     public static <T> Answer<T> await(CompletableFuture<Answer<T>> future) {
         return PbftClient.await(future);

@@ -1,2 +1,2 @@
-/** The client of the built-in key-value service: typed operations on top of {@link io.pbft.client.PbftClient}. */
+/** A typed client for the built-in key-value service, built on {@link io.pbft.client.PbftClient}. */
 package io.pbft.client.kv;

@@ -4,7 +4,7 @@ import io.pbft.client.Receipt;
 import io.pbft.client.Reply;
 import java.util.Optional;
 
-/** What a service answered, with where it comes from. */
+/** A decoded result of a service, with its position in the cluster's history. */
 public final class Answer<R> {
     private final R value;
     private final Reply reply;
@@ -18,17 +18,17 @@ public final class Answer<R> {
         return value;
     }
 
-    /** The sequence number at which it was the answer: see {@link Reply#seq()}. */
+    /** Returns the sequence number of the result. See {@link Reply#seq()}. */
     public long seq() {
         return reply.seq();
     }
 
-    /** The agreed time of it, in milliseconds since 1970. */
+    /** Returns the cluster's agreed time for the result, in milliseconds since the Unix epoch. */
     public long timeMillis() {
         return reply.timeMillis();
     }
 
-    /** The proof, for whatever was ordered. */
+    /** Returns the proof of execution, or empty for an unordered read. */
     public Optional<Receipt> receipt() {
         return reply.receipt();
     }

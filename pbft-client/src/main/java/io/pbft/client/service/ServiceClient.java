@@ -17,51 +17,60 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * A typed client of an application's own service. It fails as {@link PbftClient} says, and with {@link WrongServiceException}
- * where an answer is not one of this service. Thread-safe; closing it is closing the {@link PbftClient}, which is the caller's.
+ * A typed client for an application-defined service. Calls fail as described in {@link PbftClient}, or with a {@link
+ * WrongServiceException} if a result cannot be decoded.
  *
- * @param <Q> what the service is asked
- * @param <R> what it answers
+ * <p>This class is thread-safe. The caller owns the {@link PbftClient} and must close it.
+ *
+ * @param <Q> the type of the service's operations and queries
+ * @param <R> the type of its results
  */
 public final class ServiceClient<Q, R> {
     private final PbftClient client;
     private final Service<Q, R> service;
 
-    /** @param client may serve others at the same time */
+    /**
+     * Creates a typed client.
+     *
+     * @param client the underlying client, which may be shared
+     */
     public ServiceClient(PbftClient client, Service<Q, R> service) {
         this.client = client;
         this.service = service;
     }
 
-    /** Executes an operation, and waits for the result. */
+    /** Executes an operation and waits for the result. */
     public R call(Q operation) {
         return answer(client.call(service.encode(operation))).value();
     }
 
-    /** Executes an operation. */
+    /** Submits an operation asynchronously. */
     public CompletableFuture<Answer<R>> submit(Q operation) {
         return client.submit(service.encode(operation)).thenApply(this::answer);
     }
 
-    /** Asks a question with a fast read, which is linearizable, and waits for the answer. */
+    /** Runs a query as a fast read, which is linearizable, and waits for the result. */
     public R query(Q question) {
         return answer(client.query(service.encode(question), ReadMode.FAST)).value();
     }
 
-    /** Asks a question. */
+    /** Submits a query asynchronously. */
     public CompletableFuture<Answer<R>> read(Q question, ReadMode mode) {
         return client.read(service.encode(question), mode).thenApply(this::answer);
     }
 
     /**
-     * Executes all of these operations or, if one fails, none, and waits for the results. The replicas have the layer {@code
-     * Bundles}.
+     * Executes the operations atomically and waits for the results. If one fails, none takes effect. The replicas must
+     * run the {@code Bundles} layer.
      */
     public List<R> callAll(List<Q> operations) {
         return results(client.call(bundle(operations)));
     }
 
-    /** Asks several questions of one state with a fast read, and waits for the answers. As {@link #callAll} otherwise. */
+    /**
+     * Runs several queries against the same state as one fast read, and waits for the results. The replicas must run
+     * the {@code Bundles} layer, and the call fails if any query fails.
+     */
     public List<R> queryAll(List<Q> questions) {
         return results(client.query(bundle(questions), ReadMode.FAST));
     }
@@ -114,9 +123,9 @@ public final class ServiceClient<Q, R> {
     }
 
     /**
-     * Waits for an answer, so that its failure is thrown as it is.
+     * Waits for a result and throws its failure unwrapped.
      *
-     * @throws PbftException as {@link PbftClient#await}
+     * @throws PbftException as described in {@link PbftClient#await}
      */
     public static <R> Answer<R> await(CompletableFuture<Answer<R>> answer) {
         return PbftClient.await(answer);
@@ -131,6 +140,6 @@ public final class ServiceClient<Q, R> {
     }
 
     private static WrongServiceException wrongService(IllegalArgumentException cause) {
-        return new WrongServiceException("the cluster answered what is no result of this service", cause);
+        return new WrongServiceException("the cluster's reply is not a result of this service", cause);
     }
 }

@@ -1,2 +1,2 @@
-/** A client that asks with values and is answered with values. */
+/** A typed client for application-defined services, which encodes operations and decodes results. */
 package io.pbft.client.service;
