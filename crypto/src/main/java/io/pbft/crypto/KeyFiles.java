@@ -219,7 +219,8 @@ public final class KeyFiles {
     }
 
     private static KeyFileException malformed(String where, String why, @Nullable Throwable cause) {
-        return new KeyFileException(where + ": " + why + "; restore the file from its backup or create a new key", cause);
+        return new KeyFileException(
+                where + ": " + why + "; restore the file from its backup or create a new key", cause);
     }
 
     private static void refuseWhenOpenToOthers(Path file) {

@@ -6,7 +6,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
 
-/** All of {@link Ed25519PredicateTest} with the native library in front: the same answers. */
+/** Runs {@link Ed25519PredicateTest} with the native library. */
 @EnabledOnOs(value = OS.LINUX, architectures = "amd64")
 class AcceleratedEd25519PredicateTest extends Ed25519PredicateTest {
     @Override
@@ -15,7 +15,7 @@ class AcceleratedEd25519PredicateTest extends Ed25519PredicateTest {
     }
 
     @Test
-    void theLibraryIsThere() {
+    void nativeLibraryIsInUse() {
         assertThat(scheme().accelerator())
                 .hasValueSatisfying(name -> assertThat(name).contains("Corretto"));
     }

@@ -30,7 +30,7 @@ class BytesTest {
     }
 
     @Test
-    void whatIsCopiedInOrOutIsNotShared() {
+    void copiesDoNotShareMemory() {
         byte[] source = {1, 2, 3};
         Bytes bytes = Bytes.copyOf(source);
         source[0] = 9;
@@ -56,7 +56,7 @@ class BytesTest {
     }
 
     @Test
-    void aPartIsAsGoodAsACopy() {
+    void slicesAndViewsBehaveLikeCopies() {
         byte[] array = new byte[300];
         new Random(1).nextBytes(array);
         Bytes whole = Bytes.copyOf(array);
@@ -92,7 +92,7 @@ class BytesTest {
     }
 
     @Test
-    void aPartShowsNothingOfItsNeighbours() {
+    void viewDoesNotExposeSurroundingBytes() {
         byte[] array = new byte[100];
         Arrays.fill(array, 90, 100, (byte) 7);
         Bytes part = Bytes.wrap(array).view(10, 90);
@@ -114,9 +114,9 @@ class BytesTest {
         assertThat(part.asReadOnlyBuffer().hasArray()).isFalse();
     }
 
-    /** Replicas answer with the class of what a state machine threw: those of all releases must throw the same. */
+    /** The class of a state machine's exception becomes a replicated result, so it must not change between releases. */
     @Test
-    void beyondItsBoundsItIsWhatAnArrayIs() {
+    void outOfBoundsAccessBehavesLikeAnArray() {
         byte[] array = {1, 2, 3, 4, 5};
         for (Bytes bytes :
                 List.of(Bytes.copyOf(array), Bytes.fromHex("ff0102030405ff").view(1, 6))) {
@@ -144,7 +144,7 @@ class BytesTest {
     }
 
     @Test
-    void aSliceKeepsAtMostAThirdMoreInMemory() {
+    void sliceRetainsAtMostAThirdMoreMemory() {
         Bytes whole = Bytes.wrap(new byte[1000]);
         assertThat(whole.slice(0, 750).allocated()).isEqualTo(1000);
         assertThat(whole.slice(251, 1000).allocated()).isEqualTo(749);
@@ -154,7 +154,7 @@ class BytesTest {
     }
 
     @Test
-    void goOnWithAChecksum() {
+    void updatesAChecksum() {
         CRC32C expected = new CRC32C();
         expected.update(new byte[] {1, 2, 3, 4});
         CRC32C checksum = new CRC32C();
@@ -164,13 +164,13 @@ class BytesTest {
     }
 
     @Test
-    void refuseTextThatIsNotHexadecimal() {
+    void fromHexRejectsInvalidText() {
         assertThatThrownBy(() -> Bytes.fromHex("0g")).isInstanceOf(IllegalArgumentException.class);
         assertThatThrownBy(() -> Bytes.fromHex("000")).isInstanceOf(IllegalArgumentException.class);
     }
 
     @Test
-    void printShort() {
+    void toStringAbbreviatesLongValues() {
         assertThat(Bytes.fromHex("00ff").toString()).isEqualTo("00ff");
         assertThat(Bytes.wrap(new byte[100]).toString()).isEqualTo("0000000000000000..(100 bytes)");
     }

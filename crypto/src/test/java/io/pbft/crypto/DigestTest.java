@@ -29,7 +29,7 @@ class DigestTest {
     }
 
     @Test
-    void readsBackFromItsHexAndKnowsItsSize() {
+    void hexRoundTripsAndSizesAreValidated() {
         Digest abc = Digest.of(Bytes.utf8("abc"));
         assertThat(Digest.fromHex(abc.toHex())).isEqualTo(abc).hasSameHashCodeAs(abc);
         assertThat(abc.prefix()).isEqualTo(0xba7816bf8f01cfeaL);

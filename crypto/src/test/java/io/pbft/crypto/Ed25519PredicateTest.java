@@ -10,8 +10,8 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 
 /**
- * Pins the predicate that {@link Ed25519} documents, so that no other library and no newer version of this one can
- * change what the cluster accepts (rule: one signature predicate).
+ * Pins the validity rule that {@link Ed25519} documents, so that replacing or upgrading the library cannot change which
+ * signatures the cluster accepts (rule: one signature predicate).
  */
 class Ed25519PredicateTest {
     private static final BigInteger P = BigInteger.TWO.pow(255).subtract(BigInteger.valueOf(19));
@@ -39,7 +39,7 @@ class Ed25519PredicateTest {
         return new Ed25519();
     }
 
-    /** All of the set: keys of small or mixed order, S beyond L, non-canonical R and A. Not one gets through. */
+    /** The vectors cover keys of small or mixed order, S above L, and non-canonical R and A. All must be rejected. */
     @Test
     void rejectsTheVectorsOfTamingTheManyEdDsas() {
         List<String[]> vectors = Vectors.read("ed25519-speccheck.txt");
@@ -54,12 +54,12 @@ class Ed25519PredicateTest {
     }
 
     /**
-     * What the library says of the same vectors when keys are not validated: a change here is a change of the library.
-     * It refuses keys of small order (the first four), S beyond L, and non-canonical R and A; it takes keys with a
-     * component of small order, by the cofactored equation.
+     * Detects changes in Bouncy Castle's verdicts without key validation. It rejects small-order keys (the first four
+     * vectors), S above L, and non-canonical R and A. It accepts keys with a small-order component, because it uses the
+     * cofactored equation.
      */
     @Test
-    void theLibraryBelowJudgesTheSameVectorsAsItDid() {
+    void bouncyCastleVerdictsAreUnchanged() {
         StringBuilder verdicts = new StringBuilder();
         for (String[] vector : Vectors.read("ed25519-speccheck.txt")) {
             byte[] message = Vectors.hex(vector[0]);
@@ -70,9 +70,7 @@ class Ed25519PredicateTest {
         assertThat(verdicts.toString()).isEqualTo("xxxxVVVVVxxxxxx");
     }
 
-    /**
-     * The equation is cofactored: R = rB + T passes for every T of small order, under a key that is beyond reproach.
-     */
+    /** The equation is cofactored, so R = rB + T is accepted under a valid key for every T of small order. */
     @Test
     void acceptsAnRWithAComponentOfSmallOrder() {
         BigInteger a = new BigInteger("1234567890123456789012345678901234567890");
@@ -88,11 +86,11 @@ class Ed25519PredicateTest {
     }
 
     @Test
-    void rejectsANonCanonicalREvenWhereTheEquationHolds() {
+    void rejectsANonCanonicalREvenIfTheEquationHolds() {
         BigInteger a = new BigInteger("1234567890123456789012345678901234567890");
         PublicKey key = scheme.publicKey(Bytes.wrap(encode(multiply(BASE, a))));
         byte[] message = {1, 2, 3};
-        // With r = 0, R is a point of small order: in canonical encoding it passes, in any other it does not.
+        // With r = 0, R has small order and must be accepted only in its canonical encoding.
         byte[] neutral = Vectors.hex(TORSION.get(0));
         assertThat(scheme.verify(key, message, craft(neutral, BigInteger.ZERO, a, key, message)))
                 .isTrue();
@@ -120,7 +118,7 @@ class Ed25519PredicateTest {
     }
 
     @Test
-    void refusesKeysWithAComponentOfSmallOrder() {
+    void rejectsKeysWithASmallOrderComponent() {
         Point honest = decode("d75a980182b10ab7d54bfed3c964073a0ee172f3daa62325af021a68f707511a");
         for (String torsion : TORSION.subList(1, TORSION.size())) {
             PublicKey mixed = new PublicKey(Bytes.wrap(encode(honest.add(decode(torsion)))));
@@ -130,7 +128,7 @@ class Ed25519PredicateTest {
         }
     }
 
-    /** (R, r + k a): what a signer who picks R freely can make. */
+    /** Creates the signature (R, r + k a) for a freely chosen R. */
     private static Signature craft(byte[] bigR, BigInteger r, BigInteger a, PublicKey key, byte[] message) {
         MessageDigest sha = sha512();
         sha.update(bigR);
@@ -149,7 +147,7 @@ class Ed25519PredicateTest {
         }
     }
 
-    /** A point of edwards25519 in affine coordinates: slow, and independent of the library under test. */
+    /** A point of edwards25519 in affine coordinates. The arithmetic is slow but independent of the library. */
     private record Point(BigInteger x, BigInteger y) {
         /** RFC 8032, section 5.1: the addition law, complete on this curve. */
         Point add(Point other) {

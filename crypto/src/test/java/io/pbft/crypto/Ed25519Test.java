@@ -64,7 +64,7 @@ class Ed25519Test {
     }
 
     @Test
-    void rejectsWhatIsShorterOrLongerThanTheMessage() {
+    void rejectsTruncatedOrExtendedMessages() {
         Signer signer = scheme.signer(Ed25519.newPrivateKey(new SecureRandom()));
         Signature signature = signer.sign(new byte[] {1, 2, 3});
         assertThat(scheme.verify(signer.publicKey(), new byte[] {1, 2}, signature))
@@ -100,7 +100,7 @@ class Ed25519Test {
     }
 
     @Test
-    void refusesPublicKeysOfSmallOrderNonCanonicalOnesAndThoseOffTheCurve() {
+    void rejectsSmallOrderNonCanonicalAndOffCurveKeys() {
         List<String> bad = new ArrayList<>();
         // The neutral element, the point of order 2, points of order 4 and 8, y = p and y = p + 1, and y = 2^255 - 1.
         bad.add("0100000000000000000000000000000000000000000000000000000000000000");
@@ -111,7 +111,7 @@ class Ed25519Test {
         bad.add("edffffffffffffffffffffffffffffffffffffffffffffffffffffffffffff7f");
         bad.add("eeffffffffffffffffffffffffffffffffffffffffffffffffffffffffffff7f");
         bad.add("ffffffffffffffffffffffffffffffffffffffffffffffffffffffffffffffff");
-        // y = 2 is on no point of the curve.
+        // No curve point has y = 2.
         bad.add("0200000000000000000000000000000000000000000000000000000000000000");
         for (String hex : bad) {
             assertThatThrownBy(() -> scheme.publicKey(Bytes.fromHex(hex)))
@@ -123,7 +123,7 @@ class Ed25519Test {
     }
 
     @Test
-    void refusesPrivateKeysOfAnotherSize() {
+    void rejectsPrivateKeysOfTheWrongSize() {
         assertThatThrownBy(() -> scheme.signer(Bytes.fromHex("00")))
                 .isInstanceOf(IllegalArgumentException.class)
                 .hasMessageContaining("32 bytes, not 1");

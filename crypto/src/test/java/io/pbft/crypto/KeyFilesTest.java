@@ -63,7 +63,7 @@ class KeyFilesTest {
     }
 
     @Test
-    void theDerFormsAreTheJdks() throws Exception {
+    void derEncodingsMatchTheJdk() throws Exception {
         KeyFactory factory = KeyFactory.getInstance("Ed25519");
         EdECPrivateKey privateKey = (EdECPrivateKey) factory.generatePrivate(
                 new PKCS8EncodedKeySpec(KeyFiles.privateKeyDer(RFC_SEED).toByteArray()));
@@ -75,7 +75,7 @@ class KeyFilesTest {
     }
 
     @Test
-    void aPrivateKeyFileIsItsOwnersOnlyAndReadsBack() throws IOException {
+    void privateKeyFileIsOwnerOnlyAndRoundTrips() throws IOException {
         Bytes seed = Ed25519.newPrivateKey(new SecureRandom());
         Path file = directory.resolve("key.pem");
         KeyFiles.writePrivate(file, seed);
@@ -102,7 +102,7 @@ class KeyFilesTest {
     }
 
     @Test
-    void aPrivateKeyFileThatOthersMayTouchIsRefused() throws IOException {
+    void privateKeyFileWithGroupOrOtherPermissionsIsRejected() throws IOException {
         Path file = directory.resolve("key.pem");
         KeyFiles.writePrivate(file, RFC_SEED);
         for (String mode : new String[] {"rw-r-----", "rw----r--", "rw--w----", "rw------x"}) {
@@ -145,7 +145,7 @@ class KeyFilesTest {
     }
 
     @Test
-    void malformedPrivateKeysAreRefused() {
+    void malformedPrivateKeysAreRejected() {
         assertRefused("", "no complete block");
         assertRefused(RFC_PRIVATE.replace("-----END PRIVATE KEY-----", ""), "no complete block");
         assertRefused(RFC_PUBLIC, "no complete block");
@@ -159,13 +159,13 @@ class KeyFilesTest {
         assertRefused(pem("PRIVATE KEY", "302e020100300506032b656e04220420" + "11".repeat(32)), "1.3.101.110");
         assertRefused(
                 pem("PRIVATE KEY", "3030020100300706032b6570050004220420" + "11".repeat(32)), "no algorithm param");
-        // Another public key than the private key's at the end.
+        // The embedded public key does not match the private key.
         String moved = RFC_PRIVATE_WITH_PUBLIC.replace("AGb9ECWmEzf6FQbrB", "AGb9ECWmEzf6FQbrC");
-        assertRefused(moved, "is not the private key's");
+        assertRefused(moved, "does not match the private key");
     }
 
     @Test
-    void malformedPublicKeysAreRefused() {
+    void malformedPublicKeysAreRejected() {
         for (String text : new String[] {
             RFC_PRIVATE,
             pem("PUBLIC KEY", "302a300506032b6570032100" + "00".repeat(32)),
@@ -189,7 +189,7 @@ class KeyFilesTest {
     }
 
     @Test
-    void opensslReadsOursAndWeReadOpenssls() throws Exception {
+    void interoperatesWithOpenssl() throws Exception {
         assumeTrue(run("openssl", "version").startsWith("OpenSSL"), "openssl is not installed");
         Path ours = directory.resolve("ours.pem");
         KeyFiles.writePrivate(ours, RFC_SEED);
@@ -213,7 +213,7 @@ class KeyFilesTest {
         return "-----BEGIN " + label + "-----\n" + base64 + "\n-----END " + label + "-----\n";
     }
 
-    /** What the command printed; nothing when it is not there. */
+    /** Returns the command's output, or an empty string if it is not installed. */
     private static String run(String... command) throws InterruptedException {
         try {
             Process process =
@@ -226,10 +226,10 @@ class KeyFilesTest {
         }
     }
 
-    /** As PowerShell writes what is redirected into a file, and as editors of Windows save it. */
+    /** PowerShell redirects and Windows editors produce these encodings. */
     @ParameterizedTest
     @ValueSource(strings = {"UTF-16LE", "UTF-16BE", "UTF-8"})
-    void aKeyInAnotherEncodingOfUnicodeIsRead(String encoding) throws Exception {
+    void readsKeysInUtf16AndWithAByteOrderMark(String encoding) throws Exception {
         Bytes key = Ed25519.newPrivateKey(new SecureRandom());
         for (String mark : List.of("", "\uFEFF")) {
             Path file = directory.resolve("key" + mark.length() + ".pem");

@@ -21,7 +21,7 @@ class MerklePathsTest {
     }
 
     @Test
-    void allLeavesInARowCostWhatTheirTreeDid() {
+    void consecutiveLeavesHashEachInnerNodeOnce() {
         MerkleTree tree = tree(1_024);
         for (int i = 0; i < tree.size(); i++) {
             assertThat(paths.rootOf(leaf(i), i, tree.size(), tree.path(i))).contains(tree.root());
@@ -29,9 +29,9 @@ class MerklePathsTest {
         assertThat(paths.hashes()).isEqualTo(1_023);
     }
 
-    /** A receipt has the whole path, so what lies above a node that was proven before has to be right too. */
+    /** A receipt contains the whole path, so the part above an already proven node must be checked too. */
     @Test
-    void aFalsePathGainsNothingByATrueOneBeforeItAndSpoilsNoneAfterIt() {
+    void cachedNodesDoNotAffectLaterResults() {
         for (int size = 1; size <= 21; size++) {
             MerkleTree tree = tree(size);
             for (int i = 0; i < size; i++) {
@@ -50,7 +50,7 @@ class MerklePathsTest {
     }
 
     @Test
-    void aPathLongerThanThatOfTheLargestTreeLeadsNowhere() {
+    void overlongPathIsRejected() {
         assertThat(paths.rootOf(leaf(0), 0, Integer.MAX_VALUE, Collections.nCopies(31, Digest.ZERO)))
                 .isPresent();
         assertThat(paths.rootOf(leaf(0), 0, Integer.MAX_VALUE, Collections.nCopies(99, Digest.ZERO)))

@@ -10,7 +10,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 class MerkleTreeTest {
-    /** The leaves and the roots of their prefixes that Certificate Transparency implementations test against. */
+    /** The Certificate Transparency test vectors: eight leaves, and the root of each prefix. */
     private static final List<Digest> CT_LEAVES = Stream.of(
                     "", "00", "10", "2021", "3031", "40414243", "5051525354555657", "606162636465666768696a6b6c6d6e6f")
             .map(hex -> MerkleTree.leafHash(Bytes.fromHex(hex)))
@@ -28,7 +28,7 @@ class MerkleTreeTest {
             "5dc9da79a70659a9ad559cb701ded9a2ab9d823aad2f4960cfe370eff4604328");
 
     @Test
-    void rootsAreThoseOfCertificateTransparency() {
+    void rootsMatchCertificateTransparencyVectors() {
         for (int size = 0; size <= CT_LEAVES.size(); size++) {
             assertThat(MerkleTree.of(CT_LEAVES.subList(0, size)).root().toHex())
                     .as("%d leaves", size)
@@ -37,7 +37,7 @@ class MerkleTreeTest {
     }
 
     @Test
-    void pathsAreThoseOfCertificateTransparency() {
+    void pathsMatchCertificateTransparencyVectors() {
         assertPath(0, 1);
         assertPath(
                 0,
@@ -84,7 +84,7 @@ class MerkleTreeTest {
     }
 
     @Test
-    void aPathProvesItsLeafAtItsPlaceOnly() {
+    void pathIsValidOnlyAtItsOwnIndex() {
         for (int size = 1; size <= 20; size++) {
             List<Digest> leaves = leaves(size);
             MerkleTree tree = MerkleTree.of(leaves);
@@ -151,7 +151,7 @@ class MerkleTreeTest {
                 .toList();
     }
 
-    /** RFC 9162, section 2.1.1, word for word: MTH. */
+    /** A literal implementation of MTH from RFC 9162, section 2.1.1. */
     private static Digest recursiveRoot(List<Digest> leaves) {
         if (leaves.size() == 1) {
             return leaves.get(0);
@@ -161,7 +161,7 @@ class MerkleTreeTest {
                 (byte) 1, recursiveRoot(leaves.subList(0, k)), recursiveRoot(leaves.subList(k, leaves.size())));
     }
 
-    /** RFC 9162, section 2.1.3.1, word for word: PATH. */
+    /** A literal implementation of PATH from RFC 9162, section 2.1.3.1. */
     private static List<Digest> recursivePath(int index, List<Digest> leaves) {
         if (leaves.size() == 1) {
             return List.of();

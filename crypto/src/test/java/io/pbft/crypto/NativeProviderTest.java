@@ -37,12 +37,12 @@ class NativeProviderTest {
     }
 
     @AfterEach
-    void leaveThePlatformAsItWas() {
+    void removeProvider() {
         Security.removeProvider("PbftNative");
     }
 
     @Test
-    void comesFirstForWhatItOffersAndForNothingElse() throws Exception {
+    void takesPrecedenceOnlyForItsOwnAlgorithms() throws Exception {
         int before = Security.getProviders().length;
         assertThat(NativeProvider.register()).isTrue();
         assertThat(Security.getProviders()).hasSize(before);
@@ -52,7 +52,7 @@ class NativeProviderTest {
         assertThat(KeyAgreement.getInstance("ECDH").getProvider().getName()).contains("Corretto");
         assertThat(KeyAgreement.getInstance("X25519").getProvider().getName()).isEqualTo(PLATFORM_CURVES);
         assertThat(System.getProperty("jdk.tls.namedGroups"))
-                .as("JSSE offers what is fast")
+                .as("JSSE prefers the fastest curve")
                 .startsWith("secp256r1,");
         assertThat(MessageDigest.getInstance("SHA-512").getProvider().getName()).isEqualTo(PLATFORM_DIGESTS);
         assertThat(Cipher.getInstance("AES/CBC/PKCS5Padding").getProvider().getName())
@@ -60,18 +60,18 @@ class NativeProviderTest {
     }
 
     @Test
-    void whatIsShortIsHashedByThePlatform() throws Exception {
+    void shortInputsAreHashedByTheJdk() throws Exception {
         FutureTask<List<String>> providers = new FutureTask<>(() -> List.of(
                 Sha256.forBytes(Sha256.SHORT_BYTES_MAX).getProvider().getName(),
                 Sha256.forBytes(Sha256.SHORT_BYTES_MAX + 1).getProvider().getName()));
-        // A thread keeps the engines that it began with.
+        // Use a new thread, because each thread caches its engines.
         new Thread(providers).start();
         assertThat(providers.get()).containsExactly(PLATFORM_DIGESTS, "AmazonCorrettoCryptoProvider");
     }
 
     @Test
-    void leftOutWhereItIsNotWanted() throws Exception {
-        leaveThePlatformAsItWas();
+    void systemPropertyDisablesTheProvider() throws Exception {
+        removeProvider();
         String before = System.setProperty(Ed25519.ACCELERATOR, "off");
         try {
             assertThat(NativeProvider.register()).isFalse();
@@ -86,7 +86,7 @@ class NativeProviderTest {
     }
 
     @Test
-    void givesWhatThePlatformGives() throws Exception {
+    void digestsAndCiphertextsMatchTheJdk() throws Exception {
         Random random = new Random(1);
         for (int size : new int[] {0, 1, 55, 56, 64, 1_000, 16_384, 1 << 20}) {
             byte[] content = bytes(random, size);
@@ -104,9 +104,9 @@ class NativeProviderTest {
         }
     }
 
-    /** The other end of a connection may have the platform's classes alone. */
+    /** The peer of a connection may use only the JDK's implementations. */
     @Test
-    void signsAndAgreesAsThePlatformDoes() throws Exception {
+    void signaturesAndKeyAgreementMatchTheJdk() throws Exception {
         byte[] content = bytes(new Random(2), 130);
         KeyPair signer =
                 KeyPairGenerator.getInstance("Ed25519", PLATFORM_CURVES).generateKeyPair();
@@ -143,9 +143,9 @@ class NativeProviderTest {
         return agreement.generateSecret();
     }
 
-    /** TLS keeps the digest of a handshake that is not over yet. */
+    /** TLS clones the digest of an unfinished handshake. */
     @Test
-    void digestsCanBeCopiedHalfWay() throws Exception {
+    void unfinishedDigestCanBeCloned() throws Exception {
         MessageDigest digest = MessageDigest.getInstance("SHA-256");
         digest.update((byte) 'a');
         MessageDigest copy = (MessageDigest) digest.clone();

@@ -8,7 +8,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.HexFormat;
 import java.util.List;
 
-/** Reads files of test vectors: a vector a line, its fields apart by a blank, comments after #. */
+/** Reads test vector files, which have one vector per line, space-separated fields and # comment lines. */
 final class Vectors {
     private Vectors() {}
 

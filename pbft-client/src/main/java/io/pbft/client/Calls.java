@@ -231,7 +231,8 @@ final class Calls {
 
     private static OutcomeUnknownException unknown(String why, CompletableFuture<Reply> later) {
         return new OutcomeUnknownException(
-                "the operation was sent, and then " + why + ". Its outcome is unknown; it executes at most once", later);
+                "the operation was sent, and then " + why + ". Its outcome is unknown; it executes at most once",
+                later);
     }
 
     private @Nullable Call remove(long ticket) {

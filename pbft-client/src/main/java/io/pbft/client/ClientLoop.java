@@ -375,7 +375,7 @@ final class ClientLoop implements Network.Listener, Following.Loop {
             backlogs.get(frame.replica()).take(frame.frame());
             onFrameTaken(frame.replica(), frame.frame());
         } else if (event instanceof Event.Connection connection) {
-            LOG.debug("{}: replica {} is {}", config, connection.replica(), connection.up() ? "connected" : "disconnected");
+            LOG.debug("{}: replica {} is {}", config, connection.replica(), connection.up() ? "up" : "down");
             step(new Input.Connection(connection.replica(), connection.up()));
             if (connection.up()) {
                 replayIfConfirmed();

@@ -279,7 +279,8 @@ public final class PbftClient implements AutoCloseable {
             }
             case FULL ->
                 CompletableFuture.failedFuture(new OverloadedException("the client reached its limit of "
-                        + config.outstandingMax() + " outstanding operations or " + config.outstandingBytesMax() + " bytes"));
+                        + config.outstandingMax() + " outstanding operations or " + config.outstandingBytesMax()
+                        + " bytes"));
             case CLOSED -> CompletableFuture.failedFuture(new ClosedException("the client is closed"));
             case INTERRUPTED ->
                 CompletableFuture.failedFuture(

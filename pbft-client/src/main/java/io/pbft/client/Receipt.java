@@ -141,7 +141,7 @@ public record Receipt(Digest clusterId, ReplyLeaf leaf, Bytes operation, Bytes r
         try {
             return new Reader(encoding.asReadOnlyBuffer()).receipt();
         } catch (BufferUnderflowException e) {
-            throw new MalformedReceipt("the receipt is truncated: it has only " + encoding.size() + " bytes");
+            throw new MalformedReceipt("the receipt ends early: it has only " + encoding.size() + " bytes");
         }
     }
 

@@ -29,8 +29,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /**
- * One faulty replica of four against a client, over real connections. Whatever it sends, the application sees the right results
- * and no error. What it sends is, each time, made from what a correct replica would have sent.
+ * Runs a client against four replicas over real connections, one of them Byzantine. Each attack modifies the message
+ * that a correct replica would send. The application must see correct results and no errors.
  */
 @Timeout(120)
 class ByzantineReplicaTest {
@@ -41,9 +41,9 @@ class ByzantineReplicaTest {
     private static final TestCluster CLUSTER = new TestCluster(4);
     private static final TestCluster OTHER_CLUSTER = new TestCluster(4, "another cluster");
 
-    /** What the replica does with its answer. */
+    /** How the faulty replica modifies its reply. */
     enum Attack {
-        /** Says that it is far ahead, in a view that would make it the primary. */
+        /** Claims a far later view in which it would be the primary. */
         FUTURE_VIEW {
             @Override
             List<Message> instead(Message honest, List<Message> before) {
@@ -58,14 +58,14 @@ class ByzantineReplicaTest {
                         : List.of(honest);
             }
         },
-        /** Answers everything with what it said first. */
+        /** Repeats its first reply to every request. */
         REPLAY {
             @Override
             List<Message> instead(Message honest, List<Message> before) {
                 return before;
             }
         },
-        /** Signs with its own key in the name of another. */
+        /** Claims to be a different replica, but uses its own signature. */
         IN_ANOTHERS_NAME {
             @Override
             List<Message> instead(Message honest, List<Message> before) {
@@ -77,21 +77,21 @@ class ByzantineReplicaTest {
                 return List.of(honest);
             }
         },
-        /** A lie about the result under a signature that is good, and a path that does not lead to the lie. */
+        /** Sends a validly signed root with a corrupt inclusion path. */
         WRONG_PATH {
             @Override
             List<Message> instead(Message honest, List<Message> before) {
                 return honest instanceof Reply reply ? List.of(changed(reply, Change.PATH)) : List.of(honest);
             }
         },
-        /** The right leaf with bytes that do not have its digest. */
+        /** Sends the correct leaf with result bytes that do not match its digest. */
         WRONG_BYTES {
             @Override
             List<Message> instead(Message honest, List<Message> before) {
                 return honest instanceof Reply reply ? List.of(changed(reply, Change.BYTES)) : List.of(honest);
             }
         },
-        /** Everything right, signed for another cluster with the same keys. */
+        /** Signs a correct reply for a different cluster that has the same keys. */
         OTHER_CLUSTER_ID {
             @Override
             List<Message> instead(Message honest, List<Message> before) {
@@ -102,7 +102,7 @@ class ByzantineReplicaTest {
                 return List.of(honest);
             }
         },
-        /** Reads answered with old results, of no write at all. */
+        /** Answers reads with a stale result that reflects no writes. */
         STALE_READS {
             @Override
             List<Message> instead(Message honest, List<Message> before) {
@@ -113,7 +113,7 @@ class ByzantineReplicaTest {
                 return List.of(honest);
             }
         },
-        /** Refuses everything, as overloaded and as a session that it does not know. */
+        /** Rejects every request, both as overloaded and as an expired session. */
         REFUSE {
             @Override
             List<Message> instead(Message honest, List<Message> before) {
@@ -127,7 +127,7 @@ class ByzantineReplicaTest {
                 return List.of();
             }
         },
-        /** Valid messages of no use, and its answer many times over. */
+        /** Floods the client with irrelevant valid messages and duplicate replies. */
         FLOOD {
             @Override
             List<Message> instead(Message honest, List<Message> before) {
@@ -138,7 +138,7 @@ class ByzantineReplicaTest {
                 return flood;
             }
         },
-        /** Its answer many times over, with signatures that each have to be looked at. */
+        /** Floods the client with replies that have different invalid signatures. */
         FORGED_FLOOD {
             @Override
             List<Message> instead(Message honest, List<Message> before) {
@@ -155,7 +155,7 @@ class ByzantineReplicaTest {
                 return flood;
             }
         },
-        /** Says nothing at all, over a connection that is kept up. */
+        /** Sends no replies, but keeps the connection open. */
         MUTE {
             @Override
             List<Message> instead(Message honest, List<Message> before) {
@@ -194,7 +194,7 @@ class ByzantineReplicaTest {
 
     @ParameterizedTest
     @EnumSource(Attack.class)
-    void theApplicationDoesNotNotice(Attack attack) throws InterruptedException {
+    void attackIsInvisibleToTheApplication(Attack attack) throws InterruptedException {
         AtomicInteger changed = new AtomicInteger();
         List<Message> before = new ArrayList<>();
         RealReplicas.Mouth mouth = (frame, replicas) -> {
@@ -211,7 +211,7 @@ class ByzantineReplicaTest {
             replicas.awaitConnections();
             work(client);
             assertThat(client.report().join().view())
-                    .as("f replicas move nobody's view")
+                    .as("f replicas cannot advance the client's view")
                     .isZero();
         }
         assertThat(changed).as("the attack happened").hasPositiveValue();
@@ -230,9 +230,9 @@ class ByzantineReplicaTest {
         }
     }
 
-    /** It accepts every connection, and sends bytes without end that are no TLS, or closes at once, in turn. */
+    /** The fake replica accepts every connection, and either streams non-TLS bytes or closes it immediately. */
     @Test
-    void endlessConnectionsToWhatIsNoReplicaAreNotNoticed() throws Exception {
+    void nonTlsServerAtAReplicaAddressDoesNotAffectTheClient() throws Exception {
         AtomicInteger accepted = new AtomicInteger();
         Thread stranger;
         try (ServerSocket socket = new ServerSocket(0, 16, InetAddress.getByName("127.0.0.1"));
@@ -270,7 +270,7 @@ class ByzantineReplicaTest {
                     connection.getOutputStream().write(nonsense);
                 }
             } catch (IOException e) {
-                // The client has closed this connection, or the test the socket: on to the next one, or the end.
+                // The client closed this connection, or the test closed the server socket.
                 accepted.incrementAndGet();
             }
         }

@@ -35,7 +35,7 @@ class CallListenerTest {
             });
 
     @Test
-    void whoWaitedGoesOnWhenItsEndIsTold() {
+    void blockingCallReturnsAfterTheListenerHasRun() {
         try (PbftClient client = PbftClient.connect(config, network)) {
             client.call(OP);
             assertThat(heard).containsExactly("begins ORDERED of 9", "answered noitarepo");
@@ -43,7 +43,7 @@ class CallListenerTest {
     }
 
     @Test
-    void aCancelledOperationHasFailed() {
+    void cancellationIsReportedAsAFailure() {
         try (PbftClient client = PbftClient.connect(config, network)) {
             client.call(OP);
             heard.clear();
@@ -57,7 +57,7 @@ class CallListenerTest {
     }
 
     @Test
-    void whatWasNotAdmittedHasFailedToo() {
+    void rejectedCallIsReportedAsAFailure() {
         PbftClient client = PbftClient.connect(config, network);
         client.close();
         assertThatThrownBy(() -> client.call(OP)).isInstanceOf(ClosedException.class);
@@ -65,7 +65,7 @@ class CallListenerTest {
     }
 
     @Test
-    void anAnswerIsGivenWhateverTheListenerDoes() {
+    void listenerExceptionDoesNotAffectTheReply() {
         ClientConfig broken = config.withListener(asked -> new CallListener.Ongoing() {
             @Override
             public void answered(Reply reply) {

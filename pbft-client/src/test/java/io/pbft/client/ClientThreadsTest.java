@@ -20,7 +20,7 @@ import java.util.concurrent.Future;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** Clients that share threads, and clients that many threads use, cancel and close at the same time. */
+/** Tests clients on shared threads, and concurrent use, cancellation and closing of one client. */
 @Timeout(120)
 class ClientThreadsTest {
     private static final Bytes OP = Bytes.utf8("operation");
@@ -40,7 +40,7 @@ class ClientThreadsTest {
 
             first.close();
             assertThat(second.call(OP).result())
-                    .as("the other one's end is not mine")
+                    .as("closing one client does not affect the second")
                     .isEqualTo(RESULT);
 
             threads.close();
@@ -53,7 +53,7 @@ class ClientThreadsTest {
     }
 
     @Test
-    void aCallbackOfOneClientOnTheSharedThreadCannotWaitForAnother() {
+    void callbackOnTheSharedThreadCannotBlockOnAnyClient() {
         try (RealReplicas replicas = RealReplicas.correct(new FakeNetwork(cluster));
                 ClientThreads threads = ClientThreads.of(1)) {
             PbftClient direct = PbftClient.connect(replicas.client().withCallbacks(Runnable::run), threads);
@@ -65,7 +65,7 @@ class ClientThreadsTest {
     }
 
     @Test
-    void aResultThatIsNoneOfTheServiceSaysSo() {
+    void undecodableResultThrowsWrongServiceException() {
         try (PbftClient client = PbftClient.connect(config, new FakeNetwork(cluster))) {
             KvClient kv = new KvClient(client);
             Bytes key = Bytes.utf8("key");
@@ -79,11 +79,11 @@ class ClientThreadsTest {
     }
 
     /**
-     * Submits, reads, cancellations, reports and the end of the client race on many threads, from a seed for each round. Every
-     * future ends, and ends in one of the ways that are documented; what is admitted is given back.
+     * Races submissions, reads, cancellations, reports and close() on several threads, with one seed per round. Every
+     * future must complete in a documented way, and no outcome may remain unknown.
      */
     @Test
-    void whateverRacesEveryFutureEnds() throws Exception {
+    void everyFutureCompletesDespiteRaces() throws Exception {
         int threads = 4;
         ExecutorService pool = Executors.newFixedThreadPool(threads);
         try {

@@ -26,8 +26,8 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ScheduledExecutorService;
 
 /**
- * Replicas in the same process that agree by construction: the first copy of a request that comes is executed, and every
- * replica answers each copy that it gets. Single replicas can be mute or lie.
+ * Simulates in-process replicas that always agree. The first copy of a request is executed, and every copy is answered.
+ * Individual replicas can be made silent or Byzantine.
  */
 final class FakeNetwork implements Network {
     @Override
@@ -35,7 +35,7 @@ final class FakeNetwork implements Network {
         throw new IllegalStateException("these replicas do not change");
     }
 
-    /** The number with which a client asks whether its session is taken. */
+    /** The operation number of a session probe. */
     private static final long ASKS = 1L << 40;
 
     private final OneThread executor = new OneThread();
@@ -46,9 +46,9 @@ final class FakeNetwork implements Network {
     private final boolean[] liar;
     private final Set<Integer> unreachable = ConcurrentHashMap.newKeySet();
 
-    /** Without this object's lock: a client pauses a connection while it holds locks of its own. */
+    /** Not guarded by this object's lock, because the client holds its own locks when it pauses a connection. */
     private final Set<Integer> paused = ConcurrentHashMap.newKeySet();
-    /** By session and number. */
+    /** Keyed by session epoch and operation number. */
     private final Map<List<Long>, ReplyLeaf> leaves = new HashMap<>();
 
     private final Map<List<Long>, Bytes> results = new HashMap<>();
@@ -73,7 +73,7 @@ final class FakeNetwork implements Network {
         return this;
     }
 
-    /** From now on requests are taken and answered, or taken and left alone. */
+    /** Selects whether requests are executed or only recorded. */
     synchronized void executing(boolean now) {
         executing = now;
     }
@@ -152,7 +152,7 @@ final class FakeNetwork implements Network {
         }
     }
 
-    /** An operation that is the name of an outcome meets it. */
+    /** Lets a test select an outcome by submitting its name as the operation. */
     private static Outcome outcomeNamedBy(Bytes operation) {
         for (Outcome outcome : Outcome.values()) {
             if (operation.equals(Bytes.utf8(outcome.name()))) {
@@ -212,7 +212,7 @@ final class FakeNetwork implements Network {
         return paused.contains(replica);
     }
 
-    /** What anybody on the way could send. */
+    /** Delivers an arbitrary frame as if the replica had sent it. */
     void inject(int replica, Bytes frame) {
         listener.onFrame(replica, frame);
     }

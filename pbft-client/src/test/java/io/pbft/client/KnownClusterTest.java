@@ -41,7 +41,7 @@ class KnownClusterTest {
             new Administrators(1, List.of(administrator(1).publicKey())));
     private final KnownCluster known = new KnownCluster(first, TestCluster.SCHEME, 0);
 
-    /** The key that the administrator has from configuration {@code number} on. */
+    /** Returns the administrator's key as of configuration {@code number}. */
     private static Signer administrator(int number) {
         return TestCluster.SCHEME.signer(
                 Digest.of(Bytes.utf8("administrator " + number)).toBytes());
@@ -51,7 +51,7 @@ class KnownClusterTest {
         return succession(number, 0, number - 1, administrator(number), administrator(number - 1));
     }
 
-    /** @param since the configuration that gave the administrator the key before */
+    /** @param since the configuration that introduced the administrator's previous key */
     private Succession succession(int number, int place, int since, Signer next, Signer approves) {
         Registration registered =
                 new Registration(Administrators.FIRST_ID + place, next.publicKey(), "", Rights.ALL, true, since);
@@ -63,7 +63,7 @@ class KnownClusterTest {
         return link(first, approves);
     }
 
-    /** To the next era, with the same replicas. */
+    /** Creates the proof of a transition to the next era with the same replicas. */
     private Link link(ClusterConfig before, Signer approves) {
         Era era = before.era();
         long seq = era.base().seq() + 320;
@@ -91,20 +91,20 @@ class KnownClusterTest {
     }
 
     @Test
-    void anAnswerOfALaterEraIsNoNonsenseButNews() {
+    void replyFromALaterEraTriggersAProofRequest() {
         assertThat(known.isLater(reply(3))).isFalse();
         assertThat(known.questionAfter(1, reply(3))).isEmpty();
         assertThat(known.isLater(reply(SECOND_ERA))).isTrue();
         assertThat(known.questionAfter(1, reply(SECOND_ERA))).isPresent();
         assertThat(known.questionAfter(1, reply(SECOND_ERA))).as("asked before").isEmpty();
         assertThat(known.questionAfter(2, reply(SECOND_ERA)))
-                .as("the first may be silent, or lie")
+                .as("the first replica may be faulty")
                 .isPresent();
     }
 
-    /** One answer has no room for all changes of administrators before the next era. */
+    /** The administrator changes before the next era do not fit into one reply. */
     @Test
-    void aReplicaIsAskedForTheRestOfWhatItShows() {
+    void partialProofIsContinuedWithTheSameReplica() {
         Link link = link(administrator(4));
         KnownCluster.Learned part = known.learn(1, answer(link, succession(2), succession(3)));
         assertThat(part.next()).isEmpty();
@@ -115,18 +115,18 @@ class KnownClusterTest {
     }
 
     @Test
-    void whoeverShowsAPartAgainAndAgainHoldsUpNobody() {
+    void repeatedPartialProofDoesNotBlockOtherReplicas() {
         Bytes part = answer(link(administrator(9)), succession(2), succession(3));
         assertThat(known.learn(1, part).question()).isPresent();
         assertThat(known.learn(1, part)).isEqualTo(KnownCluster.Learned.NOTHING);
         assertThat(known.learn(2, answer(link(administrator(2)), succession(2))).next())
-                .as("what the first one passed over counts for others")
+                .as("the first replica's partial proof does not affect its peers")
                 .hasValueSatisfying(next -> assertThat(next.era().number()).isOne());
     }
 
-    /** One replica leads to the next era, and says nothing of the second administrator's new key. Others do. */
+    /** One replica proves the next era but omits the second administrator's new key, which its peers supply. */
     @Test
-    void whatOneReplicaLeftOutIsLearntFromOthers() {
+    void omittedKeyChangeIsLearnedFromOtherReplicas() {
         Signer other = administrator(21);
         Signer hidden = administrator(22);
         ClusterConfig two = new ClusterConfig(
@@ -160,7 +160,7 @@ class KnownClusterTest {
         assertThat(client.now().administrators().keys()).contains(hidden.publicKey());
     }
 
-    /** Replicas 0 and 1 stand for an attacker who has their retired keys and their addresses. */
+    /** Replicas 0 and 1 represent an attacker who controls their retired keys and addresses. */
     @Test
     void freshClientDoesNotTrustTwoOfFourKeysUntilAQuorumConfirmsTheEra() {
         FakeNetwork network = new FakeNetwork(paper).withUnreachable(2).withUnreachable(3);

@@ -9,7 +9,7 @@ class LaterRepliesTest {
     private final LaterReplies later = new LaterReplies();
 
     @Test
-    void whatCameIsThereOnceInItsOrder() {
+    void framesAreDrainedOnceInArrivalOrder() {
         later.add(2, Bytes.utf8("a"));
         later.add(0, Bytes.utf8("b"));
         assertThat(later.drain())
@@ -18,7 +18,7 @@ class LaterRepliesTest {
     }
 
     @Test
-    void replicasThatSayMuchPushOutTheOldest() {
+    void fullBufferEvictsTheOldestFrames() {
         Bytes large = Bytes.wrap(new byte[(int) LaterReplies.BYTES_MAX / 2]);
         later.add(0, Bytes.utf8("old"));
         later.add(1, large);

@@ -36,7 +36,7 @@ class NettyNetworkTest {
     }
 
     @Test
-    void connectionsWithReplicasThatStayAreKeptWhereTheClusterChanges() throws InterruptedException {
+    void reconfigurationRetainsConnectionsToUnchangedReplicas() throws InterruptedException {
         try (RealReplicas replicas = RealReplicas.correct(new FakeNetwork(new TestCluster(4)))) {
             NettyNetwork network = new NettyNetwork(replicas.client(), Optional.empty());
             try {
@@ -44,7 +44,7 @@ class NettyNetworkTest {
                 assertThat(four()).containsExactlyInAnyOrder("0 up", "1 up", "2 up", "3 up");
                 network.regroup(replicas.config());
                 assertThat(network.send(2, Bytes.utf8("still there")))
-                        .as("at once, over the connection from before")
+                        .as("sent immediately on the existing connection")
                         .isTrue();
                 assertThat(four()).containsExactlyInAnyOrder("0 up", "1 up", "2 up", "3 up");
             } finally {

@@ -5,7 +5,7 @@ import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
-/** One thread that knows itself: what an event loop is to a client. */
+/** A single-threaded executor that replaces a Netty event loop in tests. */
 final class OneThread extends ScheduledThreadPoolExecutor {
     private volatile @Nullable Thread thread;
     private volatile boolean held;
@@ -21,7 +21,7 @@ final class OneThread extends ScheduledThreadPoolExecutor {
         });
     }
 
-    /** From now on nothing that is to run later runs: no ticks. */
+    /** Prevents delayed tasks that are scheduled from now on, such as ticks, from running. */
     void holdTicks() {
         held = true;
     }

@@ -29,7 +29,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The client as an application sees it, with replicas in the same process. */
+/** Tests the public client API against in-process replicas. */
 @Timeout(60)
 class PbftClientTest {
     private static final Bytes OP = Bytes.utf8("operation");
@@ -41,7 +41,7 @@ class PbftClientTest {
     private final ClientConfig config = ClientConfig.of(cluster.config(), 0, TestCluster.clientKey(0));
 
     @Test
-    void anOperationReturnsItsResultWithAReceiptThatHolds() {
+    void operationReturnsItsResultWithAValidReceipt() {
         try (PbftClient client = PbftClient.connect(config, network)) {
             Reply reply = client.call(OP);
 
@@ -54,9 +54,9 @@ class PbftClientTest {
         assertThat(network.isClosed()).isTrue();
     }
 
-    /** A call that was cancelled just after the client began to close was counted; before that it was not. */
+    /** A call that is cancelled just after closing has started must not count as an unknown outcome. */
     @Test
-    void whatItsCallerCancelledIsNotLostByTheClose() throws Exception {
+    void closeDoesNotCountCancelledCallsAsUnknown() throws Exception {
         try (PbftClient client = PbftClient.connect(config, network)) {
             client.call(OP);
             network.executing(false);
@@ -69,7 +69,7 @@ class PbftClientTest {
     }
 
     @Test
-    void oneClientServesManyThreadsAndTheyShareSignatures() throws Exception {
+    void concurrentCallsShareSignatures() throws Exception {
         int threads = 16;
         int each = 50;
         ExecutorService executor = Executors.newFixedThreadPool(threads);
@@ -99,13 +99,13 @@ class PbftClientTest {
     }
 
     @Test
-    void callsMadeByTheCallbacksOfSeveralAnswersShareARequest() throws Exception {
+    void callsFromAGroupOfCallbacksShareARequest() throws Exception {
         network.holdTicks();
         BlockingQueue<Runnable> callbacks = new LinkedBlockingQueue<>();
         try (PbftClient client = PbftClient.connect(config.withCallbacks(callbacks::add), network)) {
             List<CompletableFuture<Reply>> second = submitInPairs(client, 20);
 
-            // The callbacks of 20 answers, and what tells the client that they have run.
+            // Run the callbacks of 20 replies, and the marker that notifies the client that they have run.
             for (int i = 0; i <= 20; i++) {
                 callbacks.take().run();
             }
@@ -119,13 +119,12 @@ class PbftClientTest {
     }
 
     @Test
-    void callsDoNotWaitForCallbacksThatTakeLong() throws Exception {
+    void callsDoNotWaitForSlowCallbacks() throws Exception {
         BlockingQueue<Runnable> callbacks = new LinkedBlockingQueue<>();
         try (PbftClient client = PbftClient.connect(config.withCallbacks(callbacks::add), network)) {
             List<CompletableFuture<Reply>> second = submitInPairs(client, 20);
 
-            // The first callback makes its call; the next one never ends, and nobody tells the client that all have
-            // run.
+            // Only the first callback runs and submits its call. The marker never reaches the client.
             callbacks.take().run();
             for (int i = 0; i < 20; i++) {
                 callbacks.take();
@@ -136,7 +135,7 @@ class PbftClientTest {
         }
     }
 
-    /** Submits so many operations together, each followed by another when it is answered; those are returned. */
+    /** Submits operations together, each followed by a second one on completion. Returns the second ones' futures. */
     private List<CompletableFuture<Reply>> submitInPairs(PbftClient client, int pairs) {
         return CompletableFuture.supplyAsync(
                         () -> IntStream.range(0, pairs)
@@ -147,7 +146,7 @@ class PbftClientTest {
     }
 
     @Test
-    void fLiarsOrMuteReplicasAreNotNoticed() {
+    void toleratesFByzantineOrSilentReplicas() {
         network.withLiar(2);
         try (PbftClient client = PbftClient.connect(config, network)) {
             for (int i = 0; i < 20; i++) {
@@ -167,7 +166,7 @@ class PbftClientTest {
     }
 
     @Test
-    void aMutePrimaryIsPassedByWithTheVerySameSignedBytes() {
+    void silentPrimaryCausesRetransmissionOfTheSameSignedBytes() {
         network.withMute(0);
         try (PbftClient client = PbftClient.connect(config, network)) {
             assertThat(client.call(OP).result()).isEqualTo(RESULT);
@@ -177,7 +176,7 @@ class PbftClientTest {
     }
 
     @Test
-    void anErrorOfTheStateMachineAndARejectionAreTypedAndProven() {
+    void failuresAndRejectionsHaveTypedExceptionsWithReceipts() {
         try (PbftClient client = PbftClient.connect(config, network)) {
             var failed =
                     catchThrowableOfType(OperationFailedException.class, () -> client.call(Bytes.utf8("fail, please")));
@@ -199,13 +198,13 @@ class PbftClientTest {
                                 .valid())
                         .isTrue();
             }
-            // Whatever was rejected, the client goes on, be it in another session.
+            // The client remains usable after every rejection, in a new session if necessary.
             assertThat(client.call(OP)).isNotNull();
         }
     }
 
     @Test
-    void aDeadlineThatPassesAfterSendingLeavesTheOutcomeUnknownUntilItBecomesKnown() {
+    void timeoutAfterSendingReportsUnknownOutcomeAndDeliversItLater() {
         network.executing(false);
         try (PbftClient client = PbftClient.connect(config, network)) {
             CompletableFuture<Reply> future = client.submit(OP, SOON);
@@ -221,7 +220,7 @@ class PbftClientTest {
     }
 
     @Test
-    void aDeadlineThatPassesBeforeSendingIsCertain() {
+    void timeoutBeforeSendingReportsNotSent() {
         OneThread executor = new OneThread();
         Network nowhere = new Network() {
             @Override
@@ -264,7 +263,7 @@ class PbftClientTest {
     }
 
     @Test
-    void beyondWhatMayBeOutstandingACallFailsOrWaitsAsChosen() {
+    void callOverTheOutstandingLimitFailsOrWaitsAsConfigured() {
         network.executing(false);
         ClientConfig two = config.withOutstandingMax(2, 1 << 20);
         try (PbftClient client = PbftClient.connect(two.withWhenFull(ClientConfig.WhenFull.FAIL_FAST), network)) {
@@ -286,7 +285,7 @@ class PbftClientTest {
     }
 
     @Test
-    void bytesAreBoundedToo() {
+    void outstandingBytesAreLimited() {
         network.executing(false);
         ClientConfig small = config.withOutstandingMax(100, Limits.OPERATION_BYTES_MAX)
                 .withWhenFull(ClientConfig.WhenFull.FAIL_FAST)
@@ -301,7 +300,7 @@ class PbftClientTest {
     }
 
     @Test
-    void aCancelledFutureGivesItsRoomBack() throws Exception {
+    void cancellationReleasesCapacity() throws Exception {
         ClientConfig one = config.withOutstandingMax(1, 1 << 20).withCloseTimeout(SOON);
         try (PbftClient client = PbftClient.connect(one, network)) {
             client.call(OP);
@@ -319,7 +318,7 @@ class PbftClientTest {
     }
 
     @Test
-    void closingWaitsForWhatIsOutstandingAndReportsWhatIsNot() {
+    void closeReportsOperationsThatDidNotCompleteInTime() {
         network.executing(false);
         PbftClient client = PbftClient.connect(config, network);
         CompletableFuture<Reply> sent = client.submit(OP);
@@ -334,7 +333,7 @@ class PbftClientTest {
     }
 
     @Test
-    void closingLosesNothingThatIsAnswered() {
+    void closeWaitsForOutstandingOperations() {
         PbftClient client = PbftClient.connect(config, network);
         List<CompletableFuture<Reply>> all = new ArrayList<>();
         for (int i = 0; i < 200; i++) {
@@ -349,7 +348,7 @@ class PbftClientTest {
         ExecutorService callbacks = Executors.newCachedThreadPool();
         CountDownLatch release = new CountDownLatch(1);
         try (PbftClient client = PbftClient.connect(config.withCallbacks(callbacks), network)) {
-            // What depends on a future that has its outcome already runs at once, on this thread.
+            // Delay the replies, because a stage added to a completed future would run on this thread.
             network.executing(false);
             CompletableFuture<Void> blocked = client.submit(OP).thenAccept(reply -> {
                 try {
@@ -400,7 +399,7 @@ class PbftClientTest {
     }
 
     @Test
-    void floodsOfNonsenseAreCountedAndOtherwiseIgnored() throws Exception {
+    void floodOfInvalidMessagesIsCountedAndIgnored() throws Exception {
         try (PbftClient client = PbftClient.connect(config, network)) {
             for (int i = 0; i < 1_000; i++) {
                 network.inject(1, Bytes.wrap(new byte[] {99, 1, 2, 3}));
@@ -412,7 +411,7 @@ class PbftClientTest {
     }
 
     @Test
-    void whoFloodsIsNotReadWhileTheOthersAre() throws Exception {
+    void onlyFloodingReplicasArePaused() throws Exception {
         Bytes small = Bytes.wrap(new byte[] {99});
         Bytes large = Bytes.wrap(new byte[1 << 20]);
         try (PbftClient client = PbftClient.connect(config, network)) {
@@ -436,7 +435,7 @@ class PbftClientTest {
 
             assertThat(client.call(OP).result()).isEqualTo(RESULT);
             assertThat(network.isPaused(1) || network.isPaused(2))
-                    .as("once what they sent has been looked at")
+                    .as("paused after the backlog was processed")
                     .isFalse();
         }
     }
@@ -451,13 +450,13 @@ class PbftClientTest {
     }
 
     @Test
-    void whoIsNotInTheConfigurationIsToldSo() {
+    void invalidIdentityOrSettingIsRejected() {
         assertThatThrownBy(() -> ClientConfig.of(cluster.config(), 2, TestCluster.clientKey(0)))
                 .isInstanceOf(NotAuthorisedException.class)
                 .hasMessageContaining("client 2");
         assertThatThrownBy(() -> ClientConfig.of(cluster.config(), 1, TestCluster.clientKey(0)))
                 .isInstanceOf(NotAuthorisedException.class)
-                .hasMessageContaining("does not belong");
+                .hasMessageContaining("does not match that client's public key");
         assertThatThrownBy(() -> ClientConfig.of(cluster.config(), 0, Bytes.EMPTY))
                 .isInstanceOf(ConfigException.class)
                 .hasMessageContaining("privateKey");
@@ -467,7 +466,7 @@ class PbftClientTest {
     }
 
     @Test
-    void aDirectoryIsReadWithItsKeyAndEveryErrorNamesTheFile(@TempDir Path dir) throws Exception {
+    void fromDirectoryReadsTheKeyAndNamesTheFileInErrors(@TempDir Path dir) throws Exception {
         assertThatThrownBy(() -> ClientConfig.fromDirectory(dir.resolve("none"), 0))
                 .isInstanceOf(ConfigException.class)
                 .hasMessageContaining("none");

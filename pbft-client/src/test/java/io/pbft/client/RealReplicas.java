@@ -17,11 +17,11 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.CountDownLatch;
 
-/** Four replicas behind real connections, which answer by {@link FakeNetwork}; what one of them sends can be replaced. */
+/** Four {@link FakeNetwork} replicas behind real connections. A test can intercept one replica's frames. */
 final class RealReplicas implements AutoCloseable {
     static final NodeId CLIENT = NodeId.client(0);
 
-    /** Stands between a faulty replica and its connection: sends what it likes instead of {@code frame}. */
+    /** Intercepts a faulty replica's outgoing frame, and may send anything instead. */
     interface Mouth {
         void send(Bytes frame, RealReplicas replicas);
     }
@@ -31,7 +31,7 @@ final class RealReplicas implements AutoCloseable {
     private final List<Transport> transports = new ArrayList<>();
     private final ClusterConfig config;
 
-    /** @param faulty the replica that speaks with {@code mouth} */
+    /** @param faulty the replica whose frames {@code mouth} intercepts */
     RealReplicas(FakeNetwork replicas, int faulty, Mouth mouth) {
         List<ClusterConfig.ReplicaInfo> infos = new ArrayList<>();
         for (int i = 0; i < 4; i++) {
@@ -105,7 +105,7 @@ final class RealReplicas implements AutoCloseable {
         return ClientConfig.of(config, 0, TestCluster.clientKey(0));
     }
 
-    /** A peer that is not connected yet, or any more, is not answered, as it would be. */
+    /** Sends a frame to the client. As in production, the frame is dropped if the client is not connected. */
     void send(int replica, Bytes frame) {
         transports.get(replica).send(CLIENT, Lane.BULK, frame);
     }

@@ -13,13 +13,13 @@ import java.util.SplittableRandom;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** The client over real connections, with replicas behind them that answer by {@link FakeNetwork}, and one that misbehaves. */
+/** Tests the client over real connections to {@link FakeNetwork} replicas, one of which is faulty. */
 @Timeout(120)
 class RealTransportTest {
     private final TestCluster paper = new TestCluster(4);
 
     @Test
-    void operationsAndReadsGoThroughWhileOneReplicaLiesAndFloods() throws InterruptedException {
+    void operationsAndReadsSucceedDespiteAFloodingByzantineReplica() throws InterruptedException {
         FakeNetwork replicas = new FakeNetwork(paper).withLiar(1);
         SplittableRandom random = new SplittableRandom(7);
         try (RealReplicas real = RealReplicas.correct(replicas);
@@ -40,7 +40,7 @@ class RealTransportTest {
     }
 
     @Test
-    void aReplicaThatGoesAwayIsNotMissed() {
+    void toleratesAStoppedReplica() {
         FakeNetwork replicas = new FakeNetwork(paper);
         try (RealReplicas real = RealReplicas.correct(replicas);
                 PbftClient client = PbftClient.connect(real.client())) {
@@ -54,7 +54,7 @@ class RealTransportTest {
     }
 
     @Test
-    void replicasWithOtherKeysThanTheConfigurationsAreNotTalkedTo() {
+    void nothingIsSentToReplicasWithUnexpectedKeys() {
         try (RealReplicas replicas = RealReplicas.correct(new FakeNetwork(paper))) {
             ClusterConfig real = replicas.config();
             List<ClusterConfig.ReplicaInfo> swapped = new ArrayList<>();

@@ -78,7 +78,7 @@ class ReceiptTest {
     }
 
     @Test
-    void treesThatDifferStandSideBySide() {
+    void receiptCanContainDifferentTrees() {
         Receipt receipt = receipt(attestation(1, 3, List.of()), attestation(3, 4, List.of(leaf, leaf, leaf)));
 
         assertThat(receipt.trees()).hasSize(2);
@@ -87,7 +87,7 @@ class ReceiptTest {
     }
 
     @Test
-    void theExampleInTheDocumentIsOurs() throws IOException {
+    void documentedExampleMatchesTheEncoding() throws IOException {
         String document = Files.readString(DOCUMENT, StandardCharsets.UTF_8);
         String block = document.substring(document.indexOf("```hex") + 6);
         String hex = block.substring(0, block.indexOf("```"))
@@ -100,7 +100,7 @@ class ReceiptTest {
     }
 
     @Test
-    void whateverIsNotWholeIsNotValidAndSaysWhy() {
+    void invalidReceiptIsRejectedWithAReason() {
         AgreedReply.Attestation one = attestation(1, 3, List.of());
         assertThat(why(receipt(one))).contains("1 signatures; 2 are needed");
         assertThat(why(receipt(one, one))).contains("replica 1 stands in it twice");
@@ -125,7 +125,7 @@ class ReceiptTest {
     }
 
     @Test
-    void bytesThatAreNoReceiptAreRefusedWithAReason() {
+    void malformedBytesAreRejectedWithAReason() {
         assertThatThrownBy(() -> Receipt.decode(Bytes.EMPTY)).isInstanceOf(Receipt.MalformedReceipt.class);
         assertThatThrownBy(() -> Receipt.decode(Bytes.utf8("PBFTRCPT\u0002"))).hasMessageContaining("version 2");
         assertThatThrownBy(() -> Receipt.decode(Bytes.utf8("something else")))
@@ -135,7 +135,7 @@ class ReceiptTest {
     }
 
     @Test
-    void noBitCanBeChangedAndNoByteCutOff() {
+    void bitFlipsAndTruncationInvalidateAReceipt() {
         byte[] good = example().encode().toByteArray();
         for (int i = 0; i < good.length; i++) {
             byte[] bad = good.clone();
@@ -188,7 +188,7 @@ class ReceiptTest {
     }
 
     @Test
-    void aLeafThatTheReceiptHoldsIsEncodedAsTheReplicasHashIt() {
+    void leafIsEncodedAsTheReplicasHashIt() {
         Bytes encoding = example().encode();
 
         assertThat(encoding.slice(41, 142)).isEqualTo(Bytes.wrap(Codec.leafBytes(leaf)));

@@ -16,7 +16,7 @@ class SessionEpochsTest {
     }
 
     @Test
-    void epochsGrowAlsoWhenTheClockGoesBack() {
+    void epochsIncreaseEvenIfTheClockGoesBack() {
         long first = epochs.next();
         assertThat(first >>> 20).isEqualTo(wallMillis);
         wallMillis -= 60_000;
@@ -24,7 +24,7 @@ class SessionEpochsTest {
     }
 
     @Test
-    void whatTheReplicasTakeIsRemembered() {
+    void acceptedClockOffsetIsRetained() {
         long refused = epochs.next();
         assertThat(epochs.at(wallMillis - 3_600_000)).isLessThan(refused);
         pass(5_000);
@@ -32,7 +32,7 @@ class SessionEpochsTest {
     }
 
     @Test
-    void aClockThatWasSetIsNoticedOnce() {
+    void clockStepIsDetectedOnce() {
         pass(3_600_000);
         assertThat(epochs.hasClockStepped()).as("time passes").isFalse();
         wallMillis -= 2_000;

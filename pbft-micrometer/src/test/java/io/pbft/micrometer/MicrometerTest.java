@@ -40,7 +40,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** An application's own registry and OpenTelemetry, with real replicas. */
+/** Tests the integration with an application's meter registry and OpenTelemetry against real replicas. */
 @Timeout(120)
 class MicrometerTest {
     private static final Bytes INCREMENT = new KvOperation.Increment(Bytes.utf8("visits"), 1).encode();
@@ -79,7 +79,7 @@ class MicrometerTest {
     }
 
     @Test
-    void aRequestIsOneSpanUnderTheCallersAndOneTiming(TestCluster cluster) {
+    void requestProducesOneChildSpanAndOneTimerSample(TestCluster cluster) {
         try (PbftClient client = client(cluster)) {
             Reply reply = Observation.createNotStarted("order", observations).observe(() -> client.call(INCREMENT));
 
@@ -96,9 +96,9 @@ class MicrometerTest {
         }
     }
 
-    /** Two replicas have executed it when a client believes the result. */
+    /** At least two replicas have executed an operation when the client accepts its result. */
     @Test
-    void theReplicasPartsAreSpansUnderTheRequests(TestCluster cluster) {
+    void replicaSpansAreChildrenOfTheRequestSpan(TestCluster cluster) {
         CallListener withReplicas = new ClientObservations(observations).withReplicas();
         try (PbftClient client = PbftClient.connect(cluster.clientConfig(0).withListener(withReplicas))) {
             Reply reply = client.call(INCREMENT);
@@ -127,7 +127,7 @@ class MicrometerTest {
     }
 
     @Test
-    void aFailureIsTheErrorOfItsSpan(TestCluster cluster) {
+    void failureMarksTheSpanAsAnError(TestCluster cluster) {
         try (PbftClient client = client(cluster)) {
             assertThatThrownBy(() -> client.query(Bytes.utf8("nonsense"), ReadMode.ORDERED))
                     .isInstanceOf(OperationFailedException.class);
@@ -144,7 +144,7 @@ class MicrometerTest {
     }
 
     @Test
-    void replicasStandInTheRegistryUntilTheyAreTakenOut(TestCluster cluster, PbftClient client) {
+    void replicaMetersAreRegisteredUntilClosed(TestCluster cluster, PbftClient client) {
         client.call(INCREMENT);
         try (ReplicaMetrics primary = new ReplicaMetrics(cluster.replica(0));
                 ReplicaMetrics backup = new ReplicaMetrics(cluster.replica(1))) {

@@ -18,7 +18,7 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** Activation of versions wherever a {@link Releases} stands among the layers. */
+/** Tests version activation with a {@link Releases} at different positions among the layers. */
 @Timeout(180)
 class ActivationTest {
     private static final Bytes UNNAMED = Bytes.utf8("account/a");

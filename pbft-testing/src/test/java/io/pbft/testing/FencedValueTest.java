@@ -11,7 +11,7 @@ import java.util.Optional;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** A lock in the key-value service, whose first holder wakes too late. */
+/** Tests a key-value lock whose first holder writes after it has lost the lock. */
 @Timeout(180)
 class FencedValueTest {
     private static final Bytes LOCK = Bytes.utf8("lock");
@@ -24,7 +24,7 @@ class FencedValueTest {
     }
 
     @Test
-    void aHolderFromThePastIsRefused() {
+    void writeFromAFormerHolderIsRejected() {
         try (TestCluster cluster = TestCluster.of(KvStateMachine::new)
                 .withClients(2)
                 .withLiar(3, "lie-reply,lie-read")
@@ -49,7 +49,7 @@ class FencedValueTest {
             one.put(KEY, Bytes.utf8("plain"));
             assertThatThrownBy(ofOne::get)
                     .isInstanceOf(IllegalStateException.class)
-                    .hasMessageContaining("the value of value does not begin with the number of a lock");
+                    .hasMessageContaining("the value of value does not start with a fencing token");
         }
     }
 }

@@ -21,12 +21,12 @@ import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** Clients that follow events of a real cluster: over its connections, from its disks. */
+/** Tests event subscriptions against a cluster with real connections and disks. */
 @Timeout(180)
 class FollowingTest {
     private static final Bytes KEY = Bytes.utf8("count");
 
-    /** Remembers what it is told. */
+    /** Records the events that it receives. */
     private static final class Listener implements Follower<KvEvent> {
         final List<KvEvent> told = new CopyOnWriteArrayList<>();
         final CompletableFuture<PbftException> end = new CompletableFuture<>();
@@ -57,7 +57,7 @@ class FollowingTest {
     }
 
     @Test
-    void eachChangeOnceWhoeverLiesStopsAndComesBack() {
+    void deliversEachChangeOnceDespiteByzantineAndRestartingReplicas() {
         try (TestCluster cluster = TestCluster.of(KvStateMachine::new)
                 .withClients(2)
                 .withLiar(3, "lie-events")
@@ -82,7 +82,7 @@ class FollowingTest {
             assertThat(seen).isGreaterThanOrEqualTo(first.last());
             following.close();
 
-            // Another process goes on from the place of any event.
+            // A new subscription can resume from the position of any event.
             Listener second = new Listener();
             Place middle = first.told.get(49).place();
             try (Following again = reader.watch(KEY, middle, second)) {
@@ -96,7 +96,7 @@ class FollowingTest {
     }
 
     @Test
-    void theLogOutlivesAllReplicasAndItsOldestEventsGo() {
+    void logSurvivesAFullRestartAndDiscardsItsOldestEvents() {
         ProtocolParameters little = ProtocolParameters.DEFAULT.withEventBytesMax(2_000);
         try (TestCluster cluster =
                 TestCluster.of(KvStateMachine::new).withParameters(little).start()) {
@@ -126,7 +126,7 @@ class FollowingTest {
     }
 
     @Test
-    void aClusterWithoutEventsSaysSoAndAClosedClientToo() {
+    void subscriptionEndsIfEventsAreDisabledOrTheClientIsClosed() {
         try (TestCluster cluster = TestCluster.of(KvStateMachine::new)
                 .withParameters(ProtocolParameters.DEFAULT)
                 .start()) {

@@ -25,7 +25,7 @@ class TestClusterTest {
     final ClusterExtension extension = ClusterExtension.of(KvStateMachine::new);
 
     @Test
-    void aReplicaThatIsStoppedAndStartedAgainHasItsState(TestCluster cluster, PbftClient client) {
+    void restartedReplicaRetainsItsState(TestCluster cluster, PbftClient client) {
         KvClient kv = new KvClient(client);
         kv.increment(KEY, 1);
         cluster.stop(0);
@@ -33,12 +33,12 @@ class TestClusterTest {
         assertThat(kv.increment(KEY, 1)).isEqualTo(2);
         cluster.restart(0);
         cluster.stop(1);
-        // With one of four away, all others are needed: the one that came back as well.
+        // With replica 1 stopped, every quorum includes the restarted replica.
         assertThat(kv.increment(KEY, 1)).isEqualTo(3);
     }
 
     @Test
-    void withoutAQuorumNothingIsDoneAndAfterwardsAllIs(TestCluster cluster, PbftClient client) {
+    void partitionBlocksProgressUntilItIsHealed(TestCluster cluster, PbftClient client) {
         KvClient kv = new KvClient(client);
         kv.increment(KEY, 1);
         cluster.partition(0, 1);
@@ -49,7 +49,7 @@ class TestClusterTest {
     }
 
     @Test
-    void aPausedPrimaryIsReplacedAndComesBack(TestCluster cluster, PbftClient client) {
+    void pausedPrimaryIsReplacedAndRejoins(TestCluster cluster, PbftClient client) {
         KvClient kv = new KvClient(client);
         kv.increment(KEY, 1);
         cluster.pause(0);
@@ -60,7 +60,7 @@ class TestClusterTest {
     }
 
     @Test
-    void aLiarConvincesNobodyAndTheFolderGoesInTheEnd() {
+    void byzantineReplicaIsOutvotedAndCloseDeletesTheDirectory() {
         Path directory;
         try (TestCluster cluster = TestCluster.of(KvStateMachine::new)
                 .withClients(2)

@@ -17,7 +17,7 @@ class BackoffTest {
     }
 
     @Test
-    void startsAfreshAfterAConnectionThatLivedForAWhileOnly() {
+    void resetsOnlyAfterALongLivedConnection() {
         Backoff backoff = new Backoff(50, 2_000, new Random(1));
         for (int i = 0; i < 10; i++) {
             backoff.nextMillis();
@@ -29,7 +29,7 @@ class BackoffTest {
     }
 
     @Test
-    void nodesThatStartTogetherDoNotDialInStep() {
+    void jitterSeparatesNodesThatStartTogether() {
         Backoff one = new Backoff(1_000, 64_000, new Random(1));
         Backoff two = new Backoff(1_000, 64_000, new Random(2));
         assertThat(one.nextMillis()).isNotEqualTo(two.nextMillis());

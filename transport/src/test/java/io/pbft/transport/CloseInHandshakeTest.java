@@ -14,13 +14,13 @@ import java.util.concurrent.locks.LockSupport;
 import org.junit.jupiter.api.Test;
 import org.slf4j.LoggerFactory;
 
-/** Whoever closes while a connection is being made leaves nobody behind who still wants to work on it. */
+/** Closing a transport during a handshake must not leave pending tasks that fail and log warnings. */
 class CloseInHandshakeTest {
     private static final int TIMES = 60;
     private static final long STEP_NANOS = 400_000;
 
     @Test
-    void nothingIsLeftToDo() throws Exception {
+    void closeDuringHandshakeLogsNoWarnings() throws Exception {
         Logger netty = (Logger) LoggerFactory.getLogger("io.netty");
         ListAppender<ILoggingEvent> said = new ListAppender<>();
         said.start();

@@ -11,7 +11,7 @@ import org.junit.jupiter.api.Test;
 
 class ComingFrameTest {
     @Test
-    void isWholeInHoweverManyPiecesItCame() {
+    void reassemblesAFrameFromArbitraryPieces() {
         Random random = new Random(1);
         for (int size : new int[] {0, 1, ComingFrame.FIRST_BYTES, ComingFrame.FIRST_BYTES + 1, 2_000_000}) {
             byte[] sent = new byte[size + 10];
@@ -26,14 +26,14 @@ class ComingFrameTest {
     }
 
     @Test
-    void leavesWhatBelongsToTheNextOne() {
+    void doesNotConsumeTheNextFrame() {
         ByteBuf in = Unpooled.wrappedBuffer(new byte[] {1, 2, 3, 4, 5});
         assertThat(new ComingFrame(3, 5).take(in)).isTrue();
         assertThat(in.readableBytes()).isEqualTo(2);
     }
 
     @Test
-    void whoAnnouncesMuchAndSendsLittleTakesLittle() {
+    void allocationFollowsReceivedBytesNotTheAnnouncedSize() {
         ComingFrame frame = new ComingFrame(100 << 20, 10);
         assertThat(frame.take(Unpooled.wrappedBuffer(new byte[100_000]))).isFalse();
         assertThat(frame.allocated()).isLessThanOrEqualTo(400_000);

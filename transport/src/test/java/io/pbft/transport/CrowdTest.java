@@ -14,7 +14,7 @@ import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
-/** Strangers hold all places for handshakes: here there is one. */
+/** Tests admission while unauthenticated peers occupy all handshake slots. The limit is one slot here. */
 class CrowdTest {
     private static final int FOR_GOOD_MILLIS = 3_600_000;
 
@@ -46,7 +46,7 @@ class CrowdTest {
     }
 
     @Test
-    void aReplicaThatWasNeverHereGetsIn() throws Exception {
+    void replicaConnectsForTheFirstTimeDespiteFullSlots() throws Exception {
         net.addresses.put(R1, new InetSocketAddress(InetAddress.getLoopbackAddress(), 0));
         Transport replica = start(new Recorder(), FOR_GOOD_MILLIS);
         comeTo(replica);
@@ -59,7 +59,7 @@ class CrowdTest {
     }
 
     @Test
-    void aClientThatWasHereGetsInAgain() throws Exception {
+    void knownClientReconnectsDespiteFullSlots() throws Exception {
         Transport replica = start(new Recorder(), FOR_GOOD_MILLIS);
         RawPeer.accepted(replica.listenAddress(), C0).close();
         comeTo(replica);
@@ -68,9 +68,9 @@ class CrowdTest {
         assertThat(replica.stats().handshakes()).isEqualTo(1);
     }
 
-    /** Such as a load balancer, which looks whether the port is open. */
+    /** A load balancer's port check is an example of such a peer. */
     @Test
-    void aStrangerWhoKeepsNobodyOutIsNotReported() throws Exception {
+    void harmlessUnauthenticatedPeerIsNotReported() throws Exception {
         Recorder at0 = new Recorder();
         Transport replica = start(at0, 100);
         RawPeer.readToEnd(comeTo(replica));

@@ -9,20 +9,20 @@ import io.pbft.crypto.Bytes;
 import io.pbft.protocol.NodeId;
 import org.junit.jupiter.api.Test;
 
-/** Where the first half of a large frame waits for the second. */
+/** Tests where a partially received large frame is buffered. */
 class HalfFrameTest {
     private static final int FRAME_BYTES = 1 << 20;
 
     private final Net net = new Net();
 
-    /** There may be many clients, and the heap is small: theirs stay in the network's buffers. */
+    /** Many clients could exhaust the heap, so their partial frames stay in Netty's buffers. */
     @Test
-    void thatOfAClientStaysOutOfTheHeap() {
+    void partialClientFrameStaysOffTheHeap() {
         assertThat(isTaken(Net.C0)).isFalse();
     }
 
     @Test
-    void thatOfAReplicaIsAlreadyWhereItWillBe() {
+    void partialReplicaFrameIsCopiedToTheHeap() {
         assertThat(isTaken(Net.R1)).isTrue();
     }
 

@@ -11,7 +11,7 @@ class HandshakesTest {
     private final Handshakes handshakes = new Handshakes(new TransportConfig.Admission(5, 2, 1, 1));
 
     @Test
-    void countsByAddressAndTogether() throws Exception {
+    void enforcesPerAddressAndTotalLimits() throws Exception {
         for (int host = 1; host <= 2; host++) {
             assertThat(handshakes.enter(address(host))).isNull();
             assertThat(handshakes.enter(address(host))).isNull();
@@ -23,7 +23,7 @@ class HandshakesTest {
     }
 
     @Test
-    void aPlaceThatIsLeftCanBeTakenAgain() throws Exception {
+    void releasedSlotCanBeReused() throws Exception {
         for (int i = 0; i < 1_000; i++) {
             assertThat(handshakes.enter(address(1))).isNull();
             assertThat(handshakes.enter(address(1))).isNull();
@@ -34,7 +34,7 @@ class HandshakesTest {
     }
 
     @Test
-    void strangersLeavePlacesForKnownAddressesAndBothForReplicas() throws Exception {
+    void reservesSlotsForKnownAddressesAndReplicas() throws Exception {
         handshakes.replicasAreAt(Set.of(address(99)));
         for (int host = 1; host <= 5; host++) {
             assertThat(handshakes.enter(address(host))).isNull();
@@ -51,7 +51,7 @@ class HandshakesTest {
     }
 
     @Test
-    void theAddressThatAuthenticatedLongestAgoIsForgotten() throws Exception {
+    void evictsTheLeastRecentlyAuthenticatedAddress() throws Exception {
         for (int host = 1; host <= 5; host++) {
             assertThat(handshakes.enter(address(host))).isNull();
         }

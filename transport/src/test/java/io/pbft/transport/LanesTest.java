@@ -11,7 +11,7 @@ import java.nio.ByteBuffer;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
-/** What a peer that reads slowly does to itself, and does not do to others. */
+/** Tests that a slow reader affects only its own connection. */
 class LanesTest {
     private static final int CHUNK_BYTES = 64 << 10;
 
@@ -48,13 +48,13 @@ class LanesTest {
     }
 
     @Test
-    void aPriorityFrameOvertakesTheBulkThatWaits() throws Exception {
+    void priorityFrameOvertakesQueuedBulkFrames() throws Exception {
         Stalling receiver = new Stalling();
         Recorder sending = new Recorder();
         net.start(R0, receiver);
         Transport sender = net.start(R1, sending);
         sending.await(R0, true);
-        int chunks = 768; // 48 MB: far more than the sockets between the two can hold.
+        int chunks = 768; // 48 MB, which far exceeds the socket buffers.
         assertThat(sender.send(R0, Lane.BULK, chunk(0))).isTrue();
         assertThat(number(receiver.takeFrame().content())).isZero();
         for (int i = 1; i < chunks; i++) {
@@ -77,7 +77,7 @@ class LanesTest {
     }
 
     @Test
-    void aSlowPeerLosesItsOldestBulkFramesAndDelaysNobody() throws Exception {
+    void slowPeerLosesItsOldestFramesWithoutDelayingOtherPeers() throws Exception {
         Stalling slow = new Stalling();
         Recorder quick = new Recorder();
         Recorder sending = new Recorder();
@@ -109,7 +109,7 @@ class LanesTest {
         assertThat(received + sender.stats().count(Incident.DROPPED_BULK_FULL)).isEqualTo(chunks);
     }
 
-    /** Answers each frame with the chunk of its number. */
+    /** Replies to each frame with the chunk that has the same number. */
     private static final class Answering extends Recorder {
         @Override
         public void onFrame(Inbound from, Bytes frame) {
@@ -118,13 +118,13 @@ class LanesTest {
     }
 
     @Test
-    void aClientThatReadsLateGetsAllItsAnswers() throws Exception {
+    void slowClientReceivesAllReplies() throws Exception {
         TransportConfig.Queue small = new TransportConfig.Queue(16 * CHUNK_BYTES, 1_000);
         Transport replica = net.start(R0, new Answering(), config -> config.withQueues(small, small));
         Stalling late = new Stalling();
         Transport client = net.start(C0, late);
         late.await(R0, true);
-        int questions = 1_600; // Their answers are 100 MB.
+        int questions = 1_600; // The replies total 100 MB.
         for (int i = 0; i < questions; i++) {
             assertThat(client.send(R0, Lane.BULK, Bytes.wrap(new byte[] {(byte) (i >> 8), (byte) i})))
                     .isTrue();
@@ -142,7 +142,7 @@ class LanesTest {
         Answering answering = new Answering();
         Transport replica = net.start(
                 R0, answering, config -> config.withTiming(new TransportConfig.Timing(60_000, 50, 3_000, 10, 100)));
-        ByteBuffer questions = ByteBuffer.allocate(1_600 * (Integer.BYTES + 2)); // Their answers are 100 MB.
+        ByteBuffer questions = ByteBuffer.allocate(1_600 * (Integer.BYTES + 2)); // The replies total 100 MB.
         while (questions.hasRemaining()) {
             questions.putInt(2).putShort((short) 1);
         }
@@ -156,7 +156,7 @@ class LanesTest {
     }
 
     @Test
-    void framesThatWaitWhenTheConnectionEndsAreCounted() throws Exception {
+    void framesQueuedAtCloseAreCountedAsDropped() throws Exception {
         Stalling receiver = new Stalling();
         Recorder sending = new Recorder();
         Transport receiving = net.start(R0, receiver);

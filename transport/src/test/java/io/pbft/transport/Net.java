@@ -14,11 +14,9 @@ import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.UnaryOperator;
 
-/**
- * A small cluster's worth of keys, and the transports that a test has started; real sockets on the loopback address.
- */
+/** A fixture with the keys of a small cluster and the transports that a test starts on loopback sockets. */
 final class Net implements AutoCloseable {
-    /** Short pauses between dials, so that tests that wait for one do not wait long; nothing else depends on it. */
+    /** Uses short reconnection delays to speed up tests. No assertion depends on them. */
     static final TransportConfig.Timing TIMING = new TransportConfig.Timing(10_000, 500, 30_000, 10, 100);
 
     static final NodeId R0 = NodeId.replica(0);
@@ -71,7 +69,7 @@ final class Net implements AutoCloseable {
         return start(self, handler, config -> config);
     }
 
-    /** Starts a node; one that listens is found by those that start after it. */
+    /** Starts a node. A replica's address is recorded for the nodes that start later. */
     Transport start(NodeId self, FrameHandler handler, UnaryOperator<TransportConfig> change) {
         Transport transport = new Transport(change.apply(config(self)), handler);
         transports.add(transport);

@@ -21,9 +21,7 @@ import javax.net.ssl.SSLSocket;
 import javax.net.ssl.TrustManager;
 import javax.net.ssl.X509TrustManager;
 
-/**
- * The other end of a connection by the JDK alone: speaks TLS with any key, and whatever bytes a test wants inside it.
- */
+/** A peer that uses only the JDK's TLS, so that a test can present any key and send arbitrary bytes. */
 final class RawPeer implements AutoCloseable {
     final SSLSocket socket;
     final DataInputStream in;
@@ -36,7 +34,7 @@ final class RawPeer implements AutoCloseable {
         this.out = new DataOutputStream(socket.getOutputStream());
     }
 
-    /** Dials; shakes hands when first read from, and only that shows whether the other side accepts. */
+    /** Connects. The handshake runs on the first read, which also reveals whether the peer was accepted. */
     static RawPeer dial(InetSocketAddress address, NodeId name, Bytes seed) throws IOException {
         return dial(address, context(name, seed));
     }
@@ -46,7 +44,7 @@ final class RawPeer implements AutoCloseable {
         return new RawPeer(socket);
     }
 
-    /** Dials, and waits to be accepted: the empty frame. */
+    /** Connects and waits for the empty frame that confirms acceptance. */
     static RawPeer accepted(InetSocketAddress address, NodeId name) throws IOException {
         RawPeer peer = dial(address, name, Net.seed(name));
         int size = peer.in.readInt();
@@ -56,7 +54,7 @@ final class RawPeer implements AutoCloseable {
         return peer;
     }
 
-    /** A TLS context with the certificate of a node's own making, that trusts everyone. */
+    /** Creates a TLS context that presents a self-signed certificate and trusts every peer. */
     static SSLContext context(NodeId name, Bytes seed) {
         try {
             PrivateKey key = KeyFactory.getInstance("Ed25519")
@@ -76,7 +74,11 @@ final class RawPeer implements AutoCloseable {
         }
     }
 
-    /** Reads to the end: what a peer finds that is thrown out. @return the bytes that came before the end */
+    /**
+     * Reads until the remote side closes the connection.
+     *
+     * @return the number of bytes received
+     */
     static long readToEnd(Socket socket) {
         long bytes = 0;
         try {
@@ -90,7 +92,7 @@ final class RawPeer implements AutoCloseable {
         } catch (java.net.SocketTimeoutException e) {
             throw new AssertionError("the connection was not closed", e);
         } catch (IOException e) {
-            return bytes; // A reset, or a TLS alert, is an end as well.
+            return bytes; // A reset or TLS alert also ends the connection.
         }
     }
 
@@ -104,7 +106,7 @@ final class RawPeer implements AutoCloseable {
         out.flush();
     }
 
-    /** As when the process is killed: the kernel resets the connection. */
+    /** Resets the connection, as the kernel does if a process is killed. */
     void kill() throws IOException {
         socket.setSoLinger(true, 0);
         close();

@@ -12,9 +12,9 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 
-/** Records what a transport reports; a test takes it from here, waiting for it where it has to. */
+/** Records a transport's callbacks and lets a test wait for them. */
 class Recorder implements FrameHandler {
-    /** How long a test waits for what must happen before it fails. */
+    /** The timeout for an expected event. */
     static final int PATIENCE_SECONDS = 60;
 
     record Frame(NodeId from, Bytes content) {}
@@ -52,7 +52,7 @@ class Recorder implements FrameHandler {
         return present(news.poll(PATIENCE_SECONDS, TimeUnit.SECONDS), "news of a peer");
     }
 
-    /** Waits until this very news has come; other news before it is returned. */
+    /** Waits for the given connection event, and returns the other events that preceded it. */
     List<PeerNews> await(NodeId peer, boolean up) throws InterruptedException {
         List<PeerNews> others = new ArrayList<>();
         PeerNews wanted = new PeerNews(peer, up);

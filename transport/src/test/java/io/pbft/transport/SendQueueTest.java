@@ -48,7 +48,7 @@ class SendQueueTest {
     }
 
     @Test
-    void aFrameLargerThanTheLaneHasItToItself() {
+    void frameLargerThanTheLaneDisplacesAllOthers() {
         for (Lane lane : Lane.values()) {
             outbox.offer(lane, Bytes.utf8("1"));
             assertThat(outbox.offer(lane, Bytes.utf8("0123456789+"))).isEqualTo(1);
@@ -58,7 +58,7 @@ class SendQueueTest {
     }
 
     @Test
-    void howeverManyDoNotReadWhoReadsIsServed() {
+    void readingPeerIsServedDespiteManyStalledPeers() {
         int kilobyte = 1_000;
         Bytes frame = Bytes.utf8("x".repeat(kilobyte));
         SharedRoom room = new SharedRoom(100L * kilobyte);
@@ -70,7 +70,7 @@ class SendQueueTest {
             }
             unread.add(outbox);
         }
-        assertThat(room.used()).as("however many they are").isEqualTo(100L * kilobyte);
+        assertThat(room.used()).as("usage is capped by the budget").isEqualTo(100L * kilobyte);
 
         SendQueue read = new SendQueue(new TransportConfig.Queue(100 * kilobyte, 1_000), room);
         for (int i = 0; i < 200; i++) {
@@ -81,11 +81,11 @@ class SendQueueTest {
         assertThat(unread).allSatisfy(outbox -> assertThat(outbox.bulkBytes()).isPositive());
 
         unread.forEach(SendQueue::close);
-        assertThat(room.used()).as("what is closed takes no room").isZero();
+        assertThat(room.used()).as("closed queues release their budget").isZero();
     }
 
     @Test
-    void aFrameLargerThanTheSharedRoomHasItToItself() {
+    void frameLargerThanTheSharedBudgetDisplacesAllOthers() {
         SharedRoom room = new SharedRoom(10);
         SendQueue one = new SendQueue(new TransportConfig.Queue(1_000, 10), room);
         SendQueue other = new SendQueue(new TransportConfig.Queue(1_000, 10), room);
@@ -96,7 +96,7 @@ class SendQueueTest {
     }
 
     @Test
-    void oneLaneDoesNotPushOutTheOther() {
+    void bulkFramesDoNotEvictPriorityFrames() {
         outbox.offer(Lane.PRIORITY, Bytes.utf8("view-chang"));
         for (int i = 0; i < 100; i++) {
             outbox.offer(Lane.BULK, Bytes.utf8("bulk"));
@@ -105,7 +105,7 @@ class SendQueueTest {
     }
 
     @Test
-    void pollLeavesWhatIsTooLarge() {
+    void pollLeavesAnOversizedFrameQueued() {
         outbox.offer(Lane.BULK, Bytes.utf8("large"));
         assertThat(outbox.poll(4)).isNull();
         assertThat(outbox.poll(5)).isEqualTo(Bytes.utf8("large"));
@@ -113,7 +113,7 @@ class SendQueueTest {
     }
 
     @Test
-    void aClosedOutboxTakesNothing() {
+    void closedQueueRejectsFrames() {
         outbox.offer(Lane.BULK, Bytes.utf8("1"));
         outbox.offer(Lane.PRIORITY, Bytes.utf8("2"));
         assertThat(outbox.close()).isEqualTo(2);

@@ -24,7 +24,7 @@ import javax.net.ssl.SSLSocket;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
-/** What those get who are not who they should be, or do not behave. */
+/** Tests the handling of unauthenticated, misbehaving and duplicate peers. */
 class StrangersTest {
     private static final Bytes STRANGE_SEED =
             Digest.of(Bytes.utf8("a stranger's key")).toBytes();
@@ -43,7 +43,7 @@ class StrangersTest {
     }
 
     @Test
-    void aStrangerWithAKeyOfItsOwnIsRefusedWhateverItsCertificateSays() throws Exception {
+    void unknownKeyIsRejectedRegardlessOfTheCertificateName() throws Exception {
         Transport replica0 = net.start(R0, at0);
         try (RawPeer stranger = RawPeer.dial(address0(), R1, STRANGE_SEED)) {
             assertThat(stranger.readToEnd()).as("bytes inside TLS").isZero();
@@ -55,7 +55,7 @@ class StrangersTest {
     }
 
     @Test
-    void aStrangerWithoutACertificateIsRefused() throws Exception {
+    void peerWithoutACertificateIsRejected() throws Exception {
         Transport replica0 = net.start(R0, at0);
         SSLContext nameless = SSLContext.getInstance("TLSv1.3");
         nameless.init(null, new javax.net.ssl.TrustManager[] {RawPeer.trustingAll()}, null);
@@ -68,7 +68,7 @@ class StrangersTest {
     }
 
     @Test
-    void aReplicaWhoseKeyIsNotRegisteredNeverComesUpAndKeepsTrying() throws Exception {
+    void replicaWithAnUnregisteredKeyNeverConnects() throws Exception {
         Transport replica0 = net.start(R0, at0, config -> {
             net.keys.put(R1, Net.publicKey(STRANGE_SEED));
             TransportConfig changed = net.config(R0);
@@ -77,7 +77,7 @@ class StrangersTest {
         });
         Transport replica1 = net.start(R1, at1);
         net.start(R2, new Recorder());
-        // Replica 2 comes up at replica 0, and nobody else does.
+        // Replica 2 is the only peer that connects to replica 0.
         assertThat(at0.await(R2, true)).isEmpty();
         replica1.close();
         replica0.close();
@@ -86,8 +86,8 @@ class StrangersTest {
     }
 
     @Test
-    void aServerWithAnotherKeyThanTheDialledNodesIsRefused() throws Exception {
-        // The certificate is that of a registered node, but not of the one that was dialled.
+    void serverWithADifferentNodesKeyIsRejected() throws Exception {
+        // The certificate belongs to a registered node, but not to the dialled one.
         SSLContext wrong = RawPeer.context(R3, Net.seed(R3));
         try (SSLServerSocket server = (SSLServerSocket)
                 wrong.getServerSocketFactory().createServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
@@ -106,9 +106,9 @@ class StrangersTest {
 
     @Test
     void aLesserNodeMayNotDial() throws Exception {
-        // It is a replica of the cluster, and does not listen now.
+        // Replica 0 is a member but is not listening.
         net.addresses.put(R0, new InetSocketAddress(InetAddress.getLoopbackAddress(), 1));
-        // One that is no member yet would listen to it.
+        // List replica 1 as a member, because a joining replica would accept the connection.
         net.addresses.put(R1, new InetSocketAddress(InetAddress.getLoopbackAddress(), 2));
         Transport replica1 = net.start(R1, at1);
         try (RawPeer replica0 = RawPeer.dial(net.addresses.get(R1), R0, Net.seed(R0))) {
@@ -123,7 +123,7 @@ class StrangersTest {
     }
 
     @Test
-    void aSessionThatIsResumedIsIdentifiedByItsKeyAsWell() throws Exception {
+    void resumedSessionIsIdentifiedByItsKey() throws Exception {
         net.start(R0, at0);
         SSLContext context = RawPeer.context(R1, Net.seed(R1));
         for (int i = 0; i < 3; i++) {
@@ -138,7 +138,7 @@ class StrangersTest {
     }
 
     @Test
-    void whatIsNotTlsIsClosedAndGetsNoMoreThanAnAlert() throws Exception {
+    void nonTlsConnectionIsClosedWithAtMostAnAlert() throws Exception {
         Transport replica0 = net.start(R0, at0);
         for (String garbage :
                 List.of("GET / HTTP/1.1\r\nHost: x\r\n\r\n", "\0\0\0\0\0\0\0\0\0\0", "\u0016\u0003\u0001\0\1x")) {
@@ -156,7 +156,7 @@ class StrangersTest {
     }
 
     @Test
-    void aFrameThatAnnouncesTooMuchClosesTheConnectionBeforeAnythingIsAllocated() throws Exception {
+    void invalidFrameLengthClosesTheConnection() throws Exception {
         Transport replica0 = net.start(R0, at0);
         int[] ofReplica = {Limits.FRAME_BYTES_MAX + 1, Integer.MAX_VALUE, -1, Integer.MIN_VALUE};
         for (int size : ofReplica) {
@@ -178,7 +178,7 @@ class StrangersTest {
     }
 
     @Test
-    void aFloodOfConnectionsThatNeverSpeakHoldsItsPlacesForTheTimeOfAHandshakeOnly() throws Exception {
+    void silentConnectionsHoldSlotsOnlyUntilTheHandshakeTimeout() throws Exception {
         int places = 8;
         int flood = 64;
         Transport replica0 = net.start(
@@ -194,7 +194,7 @@ class StrangersTest {
                 sockets.add(socket);
             }
             for (Socket socket : sockets) {
-                // The first ones end when their handshake's time is up, the others at once.
+                // The first sockets close at the handshake timeout, and the rest are rejected immediately.
                 RawPeer.readToEnd(socket);
             }
             TransportStats stats = replica0.stats();
@@ -214,7 +214,7 @@ class StrangersTest {
     }
 
     @Test
-    void whoeverFailsKeepsItsPlaceForTheTimeOfAHandshakeSoThatHurryBuysNoMoreOfThem() throws Exception {
+    void failedHandshakeHoldsItsSlotUntilTheTimeout() throws Exception {
         int places = 8;
         Transport replica0 =
                 net.start(R0, at0, config -> config.withAdmission(new TransportConfig.Admission(256, places, 4, 100)));
@@ -236,8 +236,8 @@ class StrangersTest {
     }
 
     @Test
-    void aDialledServerThatNeverAcceptsIsGivenUp() throws Exception {
-        // Shakes hands as replica 0 and then says nothing: the first frame never comes.
+    void dialTimesOutIfTheServerNeverConfirms() throws Exception {
+        // The server completes the handshake as replica 0, but never sends the first frame.
         SSLContext mute = RawPeer.context(R0, Net.seed(R0));
         try (SSLServerSocket server = (SSLServerSocket)
                 mute.getServerSocketFactory().createServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
@@ -255,7 +255,7 @@ class StrangersTest {
     }
 
     @Test
-    void aPeerThatFallsSilentIsClosed() throws Exception {
+    void silentPeerIsDisconnected() throws Exception {
         Transport replica0 =
                 net.start(R0, at0, config -> config.withTiming(new TransportConfig.Timing(10_000, 50, 300, 10, 100)));
         try (RawPeer silent = RawPeer.accepted(address0(), R1)) {
@@ -267,7 +267,7 @@ class StrangersTest {
     }
 
     @Test
-    void aPeerIsToldThatWeAreHereWhenThereIsNothingElseToSay() throws Exception {
+    void idleConnectionSendsKeepAlives() throws Exception {
         net.start(R0, at0, config -> config.withTiming(new TransportConfig.Timing(10_000, 50, 30_000, 10, 100)));
         try (RawPeer peer = RawPeer.accepted(address0(), R1)) {
             for (int i = 0; i < 3; i++) {
@@ -291,7 +291,7 @@ class StrangersTest {
         try (RawPeer old = RawPeer.accepted(address0(), R1);
                 RawPeer young = RawPeer.accepted(address0(), R1)) {
             assertThat(at0.await(R1, true)).isEmpty();
-            assertThat(at0.await(R1, true)).as("no news of a fall in between").isEmpty();
+            assertThat(at0.await(R1, true)).as("no disconnection is reported in between").isEmpty();
             old.readToEnd();
             assertThat(replica0.send(R1, Lane.BULK, Bytes.utf8("x"))).isTrue();
             assertThat(frameOf(young)).isEqualTo(Bytes.utf8("x"));
@@ -316,9 +316,9 @@ class StrangersTest {
         assertThat(replica0.stats().connections()).isEqualTo(2);
     }
 
-    /** Only one of them asked: the others may not even know what the answer is. */
+    /** Only one process sent the request, and the remaining ones may not understand the reply. */
     @Test
-    void anAnswerGoesToTheProcessThatAsked() throws Exception {
+    void replyGoesOnlyToTheRequestingProcess() throws Exception {
         Recorder process1 = new Recorder();
         Recorder process2 = new Recorder();
         Transport replica0 = net.start(R0, at0);
@@ -337,7 +337,7 @@ class StrangersTest {
     }
 
     @Test
-    void oneConnectionTooManyOfAClientPushesOutTheOneThatWasSilentForLongest() throws Exception {
+    void excessClientConnectionEvictsTheLongestIdleOne() throws Exception {
         Transport replica0 =
                 net.start(R0, at0, config -> config.withAdmission(new TransportConfig.Admission(64, 64, 2, 100)));
         try (RawPeer first = RawPeer.accepted(address0(), C0);
@@ -355,7 +355,7 @@ class StrangersTest {
     }
 
     @Test
-    void clientsAreTurnedAwayWhenThereAreTooManyAndReplicasAreNot() throws Exception {
+    void connectionLimitAppliesToClientsButNotReplicas() throws Exception {
         Transport replica0 =
                 net.start(R0, at0, config -> config.withAdmission(new TransportConfig.Admission(64, 64, 2, 1)));
         try (RawPeer client = RawPeer.accepted(address0(), C0);

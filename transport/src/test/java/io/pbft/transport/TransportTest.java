@@ -25,7 +25,7 @@ import java.util.concurrent.locks.LockSupport;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
-/** What honest nodes see of each other. */
+/** Tests the transport between correct nodes. */
 class TransportTest {
     private final Net net = new Net();
     private final Recorder at0 = new Recorder();
@@ -36,7 +36,7 @@ class TransportTest {
         net.close();
     }
 
-    /** One that takes a frame and reads no more. */
+    /** Returns a handler that pauses reading after every frame. */
     private static Recorder pausing() {
         return new Recorder() {
             @Override
@@ -76,20 +76,20 @@ class TransportTest {
     }
 
     @Test
-    void eachHearsWhatTheOtherSaysOfItself() throws Exception {
+    void peersReceiveEachOthersGreetings() throws Exception {
         Bytes longest = patterned(TransportConfig.GREETING_BYTES_MAX);
         net.start(R0, at0, config -> config.withGreeting(longest));
         net.start(R1, at1);
         at0.awaitUp(R1);
         at1.awaitUp(R0);
-        // The news of a peer comes after its greeting.
+        // The greeting is delivered before the peer is reported as up.
         assertThat(at0.greetings).containsExactly(new Recorder.Frame(R1, Bytes.EMPTY));
         assertThat(at1.greetings).containsExactly(new Recorder.Frame(R0, longest));
     }
 
-    /** An era ends, and the next has another member and another key for one of them. */
+    /** The next era changes the key of one member. */
     @Test
-    void connectionsOutliveAChangeOfMembers() throws Exception {
+    void connectionsSurviveAReconfiguration() throws Exception {
         Transport replica0 = net.start(R0, at0);
         Transport replica1 = net.start(R1, at1);
         Recorder at2 = new Recorder();
@@ -113,7 +113,7 @@ class TransportTest {
         assertThat(later.takeFrame().content()).isEqualTo(Bytes.utf8("to whoever handles it now"));
         assertThat(replica1.stats().count(Incident.CLOSED_BY_PEER)).isEqualTo(before);
 
-        // Replica 2 comes back with the key that it has now, once the others know it.
+        // Replica 2 reconnects with its new key once its peers have registered it.
         replica0.goOn(net.config(R0));
         replica2.goOn(net.config(R2, next).withGreeting(Bytes.utf8("in another era")));
         while (!later.greetings.contains(new Recorder.Frame(R2, Bytes.utf8("in another era")))) {
@@ -123,12 +123,12 @@ class TransportTest {
             at2.takeNews();
         }
         assertThat(later.takeFrame()).isEqualTo(new Recorder.Frame(R2, Bytes.utf8("with the new key")));
-        assertThatThrownBy(() -> replica1.goOn(net.config(R0))).hasMessageContaining("cannot go on as");
+        assertThatThrownBy(() -> replica1.goOn(net.config(R0))).hasMessageContaining("cannot change its identity to");
     }
 
-    /** One that missed a change comes with a key that nobody has any more, and is dialled where it shows that. */
+    /** A replica that missed a key rotation presents its retired key, both when it dials and when it is dialled. */
     @Test
-    void whoComesWithAFormerKeyIsToldAndNotHeard() throws Exception {
+    void peerWithARetiredKeyReceivesTheFarewellButIsIgnored() throws Exception {
         Transport replica0 = net.start(R0, at0);
         Transport replica1 = net.start(R1, at1);
         Recorder at2 = new Recorder();
@@ -155,7 +155,7 @@ class TransportTest {
     }
 
     @Test
-    void whatHasArrivedIsNotHeardOnceItsKeyIsFormer() throws Exception {
+    void bufferedFramesAreDiscardedOnceTheKeyIsRetired() throws Exception {
         CountDownLatch hears = new CountDownLatch(1);
         CompletableFuture<Void> changed = new CompletableFuture<>();
         Recorder slow = new Recorder() {
@@ -169,7 +169,7 @@ class TransportTest {
         Transport replica0 = net.start(R0, slow);
         Transport replica1 = net.start(R1, at1, config -> config.withThreads(1));
         at1.awaitUp(R0);
-        // Sent by the thread that writes them, they leave together.
+        // Send from the event loop, so that the frames are flushed together.
         replica1.executor().execute(() -> {
             for (int i = 0; i < 100; i++) {
                 replica1.send(R0, Lane.BULK, Bytes.utf8("frame " + i));
@@ -183,22 +183,22 @@ class TransportTest {
         assertThat(slow.frames).containsExactly(new Recorder.Frame(R1, Bytes.utf8("frame 0")));
     }
 
-    /** Otherwise a few such connections would keep everybody else out. */
+    /** Otherwise a few such connections could occupy all handshake slots. */
     @Test
-    void whoComesWithAFormerKeyAndDoesNotListenKeepsItsPlaceNoLongerThanAStranger() throws Exception {
+    void stalledPeerWithARetiredKeyLosesItsSlotAtTheHandshakeTimeout() throws Exception {
         Transport replica0 = net.start(R0, at0);
         Recorder deaf = pausing();
         PublicKey former = net.keys.get(R1);
         replica0.tellFormer(Map.of(former, List.of(Bytes.utf8("first"), Bytes.wrap(new byte[16 << 20]))));
         net.keys.put(R1, Net.publicKey(Net.seed(NodeId.replica(9))));
         replica0.goOn(net.config(R0));
-        // Replica 1 has missed that.
+        // Replica 1 has missed the key rotation.
         net.keys.put(R1, former);
         net.start(R1, deaf);
         assertThat(deaf.takeFrame().content()).isEqualTo(Bytes.utf8("first"));
         long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(Recorder.PATIENCE_SECONDS);
         while (replica0.stats().handshakes() > 0) {
-            assertThat(System.nanoTime()).as("it is still there").isLessThan(deadline);
+            assertThat(System.nanoTime()).as("the handshake slot is released before the deadline").isLessThan(deadline);
             LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(20));
         }
     }
@@ -236,7 +236,7 @@ class TransportTest {
     }
 
     @Test
-    void aPeerThatEndsIsReportedDownAndOneThatComesBackIsReportedUp() throws Exception {
+    void restartedPeerIsReportedDownAndUpAgain() throws Exception {
         Transport replica0 = net.start(R0, at0);
         Transport replica1 = net.start(R1, at1);
         at0.await(R1, true);
@@ -260,7 +260,7 @@ class TransportTest {
     }
 
     @Test
-    void aReplicaIsFoundThatStartsAfterThoseThatDialIt() throws Exception {
+    void connectsToAReplicaThatStartsLater() throws Exception {
         try (ServerSocket reserved = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
             net.addresses.put(R0, new InetSocketAddress(reserved.getInetAddress(), reserved.getLocalPort()));
         }
@@ -281,7 +281,7 @@ class TransportTest {
     }
 
     @Test
-    void moreEventLoopsThanOneServeTheSame() throws Exception {
+    void framesStayOrderedWithSeveralEventLoops() throws Exception {
         net.start(R0, at0, config -> config.withThreads(2));
         Transport replica1 = net.start(R1, at1, config -> config.withThreads(3));
         at1.awaitUp(R0);
@@ -335,7 +335,7 @@ class TransportTest {
     }
 
     @Test
-    void aHandlerThatThrowsLosesTheConnectionAndNothingElse() throws Exception {
+    void handlerExceptionClosesOnlyTheConnection() throws Exception {
         Recorder failing = new Recorder() {
             @Override
             public void onFrame(Inbound from, Bytes frame) {
@@ -357,7 +357,7 @@ class TransportTest {
     }
 
     @Test
-    void sendRefusesWhatCannotBeAFrame() {
+    void sendRejectsEmptyAndOversizedFrames() {
         Transport replica0 = net.start(R0, at0);
         assertThatThrownBy(() -> replica0.send(R1, Lane.BULK, Bytes.EMPTY))
                 .isInstanceOf(IllegalArgumentException.class)
@@ -375,7 +375,7 @@ class TransportTest {
     }
 
     @Test
-    void aPortInUseIsNamed() throws Exception {
+    void bindErrorNamesThePortInUse() throws Exception {
         try (ServerSocket taken = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
             net.addresses.put(R0, new InetSocketAddress("127.0.0.1", taken.getLocalPort()));
             Transport transport = new Transport(net.config(R0), at0);
@@ -388,7 +388,7 @@ class TransportTest {
     }
 
     @Test
-    void anAddressThatIsNotThisMachinesIsNamed() {
+    void bindErrorNamesANonLocalAddress() {
         net.addresses.put(R0, InetSocketAddress.createUnresolved("no-such-host.invalid", 7000));
         Transport unresolved = new Transport(net.config(R0), at0);
         assertThatThrownBy(unresolved::start)
@@ -400,7 +400,7 @@ class TransportTest {
         assertThatThrownBy(foreign::start)
                 .isInstanceOf(TransportException.class)
                 .hasMessageContaining("192.0.2.1:7000")
-                .hasMessageContaining("one of this machine");
+                .hasMessageContaining("must belong to this machine");
     }
 
     @Test
@@ -416,7 +416,7 @@ class TransportTest {
     }
 
     @Test
-    void aConfigurationThatContradictsItselfIsRefused() {
+    void inconsistentConfigurationIsRejected() {
         TransportConfig good = net.config(R1);
         assertThat(good.toString()).doesNotContain(Net.seed(R1).toHex());
         assertThatThrownBy(() -> TransportConfig.client(R1, Net.seed(R2), net.addresses, net.keys))

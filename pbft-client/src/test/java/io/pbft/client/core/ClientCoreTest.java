@@ -33,7 +33,7 @@ import java.util.stream.IntStream;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 
-/** Build, step, compare effects. Every reply here is signed, encoded, decoded and verified for real. */
+/** Feeds inputs to the core and checks its effects. Replies go through real signing, encoding and verification. */
 class ClientCoreTest {
     private static final long EPOCH = 1_000;
     private static final long NONCE = ClientCore.nonceBefore(EPOCH);
@@ -48,7 +48,7 @@ class ClientCoreTest {
     // ---- sending ----
 
     @Test
-    void anIdleClientSendsAnOperationAtOnceAndToThePrimaryAlone() {
+    void idleClientSendsImmediatelyAndOnlyToThePrimary() {
         List<Effect> out = submit(1, OP);
 
         Request request = new Request(0, EPOCH, 1, 1, -1, List.of(OP));
@@ -56,7 +56,7 @@ class ClientCoreTest {
     }
 
     @Test
-    void aLargeRequestIsSpreadOnceAndThenAskedForAsAnyOther() {
+    void largeRequestIsSpreadOnceAndThenRetransmittedNormally() {
         core = new ClientCore(Config.of(0, Members.first(4), 0, ProtocolParameters.DEFAULT, OP.size()), EPOCH);
         step(new Input.Connection(2, false));
         Request request = new Request(0, EPOCH, 1, 1, -1, List.of(OP));
@@ -72,7 +72,7 @@ class ClientCoreTest {
     }
 
     @Test
-    void fewOperationsGoAtOnceAndManyWhenMoreWaitsThanIsInFlightOrAfterAWholeTick() {
+    void batchingWaitsForALargerQueueOrAWholeTickUnderLoad() {
         int few = ClientCore.FEW_OPERATIONS;
         assertThat(operations(submit(1, 1))).hasSize(1);
         assertThat(operations(submit(2, few))).hasSize(few);
@@ -88,13 +88,13 @@ class ClientCoreTest {
     }
 
     @Test
-    void whileAnswersTakeSomeTicksAFewSmallRequestsGoToAll() {
+    void moderateLatencyBroadcastsASampleOfSmallRequests() {
         assertThat(sentToAll(2, OP)).isZero();
         assertThat(sentToAll(5, OP)).isEqualTo(2);
         assertThat(sentToAll(5, large(ClientCore.SAMPLE_BYTES_MAX + 1, 1))).isZero();
     }
 
-    /** How many of two rounds of samples go to all, once the client is used to answers that take so long. */
+    /** Counts the broadcasts in two sampling periods, after the client has adapted to the given latency. */
     private int sentToAll(int latencyTicks, Bytes operation) {
         core = new ClientCore(config, EPOCH);
         int toAll = 0;
@@ -110,7 +110,7 @@ class ClientCoreTest {
     }
 
     @Test
-    void anAnswerLetsGoWhatWaitedForIt() {
+    void replyReleasesQueuedOperations() {
         int few = ClientCore.FEW_OPERATIONS;
         onlyRequest(submit(1, few));
         int many = ClientCore.WORTH_OPERATIONS + 1;
@@ -121,7 +121,7 @@ class ClientCoreTest {
     }
 
     @Test
-    void whatWaitsWhileTheAllowedRequestsAreInFlightSharesTheNextOne() {
+    void operationsQueuedAtTheRequestLimitShareTheNextRequest() {
         List<Request> inFlight = new ArrayList<>();
         for (int i = 1; i <= config.requestsMax(); i++) {
             inFlight.add(onlyRequest(submit(i, Bytes.utf8("op" + i))));
@@ -143,7 +143,7 @@ class ClientCoreTest {
     }
 
     @Test
-    void operationsThatComeTogetherShareTheFirstRequest() {
+    void operationsInOneStepShareARequest() {
         List<Input> together = List.of(new Input.Submit(1, OP), new Input.Submit(2, OP), new Input.Submit(3, OP));
 
         core.step(together, effects);
@@ -152,7 +152,7 @@ class ClientCoreTest {
     }
 
     @Test
-    void aRequestStaysWithinTheLimitsOfOperationsAndOfBytes() {
+    void requestRespectsOperationAndByteLimits() {
         List<Input> many = LongStream.rangeClosed(1, Limits.REQUEST_OPERATIONS_MAX + 1)
                 .<Input>mapToObj(i -> new Input.Submit(i, OP))
                 .toList();
@@ -179,7 +179,7 @@ class ClientCoreTest {
     }
 
     @Test
-    void theWindowBoundsTheNumbersOutstandingAndMovesWithTheLowest() {
+    void windowLimitsOutstandingNumbersAndAdvancesWithTheLowest() {
         core = new ClientCore(withWindow(2), EPOCH);
         Request first = onlyRequest(submit(1, Bytes.utf8("a")));
         Request second = onlyRequest(submit(2, Bytes.utf8("b")));
@@ -195,7 +195,7 @@ class ClientCoreTest {
     }
 
     @Test
-    void moreThanTheQueueHoldsIsRefusedAsNeverSent() {
+    void fullQueueFailsOperationsAsOverloaded() {
         core = new ClientCore(new Config(0, Members.first(4), 0, 1, 1, 1, 2, 50, 400, 2, 25, 1_024, 1 << 20, 0), EPOCH);
         submit(1, OP);
         submit(2, OP);
@@ -205,7 +205,7 @@ class ClientCoreTest {
     }
 
     @Test
-    void whoeverBreaksTheInterfaceHearsOfIt() {
+    void invalidInputsThrow() {
         submit(5, OP);
 
         assertThatThrownBy(() -> submit(5, OP)).isInstanceOf(IllegalArgumentException.class);
@@ -219,7 +219,7 @@ class ClientCoreTest {
     // ----
 
     @Test
-    void aResultIsBelievedAtFPlusOneEqualRepliesAndComesWithTheirProof() {
+    void fPlusOneMatchingRepliesCompleteAnOperationWithProof() {
         Request request = onlyRequest(submit(1, OP));
 
         assertThat(receive(2, cluster.reply(2, 0, request, 7, MACHINE, true))).isEmpty();
@@ -238,19 +238,19 @@ class ClientCoreTest {
     }
 
     @Test
-    void theSameReplicaCountsOnceHoweverOftenAndThroughWhomItSpeaks() {
+    void duplicateOrRelayedRepliesCountOnce() {
         Request request = onlyRequest(submit(1, OP));
         Reply reply = cluster.reply(2, 0, request, 7, MACHINE, true);
 
         receive(2, reply);
         assertThat(receive(2, reply)).isEmpty();
-        assertThat(receive(3, reply)).as("replayed by another").isEmpty();
+        assertThat(receive(3, reply)).as("relayed by a different replica").isEmpty();
 
         assertThat(core.report().ignored()).containsEntry(Ignored.REPEATED, 2L);
     }
 
     @Test
-    void fLiarsAreOutvotedWhateverTheyLieAbout() {
+    void fByzantineReplicasAreOutvotedOnEveryLeafField() {
         Request request = onlyRequest(submit(1, OP));
         ReplyLeaf truth = leaf(request, 0, 7, Outcome.EXECUTED, Bytes.utf8("po"));
         List<ReplyLeaf> lies = List.of(
@@ -265,7 +265,7 @@ class ClientCoreTest {
             assertThat(receive(0, cluster.reply(0, 0, List.of(lie), List.of(Optional.empty()))))
                     .isEmpty();
             assertThat(receive(1, cluster.reply(1, 0, request, 7, MACHINE, true)))
-                    .as("one liar, one honest: " + lie)
+                    .as("one faulty and one correct reply: " + lie)
                     .isEmpty();
             assertThat(completed(receive(2, cluster.reply(2, 0, request, 7, MACHINE, true))))
                     .extracting(AgreedReply::leaf)
@@ -274,7 +274,7 @@ class ClientCoreTest {
     }
 
     @Test
-    void aReplicasFirstWordCountsAndASecondOneIsAContradiction() {
+    void conflictingSecondReplyIsIgnored() {
         Request request = onlyRequest(submit(1, OP));
         ReplyLeaf lie = leaf(request, 0, 7, Outcome.EXECUTED, Bytes.utf8("lie"));
         receive(0, cluster.reply(0, 0, List.of(lie), List.of(Optional.empty())));
@@ -285,15 +285,15 @@ class ClientCoreTest {
         assertThat(core.report().ignored()).containsEntry(Ignored.CONTRADICTION, 1L);
     }
 
-    /** A request that is ordered again is refused again. Answers of different times, of which some get lost, never add up. */
+    /** A request that is ordered again is rejected again. Rejections at different sequence numbers never match. */
     @Test
-    void ofRefusalsAReplicasLatestWordCounts() {
+    void latestRejectionFromAReplicaReplacesEarlierOnes() {
         Request request = onlyRequest(submit(1, OP));
         for (int replica = 0; replica < 3; replica++) {
             assertThat(receive(replica, refusal(replica, request, 7 + replica))).isEmpty();
         }
         assertThat(receive(1, refusal(1, request, 20))).isEmpty();
-        assertThat(receive(0, refusal(0, request, 7))).as("said before").isEmpty();
+        assertThat(receive(0, refusal(0, request, 7))).as("a repeated rejection").isEmpty();
 
         assertThat(completed(receive(2, refusal(2, request, 20))))
                 .extracting(answer -> answer.leaf().seq())
@@ -306,8 +306,8 @@ class ClientCoreTest {
     }
 
     @Test
-    void aLeafAboutOtherBytesThanThoseSubmittedIsNoVote() {
-        // A primary that changes what a client asked for.
+    void leafForADifferentOperationIsIgnored() {
+        // Simulate a primary that alters the client's operation.
         Request request = onlyRequest(submit(1, OP));
         Request changed = new Request(0, EPOCH, 1, 1, -1, List.of(Bytes.utf8("other")));
 
@@ -321,7 +321,7 @@ class ClientCoreTest {
     }
 
     @Test
-    void repliesOfAnotherSessionOfNumbersNeverSentAndOfOldOnesChangeNothing() {
+    void repliesForOtherSessionsAndUnknownOrCompletedNumbersAreIgnored() {
         Request request = onlyRequest(submit(1, OP));
         Request foreign = new Request(0, EPOCH - 1, 1, 1, -1, List.of(OP));
         Request future = new Request(0, EPOCH, 1, 2, -1, List.of(OP));
@@ -342,7 +342,7 @@ class ClientCoreTest {
     }
 
     @Test
-    void whatTheVerifierRefusesNeverReachesTheCore() {
+    void verifierRejectsForgedReplies() {
         Request request = onlyRequest(submit(1, OP));
         Reply good = cluster.reply(1, 0, request, 7, MACHINE, true);
         Reply.Item item = good.items().get(0);
@@ -371,14 +371,14 @@ class ClientCoreTest {
     }
 
     @Test
-    void messagesThatClientsHaveNoUseForAreIgnored() {
+    void irrelevantMessageTypesAreIgnored() {
         assertThat(receive(1, new Status(0, false, 0, 0, true))).isEmpty();
 
         assertThat(core.report().ignored()).containsExactlyEntriesOf(java.util.Map.of(Ignored.WRONG_TYPE, 1L));
     }
 
     @Test
-    void aWholeBundleIsAnsweredByOneReplyOfEachOfFPlusOneReplicas() {
+    void fPlusOneRepliesCompleteAllOperationsOfARequest() {
         List<Input> together = LongStream.rangeClosed(1, 10)
                 .<Input>mapToObj(i -> new Input.Submit(i, Bytes.utf8("op" + i)))
                 .toList();
@@ -395,7 +395,7 @@ class ClientCoreTest {
     // ---- retransmission ----
 
     @Test
-    void aLateAnswerMakesTheSameRequestGoToAllReplicasEachTimeLater() {
+    void timeoutBroadcastsTheRequestWithExponentialBackoff() {
         Request request = onlyRequest(submit(1, OP));
         Effect.SendRequest toAll = new Effect.SendRequest(List.of(0, 1, 2, 3), request);
 
@@ -405,17 +405,17 @@ class ClientCoreTest {
         assertThat(ticks(1)).containsExactly(toAll);
         assertThat(ticks(4 * config.retransmitTicks())).containsExactly(toAll);
         assertThat(ticks(8 * config.retransmitTicks())).containsExactly(toAll);
-        assertThat(ticks(8 * config.retransmitTicks())).as("the doubling ends").containsExactly(toAll);
+        assertThat(ticks(8 * config.retransmitTicks())).as("the backoff is capped").containsExactly(toAll);
     }
 
     @Test
-    void whileAnswersTakeLongSomeRequestsGoToAllAtOnce() {
+    void highLatencyBroadcastsSomeRequestsImmediately() {
         List<Integer> toldAtOnce = new ArrayList<>();
         for (int i = 1; i <= 80; i++) {
             List<Effect> out = submit(i, OP);
             Effect.SendRequest sent = (Effect.SendRequest) out.get(0);
             toldAtOnce.add(sent.to().size());
-            // The first twenty take as long as a primary may, that is just not suspected; then answers are quick again.
+            // The first twenty replies take just under the request timeout, and the remaining ones are fast.
             ticks(i <= 20 ? 9 * config.retransmitTicks() / 5 : 1);
             answer(sent.request(), 0, 1);
         }
@@ -427,7 +427,7 @@ class ClientCoreTest {
     }
 
     @Test
-    void aBrokenConnectionToThePrimaryMakesTheRequestGoToTheOthersAtOnce() {
+    void losingThePrimarysConnectionBroadcastsImmediately() {
         Request request = onlyRequest(submit(1, OP));
 
         assertThat(step(new Input.Connection(0, false)))
@@ -439,7 +439,7 @@ class ClientCoreTest {
     }
 
     @Test
-    void withoutAnyConnectionNothingIsSentAndWhatIsGivenUpIsCertainlyNotExecuted() {
+    void operationAbandonedWhileDisconnectedIsNeverSent() {
         for (int replica = 0; replica < 4; replica++) {
             step(new Input.Connection(replica, false));
         }
@@ -456,7 +456,7 @@ class ClientCoreTest {
     void theClientFollowsThePrimaryThatFPlusOneReplicasReport() {
         Request first = onlyRequest(submit(1, OP));
         receive(3, cluster.reply(3, 1_000_001, first, 7, MACHINE, true));
-        assertThat(core.report().view()).as("one replica may lie").isZero();
+        assertThat(core.report().view()).as("one replica may be faulty").isZero();
 
         List<Effect> out = receive(2, cluster.reply(2, 5, first, 7, MACHINE, true));
 
@@ -466,7 +466,7 @@ class ClientCoreTest {
     }
 
     @Test
-    void whatOnlyTheOldPrimaryKnowsOfGoesToTheNewOne() {
+    void requestSentOnlyToTheOldPrimaryIsRedirected() {
         Request first = onlyRequest(submit(1, OP));
         Request second = onlyRequest(submit(2, OP));
         receive(3, cluster.reply(3, 2, first, 7, MACHINE, true));
@@ -477,7 +477,7 @@ class ClientCoreTest {
     }
 
     @Test
-    void answersThatTakeLongAreWaitedForLonger() {
+    void retransmissionTimeoutAdaptsToLatency() {
         for (int i = 1; i <= 40; i++) {
             Request request = onlyRequest(submit(i, OP));
             ticks(40);
@@ -490,7 +490,7 @@ class ClientCoreTest {
     }
 
     @Test
-    void fPlusOneOverloadedReplicasAreGivenTime() {
+    void fPlusOneOverloadHintsDelayRetransmission() {
         Request request = onlyRequest(submit(1, OP));
         ticks(config.retransmitTicks() - 1);
         Refusal refusal = new Refusal(EPOCH, 1, Refusal.Reason.OVERLOADED);
@@ -505,7 +505,7 @@ class ClientCoreTest {
     // ---- large results ----
 
     @Test
-    void afterLargeResultsOneReplicaInTurnSendsThemInFull() {
+    void largeResultsRotateTheDesignatedReplier() {
         UnaryOperator<Bytes> large = operation -> large(10_000, operation.get(0));
         List<Integer> repliers = new ArrayList<>();
         for (int i = 1; i <= 6; i++) {
@@ -523,7 +523,7 @@ class ClientCoreTest {
     }
 
     @Test
-    void whenTheNamedReplicaIsMuteAnotherIsAskedAndTheNumberIsNotForgottenBefore() {
+    void silentReplierCausesAFetchAndTheNumberStaysOutstanding() {
         Request request = requestWithReplier(1);
         assertThat(receive(0, cluster.reply(0, 0, request, 7, TestCluster::reverse, false)))
                 .isEmpty();
@@ -535,7 +535,7 @@ class ClientCoreTest {
 
         assertThat(asked).containsExactly(new Effect.Send(3, new ReplyFetch(EPOCH, request.first())));
         assertThat(ticks(config.fetchTicks()))
-                .as("then the other one that vouches")
+                .as("then the second signer")
                 .containsExactly(new Effect.Send(0, new ReplyFetch(EPOCH, request.first())));
         assertThat(completed(receive(0, cluster.reply(0, 0, request, 7, TestCluster::reverse, true))))
                 .extracting(AgreedReply::result)
@@ -543,7 +543,7 @@ class ClientCoreTest {
     }
 
     @Test
-    void whenTheNamedReplicaSpokeWithoutTheBytesOrIsGoneAnotherIsAskedWithoutWaiting() {
+    void resultIsFetchedImmediatelyIfTheReplierOmitsItOrDisconnects() {
         Request request = requestWithReplier(1);
         receive(1, cluster.reply(1, 0, request, 7, TestCluster::reverse, false));
         assertThat(receive(3, cluster.reply(3, 0, request, 7, TestCluster::reverse, false)))
@@ -560,7 +560,7 @@ class ClientCoreTest {
     }
 
     @Test
-    void aLiarsBytesAreNotHandedOutEvenIfItIsTheNamedOne() {
+    void wrongResultFromTheDesignatedReplierIsDiscarded() {
         Request request = requestWithReplier(1);
         Bytes lie = large(20_000, 9);
         ReplyLeaf lying = leaf(request, 0, 7, Outcome.EXECUTED, lie);
@@ -573,11 +573,11 @@ class ClientCoreTest {
                 .containsExactly(
                         new Effect.ForgetRequest(request.first()),
                         new Effect.Send(2, new ReplyFetch(EPOCH, request.first())));
-        assertThat(core.report().heldBytes()).as("the lie is let go").isZero();
+        assertThat(core.report().heldBytes()).as("the wrong result is released").isZero();
     }
 
     @Test
-    void bytesThatNobodyHasVouchedForYetAreHeldUpToALimitOnly() {
+    void unconfirmedResultsAreBufferedUpToALimit() {
         core = new ClientCore(
                 new Config(0, Members.first(4), 0, 64, 4, 1, 64, 50, 400, 2, 25, 1_024, 25_000, 0), EPOCH);
         List<Input> together = List.of(new Input.Submit(1, OP), new Input.Submit(2, OP), new Input.Submit(3, OP));
@@ -594,10 +594,10 @@ class ClientCoreTest {
         assertThat(core.report().heldBytes()).isZero();
     }
 
-    // ---- giving up ----
+    // ---- abandoned operations ----
 
     @Test
-    void whatWasSentAndGivenUpIsUnknownIsSentAgainUnderItsNumberAndMayBecomeKnown() {
+    void abandonedOperationIsRetransmittedAndMayStillComplete() {
         // An operation that timed out is retried with the same number, never with a new one.
         Request request = onlyRequest(submit(1, OP));
 
@@ -609,7 +609,7 @@ class ClientCoreTest {
     }
 
     @Test
-    void aGivenUpOperationMakesPlaceWhenSomebodyNeedsItAndItsNumberIsNotUsedAgain() {
+    void abandonedOperationYieldsItsSlotButNotItsNumber() {
         core = new ClientCore(withWindow(1), EPOCH);
         submit(1, OP);
         step(new Input.Abandon(1));
@@ -625,7 +625,7 @@ class ClientCoreTest {
     }
 
     @Test
-    void aRequestGivenUpInPartStaysAsLongAsSomebodyWaitsForTheRest() {
+    void partlyAbandonedRequestStaysInFlight() {
         core.step(List.of(new Input.Submit(1, OP), new Input.Submit(2, Bytes.utf8("two"))), effects);
         Request request = onlyRequest(effects.drain());
         step(new Input.Abandon(1));
@@ -636,7 +636,7 @@ class ClientCoreTest {
     }
 
     @Test
-    void requestsThatNobodyWaitsForGiveWayToNewOnes() {
+    void abandonedRequestsAreDroppedForNewOnes() {
         for (int i = 1; i <= config.requestsMax(); i++) {
             submit(i, OP);
             step(new Input.Abandon(i));
@@ -651,7 +651,7 @@ class ClientCoreTest {
     // ---- the session ----
 
     @Test
-    void anExpiredSessionIsAnAgreedRejectionAndANewOneBegins() {
+    void expiredSessionRejectsTheOperationAndStartsANewSession() {
         Request request = onlyRequest(submit(1, OP));
         ReplyLeaf expired = leaf(request, 0, 9, Outcome.SESSION_EXPIRED, Bytes.EMPTY);
         List<Optional<Bytes>> full = List.of(Optional.of(Bytes.EMPTY));
@@ -671,7 +671,7 @@ class ClientCoreTest {
     }
 
     @Test
-    void aSessionThatEndsWaitsForTheAnswersToTheRest() {
+    void endingSessionWaitsForOutstandingOperations() {
         Request first = onlyRequest(submit(1, OP));
         Request second = onlyRequest(submit(2, Bytes.utf8("two")));
         ReplyLeaf future = leaf(first, 0, 9, Outcome.SESSION_IN_FUTURE, Bytes.EMPTY);
@@ -685,7 +685,7 @@ class ClientCoreTest {
     }
 
     @Test
-    void aNewSessionMayBeginWheneverNothingIsOutstanding() {
+    void newSessionMayStartOnlyIfNothingIsOutstanding() {
         Request first = onlyRequest(submit(1, OP));
         assertThatThrownBy(() -> step(new Input.SessionBegan(EPOCH + 1)))
                 .isInstanceOf(IllegalArgumentException.class)
@@ -698,14 +698,14 @@ class ClientCoreTest {
     }
 
     @Test
-    void aSessionThatFPlusOneReplicasRefuseIsLostAndSoAreItsOutcomes() {
+    void fPlusOneExpiryHintsFailAllOperationsOfTheSession() {
         submit(1, OP);
         submit(2, OP);
         step(new Input.Abandon(2));
         Refusal refusal = new Refusal(EPOCH, 1, Refusal.Reason.SESSION_EXPIRED);
 
-        assertThat(receive(3, refusal)).as("one may lie").isEmpty();
-        assertThat(receive(3, refusal)).as("and say it twice").isEmpty();
+        assertThat(receive(3, refusal)).as("one replica may be faulty").isEmpty();
+        assertThat(receive(3, refusal)).as("a duplicate does not count").isEmpty();
 
         assertThat(receive(2, refusal))
                 .containsExactly(
@@ -724,13 +724,13 @@ class ClientCoreTest {
         ReplyLeaf leaf = leaf(asked, 0, 9, outcome, Bytes.EMPTY);
         List<Optional<Bytes>> full = List.of(Optional.of(Bytes.EMPTY));
         assertThat(receive(0, cluster.reply(0, 0, List.of(leaf), full)))
-                .as("one may lie")
+                .as("one replica may be faulty")
                 .isEmpty();
         return receive(1, cluster.reply(1, 0, List.of(leaf), full));
     }
 
     @Test
-    void aSessionIsAskedForBeforeAnOperationIsSentInIt() {
+    void operationsWaitForTheSessionProbe() {
         Request asked = onlyRequest(step(new Input.SessionBegan(EPOCH + 1, true)));
         assertThat(asked).isEqualTo(asks(EPOCH + 1));
         assertThat(submit(1, OP)).as("waits").isEmpty();
@@ -746,20 +746,20 @@ class ClientCoreTest {
         List<Effect> out = answerOpening(asked, Outcome.OUT_OF_WINDOW);
         assertThat(out).contains(new Effect.ForgetRequest(SessionOpening.NUMBER));
         assertThat(onlyRequest(out).operations())
-                .as("the read was late meanwhile")
+                .as("the read timed out in the meantime")
                 .containsExactly(OP, OP);
         assertThat(step(new Input.Abandon(1))).containsExactly(new Effect.Fail(1, Failure.UNKNOWN));
     }
 
     @Test
-    void aSessionThatIsNotTakenCostsNoOperation() {
+    void rejectedProbeFailsNoOperation() {
         Request asked = onlyRequest(step(new Input.SessionBegan(2_000L << 20, true)));
         submit(1, OP);
         assertThat(answerOpening(asked, Outcome.SESSION_IN_FUTURE))
                 .containsExactly(
                         new Effect.ForgetRequest(SessionOpening.NUMBER),
                         new Effect.BeginSession(Outcome.SESSION_IN_FUTURE, 1_000));
-        // An earlier one may follow; it is refused by replicas that have forgotten it.
+        // An earlier epoch may follow. The replicas reject this one as expired.
         step(new Input.SessionBegan(1_000L << 20));
         Refusal refusal = new Refusal(1_000L << 20, SessionOpening.NUMBER, Refusal.Reason.SESSION_EXPIRED);
         assertThat(receive(2, refusal)).isEmpty();
@@ -772,7 +772,7 @@ class ClientCoreTest {
     // ---- reads ----
 
     @Test
-    void aFastReadAsksAllAndBelievesAQuorumOfEqualAnswers() {
+    void fastReadCompletesWithAQuorumOfMatchingReplies() {
         List<Effect> asked = step(new Input.Read(1, OP, true));
         assertThat(asked)
                 .containsExactlyElementsOf(IntStream.range(0, 4)
@@ -789,7 +789,7 @@ class ClientCoreTest {
     }
 
     @Test
-    void aFastReadWithOneOldAnswerAndOneLieIsOrderedAsSoonAsNoQuorumIsPossible() {
+    void fastReadIsOrderedOnceAQuorumIsImpossible() {
         step(new Input.Read(1, OP, true));
         receive(0, read(1, 7, "new"));
         receive(1, read(1, 6, "old"));
@@ -802,9 +802,9 @@ class ClientCoreTest {
         assertThat(core.report().readFallbacks()).isEqualTo(1);
     }
 
-    /** Where a new member is needed to order anything, nobody can start it without this answer. */
+    /** If ordering needs a new member, that member cannot be started without the result of this read. */
     @Test
-    void anAdministratorsReadIsNotOrderedWhereAnswersAreSlow() {
+    void administratorReadToleratesSlowReplies() {
         Config slow = Config.of(Administrators.FIRST_ID, cluster.quorum(), ProtocolParameters.DEFAULT);
         core = new ClientCore(slow, EPOCH);
         step(new Input.Read(1, OP, false));
@@ -816,7 +816,7 @@ class ClientCoreTest {
     }
 
     @Test
-    void twoProcessesWithOneKeyDoNotTakeEachOthersAnswers() {
+    void processesThatShareAKeyIgnoreEachOthersReadReplies() {
         ClientCore other = new ClientCore(config, EPOCH + 1);
         other.step(new Input.Read(1, Bytes.utf8("another question"), true), effects);
         long foreign = ((ReadRequest) ((Effect.Send) effects.drain().get(0)).message()).nonce();
@@ -831,7 +831,7 @@ class ClientCoreTest {
     }
 
     @Test
-    void aReplicaAnswersAReadOnce() {
+    void onlyAReplicasFirstReadReplyCounts() {
         step(new Input.Read(1, OP, true));
         receive(0, read(1, 7, "value"));
         receive(0, read(1, 7, "value"));
@@ -846,7 +846,7 @@ class ClientCoreTest {
     }
 
     @Test
-    void aReadThatTakesTooLongIsOrdered() {
+    void readIsOrderedAfterItsTimeout() {
         step(new Input.Read(1, OP, true));
         receive(0, read(1, 7, "value"));
 
@@ -856,7 +856,7 @@ class ClientCoreTest {
     }
 
     @Test
-    void aReadThatTooFewReplicasCanAnswerIsOrderedAtOnce() {
+    void readIsOrderedImmediatelyIfTooFewReplicasAreConnected() {
         step(new Input.Connection(2, false));
         step(new Input.Read(1, OP, true));
         assertThat(onlyRequest(step(new Input.Connection(3, false))).operations())
@@ -866,7 +866,7 @@ class ClientCoreTest {
     }
 
     @Test
-    void aStaleReadBelievesFPlusOneAndSaysHowOldItMayBe() {
+    void staleReadNeedsFPlusOneRepliesAndBoundsItsSequenceNumber() {
         List<Effect> asked = step(new Input.Read(1, OP, false));
         assertThat(asked).contains(new Effect.Send(3, new ReadRequest(NONCE + 1, false, true, OP)));
         receive(0, read(1, 900, "lie"));
@@ -878,7 +878,7 @@ class ClientCoreTest {
     }
 
     @Test
-    void aLargeReadIsSentInFullByOneReplicaAndOrderedWhenThatOneLies() {
+    void largeReadIsOrderedIfTheDesignatedReplierIsFaulty() {
         requestWithReplier(1);
         List<Effect> asked = step(new Input.Read(50, OP, true));
         assertThat(asked)
@@ -898,21 +898,21 @@ class ClientCoreTest {
     }
 
     @Test
-    void aReadThatIsGivenUpHasDoneNothing() {
+    void abandonedReadFailsAsUnanswered() {
         step(new Input.Read(1, OP, true));
         assertThat(step(new Input.Abandon(1))).containsExactly(new Effect.Fail(1, Failure.READ_UNANSWERED));
 
         step(new Input.Read(2, OP, true));
         Request ordered = onlyRequest(ticks(config.readTicks()));
         assertThat(step(new Input.Abandon(2))).containsExactly(new Effect.Fail(2, Failure.READ_UNANSWERED));
-        assertThat(completed(answer(ordered, 0, 1))).as("nobody waits").isEmpty();
+        assertThat(completed(answer(ordered, 0, 1))).as("the read was abandoned").isEmpty();
         assertThat(core.report().pending()).isZero();
     }
 
-    // ---- larger clusters, and everything at once ----
+    // ---- larger clusters and randomized runs ----
 
     @Test
-    void withSevenReplicasTwoLiarsThatAgreeAreNotBelieved() {
+    void twoColludingReplicasOfSevenAreOutvoted() {
         TestCluster seven = new TestCluster(7);
         core = new ClientCore(Config.of(0, seven.quorum(), ProtocolParameters.DEFAULT), EPOCH);
         Request request = onlyRequest(submit(1, OP));
@@ -935,7 +935,9 @@ class ClientCoreTest {
         assertThat(run(11)).isEqualTo(run(11)).isNotEqualTo(run(12));
     }
 
-    /** A run of random inputs, lies among them: each operation completes with the truth, once, and nothing is left. */
+    /**
+     * Runs random inputs with a Byzantine replica. Each operation must complete once and correctly, and leak nothing.
+     */
     private List<Effect> run(long seed) {
         java.util.SplittableRandom random = new java.util.SplittableRandom(seed);
         core = new ClientCore(withWindow(16), EPOCH);
@@ -977,7 +979,7 @@ class ClientCoreTest {
         return trace;
     }
 
-    // ---- what the tests are written in ----
+    // ---- helpers ----
 
     private List<Effect> step(Input input) {
         core.step(input, effects);
@@ -1041,7 +1043,7 @@ class ClientCoreTest {
         return step(new Input.Submit(ticket, operation));
     }
 
-    /** Operations that come together. */
+    /** Submits several operations in one step. */
     private List<Effect> submit(long firstTicket, int operations) {
         List<Input> together = LongStream.range(firstTicket, firstTicket + operations)
                 .<Input>mapToObj(i -> new Input.Submit(i, OP))
@@ -1061,7 +1063,7 @@ class ClientCoreTest {
         return effects.drain();
     }
 
-    /** The true answer of two replicas. */
+    /** Delivers the correct reply from two replicas. */
     private List<Effect> answer(Request request, int one, int other) {
         List<Effect> out = new ArrayList<>(receive(one, cluster.reply(one, 0, request, 7, MACHINE, true)));
         out.addAll(receive(other, cluster.reply(other, 0, request, 7, MACHINE, true)));
@@ -1074,7 +1076,7 @@ class ClientCoreTest {
                 NONCE + nonce, seq, TestCluster.TIME + seq, Outcome.EXECUTED, Digest.of(result), Optional.of(result));
     }
 
-    /** A request of a client that has just seen a large result, and so names a replica. */
+    /** Returns a request that designates a replier, because the client has just received a large result. */
     private Request requestWithReplier(int replier) {
         Request first = onlyRequest(submit(1, OP));
         UnaryOperator<Bytes> large = operation -> large(100_000, 1);

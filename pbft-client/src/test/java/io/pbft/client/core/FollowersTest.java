@@ -19,7 +19,7 @@ import java.util.TreeMap;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** What a client believes of the events that it follows: four replicas, of which one may say anything. */
+/** Tests event subscriptions against four replicas, one of which may be Byzantine. */
 class FollowersTest {
     private static final long TICKET = 9;
 
@@ -28,13 +28,13 @@ class FollowersTest {
     private final ClientCore core = new ClientCore(config, 1_000);
     private final Effects effects = new Effects();
 
-    /** The events of each batch. */
+    /** The events of each batch, by sequence number. */
     private final TreeMap<Long, List<Emitted>> log = new TreeMap<>();
 
     private final List<Emitted> told = new ArrayList<>();
     private final List<Effect> seen = new ArrayList<>();
 
-    /** The last question to each replica about events, and for the horizon. */
+    /** The latest event query and horizon query that was sent to each replica. */
     private final Follow[] asked = new Follow[4];
 
     private final Follow[] horizon = new Follow[4];
@@ -91,7 +91,7 @@ class FollowersTest {
                 question.full() ? Optional.of(chain.content()) : Optional.empty());
     }
 
-    /** What a correct replica answers that has executed so much. */
+    /** Returns the reply of a correct replica that has executed up to the given sequence number. */
     private Events honest(int replica, long executed) {
         List<List<Emitted>> links = new ArrayList<>();
         for (List<Emitted> batch : log.headMap(executed, true).values()) {
@@ -111,7 +111,7 @@ class FollowersTest {
                 return replica;
             }
         }
-        throw new AssertionError("nobody is asked for the events");
+        throw new AssertionError("no replica is the source");
     }
 
     private int other(int distance) {
@@ -125,7 +125,7 @@ class FollowersTest {
     }
 
     @Test
-    void oneReplicaIsNotBelievedAndTwoAre() {
+    void eventsAreDeliveredOnlyAfterTwoReplicasAgree() {
         int source = source();
         Events second = honest(other(1), 3);
         int witness = other(1);
@@ -137,7 +137,7 @@ class FollowersTest {
     }
 
     @Test
-    void whatBothHaveIsToldThoughOneIsFurther() {
+    void commonPrefixIsDeliveredIfOneReplicaIsAhead() {
         int source = source();
         int witness = other(1);
         say(source, honest(source, 3));
@@ -150,7 +150,7 @@ class FollowersTest {
     }
 
     @Test
-    void anEventLeftOutIsNoticedAndAnotherReplicaAsked() {
+    void omittedEventIsDetectedAndTheSourceReplaced() {
         int liar = source();
         int second = other(1);
         int third = other(2);
@@ -165,9 +165,9 @@ class FollowersTest {
         assertThat(bodies()).isEqualTo("abcd");
     }
 
-    /** It was asked without the events at first, and that answer may come after the second question. */
+    /** A replica's reply to the digest-only query may arrive after it has become the source. */
     @Test
-    void anAnswerFromBeforeItWasTheSourceIsNoLie() {
+    void lateDigestOnlyReplyDoesNotDiscreditTheNewSource() {
         int liar = source();
         int next = (liar + 1) % 4;
         Events late = honest(next, 3);
@@ -181,9 +181,9 @@ class FollowersTest {
         assertThat(bodies()).isEqualTo("abcd");
     }
 
-    /** Of a link that lies on both sides of a place, nobody can say that there is nothing before it. */
+    /** A link that spans a position cannot confirm that no events precede the position. */
     @Test
-    void aPlaceInTheMidstOfALinkProvesNothing() {
+    void positionInsideALinkIsNotConfirmed() {
         int liar = other(1);
         int honest = other(2);
         say(liar, answer(asked[liar], new Place(1, 1), List.of()));
@@ -195,7 +195,7 @@ class FollowersTest {
     }
 
     @Test
-    void aSourceThatSaysNothingIsReplaced() {
+    void silentSourceIsReplaced() {
         int silent = source();
         int second = other(1);
         say(second, honest(second, 3));
@@ -207,9 +207,9 @@ class FollowersTest {
         assertThat(bodies()).isEqualTo("abcd");
     }
 
-    /** Where an answer takes longer than the patience with a source, it counts all the same. */
+    /** A reply still counts if it arrives after the source was replaced for being slow. */
     @Test
-    void aSourceThatIsSlowIsBelievedThoughAnotherWasAsked() {
+    void lateEventsFromAReplacedSourceAreAccepted() {
         int slow = source();
         Events late = honest(slow, 3);
         say(other(1), honest(other(1), 3));
@@ -220,9 +220,9 @@ class FollowersTest {
         assertThat(bodies()).isEqualTo("abcd");
     }
 
-    /** The others will say the same at their next checkpoint. */
+    /** Its peers will discard the same events at their next checkpoint. */
     @Test
-    void aSourceWhoseLogIsShorterIsNoLiar() {
+    void sourceWithATruncatedLogIsNotReportedAsFaulty() {
         int early = source();
         int second = other(1);
         say(early, new Events(asked[early], Standing.GONE, Place.endOf(3)));
@@ -234,7 +234,7 @@ class FollowersTest {
     }
 
     @Test
-    void oneReplicaAloneDoesNotEndIt() {
+    void singleReplicaCannotEndASubscription() {
         say(0, new Events(asked[0], Standing.GONE, Place.endOf(1_000)));
         say(1, new Events(asked[1], Standing.NONE, Place.endOf(1_000)));
         assertThat(seen).noneMatch(Effect.EndFollowing.class::isInstance);
@@ -244,9 +244,9 @@ class FollowersTest {
     }
 
     @Test
-    void quietIsToldOnceEverythingAnsweredIsTold() {
+    void quietIsReportedOnceTheHorizonIsReached() {
         horizonAnswers(3, 1, 2);
-        assertThat(quiet()).as("nothing is told yet").isEmpty();
+        assertThat(quiet()).as("no events were delivered yet").isEmpty();
         assertThat(asked[0].until()).isEqualTo(3);
         int source = source();
         int witness = other(1);
@@ -255,9 +255,9 @@ class FollowersTest {
         assertThat(quiet()).containsExactly(Place.endOf(3));
     }
 
-    /** Three answers are a quorum with a liar in it; the fourth one shows that it is one. */
+    /** The first three replies form a quorum with an inflated value, which the fourth reply outvotes. */
     @Test
-    void whoNamesANumberTooHighHoldsItUpUntilAllHaveAnswered() {
+    void inflatedHorizonIsOutvotedOnceAllReplicasReply() {
         int source = source();
         int witness = other(1);
         say(source, honest(source, 3));
@@ -268,9 +268,9 @@ class FollowersTest {
         assertThat(quiet()).containsExactly(Place.endOf(3));
     }
 
-    /** A replica that is always slower than the next question comes: what it says of an earlier one counts. */
+    /** A slow replica always replies after the next query has started. Its reply to the earlier query must count. */
     @Test
-    void whoNamesANumberTooHighCannotHoldItUpWithOneThatIsSlow() {
+    void inflatedHorizonIsOutvotedDespiteASlowReplica() {
         say(source(), honest(source(), 3));
         say(other(1), honest(other(1), 3));
         step(new Input.Sync(TICKET, 70));
@@ -282,9 +282,9 @@ class FollowersTest {
         assertThat(horizon[3].nonce()).isEqualTo(first.nonce() + 40);
         assertThat(quiet()).isEmpty();
         say(3, new Events(first, Standing.KEPT, Place.endOf(3)));
-        assertThat(quiet()).as("as of the first question").containsExactly(Place.endOf(3));
+        assertThat(quiet()).as("as of the first query").containsExactly(Place.endOf(3));
 
-        // From now on it answers each question when the next ones are asked already.
+        // From now on, the slow replica answers each query after later ones have started.
         horizonAnswers(3, 1_000_000, 3);
         Follow second = horizon[3];
         tick(config.retransmitTicks());
@@ -308,14 +308,14 @@ class FollowersTest {
     }
 
     @Test
-    void whoWaitsHearsOfAQuestionThatWasAskedLater() {
+    void syncWaitsForAHorizonQueryThatStartedAfterIt() {
         step(new Input.Sync(TICKET, 70));
         int source = source();
         int witness = other(1);
         say(source, honest(source, 3));
         say(witness, honest(witness, 3));
         horizonAnswers(3, 3, 3, 3);
-        assertThat(seen).as("that question was asked before").noneMatch(Effect.Synced.class::isInstance);
+        assertThat(seen).as("that query predates the sync").noneMatch(Effect.Synced.class::isInstance);
         happens(4, "e");
         horizonAnswers(4, 4, 4);
         assertThat(seen).noneMatch(Effect.Synced.class::isInstance);
@@ -326,7 +326,7 @@ class FollowersTest {
     }
 
     @Test
-    void nothingIsAskedForWhileTheApplicationHasEnough() {
+    void unconsumedEventsApplyBackpressure() {
         String large = "x".repeat(200_000);
         happens(4, large, large, large, large, large);
         int source = source();
@@ -334,7 +334,7 @@ class FollowersTest {
         say(source, honest(source, 3));
         say(witness, honest(witness, 3));
         long before = asked[0].nonce();
-        // One answer holds a MiB at most; this one is a little less.
+        // A reply contains at most 1 MiB, and this one is slightly smaller.
         source = source();
         witness = other(1);
         say(source, honest(source, 4));
@@ -345,7 +345,7 @@ class FollowersTest {
         witness = other(1);
         say(source, honest(source, 5));
         say(witness, honest(witness, 5));
-        assertThat(asked[0].nonce()).as("no further question").isEqualTo(before + 1);
+        assertThat(asked[0].nonce()).as("no further query").isEqualTo(before + 1);
         step(new Input.Taken(TICKET, 1_000_000));
         assertThat(asked[0].nonce()).isEqualTo(before + 2);
         assertThat(asked[0].after()).isEqualTo(Place.endOf(5));

@@ -23,8 +23,9 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * What reads promise, and how soon a large result comes, against replicas that are no more than what the promises rest on: how
- * far each has sent COMMIT, how far it has executed, and f that lie together. Small enough for thousands of runs.
+ * Checks the read guarantees and the latency of large results against a minimal model of the replicas. The model tracks
+ * only how far each replica has sent COMMIT and executed, and has f colluding Byzantine replicas. It is cheap enough
+ * for thousands of runs.
  */
 class PromisesTest {
     private static final int RUNS = 1_500;
@@ -35,23 +36,23 @@ class PromisesTest {
 
     @ParameterizedTest
     @ValueSource(ints = {4, 7})
-    void aFastReadSeesEveryWriteThatWasFinishedBeforeIt(int n) {
+    void fastReadSeesEveryEarlierCompletedWrite(int n) {
         TestCluster cluster = new TestCluster(n);
         assertThat(run(cluster, true, true)).isEmpty();
         assertThat(answered).as("some are answered without being ordered").isGreaterThan(RUNS / 20);
         assertThat(ordered).as("and some are not").isGreaterThan(RUNS / 20);
     }
 
-    /** With writes finished at f + 1 replies, 2f + 1 equal answers are not enough by themselves. */
+    /** Writes complete at f + 1 replies, so 2f + 1 matching read replies are insufficient without the COMMIT rule. */
     @ParameterizedTest
     @ValueSource(ints = {4, 7})
-    void withoutTheRuleOfCommitsStaleLiarsAndLaggardsAreBelieved(int n) {
+    void fastReadCanBeStaleWithoutTheCommitRule(int n) {
         assertThat(run(new TestCluster(n), true, false)).isNotEmpty();
     }
 
     @ParameterizedTest
     @ValueSource(ints = {4, 7})
-    void aStaleReadWasTrueOnceAndIsNoOlderThanItSays(int n) {
+    void staleReadReturnsARealValueNoOlderThanReported(int n) {
         assertThat(run(new TestCluster(n), false, true)).isEmpty();
         assertThat(answered).isGreaterThan(RUNS / 4);
     }
@@ -67,7 +68,7 @@ class PromisesTest {
         return broken;
     }
 
-    /** One read of a register that is written 1, 2, 3 and so on; the replicas up to f lie. */
+    /** One read of a register that receives the values 1, 2, 3 and so on. The first f replicas are Byzantine. */
     private final class Run {
         private final TestCluster cluster;
         private final SplittableRandom random;
@@ -94,12 +95,12 @@ class PromisesTest {
             this.core = new ClientCore(Config.of(0, cluster.quorum(), ProtocolParameters.DEFAULT), EPOCH);
         }
 
-        /** The last write that any correct replica executed: with f liars' replies it is finished. */
+        /** Returns the last write that a correct replica executed. With f Byzantine replies, that write is complete. */
         private int finished() {
             return Arrays.stream(executed).skip(f).max().orElseThrow();
         }
 
-        /** One step of the correct replicas; some are left behind more than others. */
+        /** Advances a random correct replica. The choice is biased, so that some replicas lag. */
         private void progress() {
             int replica = f + Math.min(random.nextInt(executed.length - f), random.nextInt(executed.length - f));
             switch (random.nextInt(3)) {
@@ -181,12 +182,11 @@ class PromisesTest {
     }
 
     /**
-     * Large results come in full from one replica, which may fail or lie, and so may those that are asked next. Messages take one
-     * tick. Each replica that fails costs the time until the next one is asked, {@link Config#fetchTicks}, which is 20
-     * milliseconds by default, and a round trip at most.
+     * The designated replica, and those that are asked next, may fail to send a large result. Messages take one tick.
+     * Each failure may cost at most {@link Config#fetchTicks}, 20 ms by default, plus one round trip.
      */
     @Test
-    void whoeverIsChosenToSendALargeResultItComesSoon() {
+    void largeResultArrivesPromptlyDespiteFaultyRepliers() {
         int roundTrip = 2;
         for (int n : new int[] {4, 7}) {
             TestCluster cluster = new TestCluster(n);
@@ -203,7 +203,7 @@ class PromisesTest {
         }
     }
 
-    /** The f replicas from {@code firstFaulty} on say nothing, or what is true but never the bytes. */
+    /** The f replicas from {@code firstFaulty} on are silent, or send the correct leaf without the result. */
     private static final class LargeResult {
         private final TestCluster cluster;
         private final ClientCore core;
@@ -227,7 +227,7 @@ class PromisesTest {
             return Math.floorMod(replica - firstFaulty, n) < cluster.quorum().faulty();
         }
 
-        /** The ticks from asking to the answer, at its worst over as many operations as there are repliers to choose. */
+        /** Returns the worst latency in ticks over enough operations to designate every replica. */
         int ticks() {
             int worst = 0;
             for (int i = 1; i <= 8 + cluster.quorum().replicas(); i++) {
@@ -244,7 +244,7 @@ class PromisesTest {
                         carryOut();
                     }
                 }
-                // Of the first ones nobody knows yet that results are large: all replicas send them.
+                // Skip the warm-up, during which the client may still request full results from all replicas.
                 worst = i <= 8 ? worst : Math.max(worst, now - asked);
             }
             return worst;

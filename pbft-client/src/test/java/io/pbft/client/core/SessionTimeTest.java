@@ -7,12 +7,12 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** Wherever a client's clock stands, it finds a time at which the replicas take its session. */
+/** Checks that the search finds an acceptable session timestamp for any client clock. */
 class SessionTimeTest {
     private static final long AGREED = 1_700_000_000_000L;
     private static final long SKEW = 10_000;
 
-    /** As the replicas decide, with the last session that they have forgotten {@code forgotten} after the agreed time. */
+    /** Models the replicas' check. {@code forgotten} is the last evicted session's offset from the agreed time. */
     @ParameterizedTest
     @CsvSource({
         "0, -5000",
@@ -31,7 +31,7 @@ class SessionTimeTest {
         int steps = 0;
         while (millis <= AGREED + forgotten || millis > AGREED + 2 * SKEW) {
             boolean future = millis > AGREED + 2 * SKEW;
-            // A replica that refuses without ordering says no time.
+            // An unordered rejection carries no agreed time.
             millis = future
                     ? time.after(Outcome.SESSION_IN_FUTURE, millis, AGREED)
                     : time.after(Outcome.SESSION_EXPIRED, millis, 0);
@@ -42,9 +42,9 @@ class SessionTimeTest {
         assertThat(time.found()).as("the next search").isTrue();
     }
 
-    /** Other processes with the same key have clocks that are ahead, and refusals that were ordered say the agreed time. */
+    /** Other processes with the same key have clocks that are ahead, and ordered rejections report the agreed time. */
     @Test
-    void itDoesNotWaitForTheAgreedTimeToPassOthersClocks() {
+    void searchDoesNotWaitForTheAgreedTimeToCatchUp() {
         SessionTime time = new SessionTime();
         long agreed = AGREED;
         long millis = AGREED + 3_600_000;

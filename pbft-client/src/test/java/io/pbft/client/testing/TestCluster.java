@@ -31,7 +31,7 @@ import java.util.Optional;
 import java.util.function.UnaryOperator;
 import java.util.stream.IntStream;
 
-/** A cluster on paper: real keys, real signatures, real verification, and answers as replicas would give them. */
+/** A cluster fixture without running replicas. It builds replies with real keys, signatures and verification. */
 public final class TestCluster {
     public static final SignatureScheme SCHEME = new Ed25519();
     public static final long TIME = 1_700_000_000_000L;
@@ -90,7 +90,7 @@ public final class TestCluster {
         return new Sealer(config.clusterId(), NodeId.replica(replica), replicas.get(replica));
     }
 
-    /** What correct replicas say of the operations of {@code request}: executed at {@code seq}, results by {@code machine}. */
+    /** Returns the leaves that correct replicas produce if {@code machine} executes the request at {@code seq}. */
     public static List<ReplyLeaf> leaves(Request request, long seq, UnaryOperator<Bytes> machine) {
         List<ReplyLeaf> leaves = new ArrayList<>();
         for (int i = 0; i < request.operations().size(); i++) {
@@ -116,7 +116,7 @@ public final class TestCluster {
                 Digest.of(result));
     }
 
-    /** A signed reply with these leaves, in a tree that holds leaves of another client before and after them. */
+    /** Builds a signed reply whose tree also has leaves of a different client before and after the given ones. */
     public Reply reply(int replica, long view, List<ReplyLeaf> leaves, List<Optional<Bytes>> results) {
         ReplyLeaf others =
                 new ReplyLeaf(1, 7, 1, leaves.get(0).seq(), TIME, Digest.ZERO, Outcome.EXECUTED, Digest.ZERO);
@@ -136,7 +136,7 @@ public final class TestCluster {
         return new Reply(root, items);
     }
 
-    /** The reply of a correct replica to a whole request, with all results in full or with none. */
+    /** Builds a correct replica's reply to a whole request, with either all full results or none. */
     public Reply reply(int replica, long view, Request request, long seq, UnaryOperator<Bytes> machine, boolean full) {
         List<Optional<Bytes>> results = request.operations().stream()
                 .map(operation -> full ? Optional.of(machine.apply(operation)) : Optional.<Bytes>empty())
@@ -144,7 +144,7 @@ public final class TestCluster {
         return reply(replica, view, leaves(request, seq, machine), results);
     }
 
-    /** What the client's verifier makes of a message; fails where it refuses it. */
+    /** Verifies a message as the client would, and fails the test if it is rejected. */
     public Verified<?> verified(int from, Message message) {
         Verdict verdict = verify(from, message);
         if (verdict instanceof Verdict.Accepted accepted) {
@@ -153,12 +153,12 @@ public final class TestCluster {
         throw new AssertionError(verdict.toString());
     }
 
-    /** By way of its bytes, as it would come. */
+    /** Verifies a message after encoding and decoding it. */
     public Verdict verify(int from, Message message) {
         return verifier.verify(NodeId.replica(from), Codec.decode(Codec.encode(message)));
     }
 
-    /** A state machine of one line: it answers an operation with its bytes in reverse. */
+    /** A trivial state machine that returns the operation's bytes in reverse order. */
     public static Bytes reverse(Bytes operation) {
         byte[] bytes = operation.toByteArray();
         byte[] reversed = new byte[bytes.length];
@@ -168,7 +168,7 @@ public final class TestCluster {
         return Bytes.wrap(reversed);
     }
 
-    /** Bytes that are long enough to count as a large result. */
+    /** Returns {@code size} identical bytes, for use as a large operation or result. */
     public static Bytes large(int size, int fill) {
         byte[] bytes = new byte[size];
         Arrays.fill(bytes, (byte) fill);

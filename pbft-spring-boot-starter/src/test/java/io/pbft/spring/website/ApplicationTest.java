@@ -23,7 +23,7 @@ import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.annotation.Bean;
 import org.springframework.stereotype.Service;
 
-/** A Spring Boot application as its users write it, and a real cluster. */
+/** Runs a typical Spring Boot application against a real cluster. */
 @Timeout(120)
 class ApplicationTest {
     private static final List<String> OBSERVED = new CopyOnWriteArrayList<>();
@@ -69,7 +69,7 @@ class ApplicationTest {
     }
 
     @Test
-    void aServiceAsksTheClusterAndIsObserved(TestCluster cluster) {
+    void serviceBeanCallsTheClusterAndIsObserved(TestCluster cluster) {
         try (ConfigurableApplicationContext website = start(cluster)) {
             assertThat(website.getBean(Visits.class).visit()).isEqualTo(1);
             assertThat(website.getBean(Visits.class).visit()).isEqualTo(2);
@@ -83,7 +83,7 @@ class ApplicationTest {
         cluster.stop(3);
         try (ConfigurableApplicationContext website = start(cluster, "--pbft.replica=3")) {
             cluster.stop(0);
-            // Of the four there are three, and all of them are needed: the application's, too.
+            // With replica 0 stopped, every quorum includes the application's replica.
             assertThat(website.getBean(Visits.class).visit()).isEqualTo(1);
             assertThat(website.getBean(ReplicaServer.class).status().id()).isEqualTo(3);
         }
