@@ -164,7 +164,7 @@ public record Receipt(Digest clusterId, ReplyLeaf leaf, Bytes operation, Bytes r
     /** Verifies this receipt with the given signature scheme instead of the default Ed25519 implementation. */
     public Verdict verify(ClusterConfig config, SignatureScheme scheme) {
         if (!clusterId.equals(config.clusterId())) {
-            return Verdict.not("it is of cluster " + clusterId.toHex() + ", not of "
+            return Verdict.not("it belongs to cluster " + clusterId.toHex() + ", not to "
                     + config.clusterId().toHex());
         }
         if (!Digest.of(operation).equals(leaf.operation())) {
@@ -190,7 +190,7 @@ public record Receipt(Digest clusterId, ReplyLeaf leaf, Bytes operation, Bytes r
                             "the cluster has no replica " + replica + otherEra(config, Era.of(signatory.view())));
                 }
                 if (signed[replica]) {
-                    return Verdict.not("replica " + replica + " stands in it twice");
+                    return Verdict.not("replica " + replica + " is listed twice");
                 }
                 ReplyRoot statement = new ReplyRoot(signatory.view(), root.get(), tree.leaves(), replica);
                 byte[] payload = SigningPayload.of(config.clusterId(), statement);
@@ -213,8 +213,8 @@ public record Receipt(Digest clusterId, ReplyLeaf leaf, Bytes operation, Bytes r
     private static String otherEra(ClusterConfig config, long era) {
         return era == config.era().number()
                 ? ""
-                : "; it stands there as of era " + era + ", and the configuration is of era "
-                        + config.era().number() + ": check it with the cluster.json of its era";
+                : "; the receipt is from era " + era + ", but the configuration is from era "
+                        + config.era().number() + ". Verify it with the cluster.json of its era";
     }
 
     /** Parses the portable format. Every length is validated before memory is allocated for it. */

@@ -103,12 +103,12 @@ class ReceiptTest {
     void invalidReceiptIsRejectedWithAReason() {
         AgreedReply.Attestation one = attestation(1, 3, List.of());
         assertThat(why(receipt(one))).contains("1 signatures; 2 are needed");
-        assertThat(why(receipt(one, one))).contains("replica 1 stands in it twice");
+        assertThat(why(receipt(one, one))).contains("replica 1 is listed twice");
         assertThat(why(receipt())).contains("0 signatures");
         Receipt good = example();
         Receipt.Tree tree = good.trees().get(0);
         assertThat(why(new Receipt(Digest.ZERO, leaf, OPERATION, RESULT, good.trees())))
-                .contains("it is of cluster 00");
+                .contains("it belongs to cluster 00");
         assertThat(why(new Receipt(good.clusterId(), leaf, RESULT, RESULT, good.trees())))
                 .contains("the operation's bytes");
         assertThat(why(new Receipt(good.clusterId(), leaf, OPERATION, OPERATION, good.trees())))
