@@ -1,0 +1,69 @@
+package io.pbft.cli.tidy;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.regex.Pattern;
+import org.junit.jupiter.api.Test;
+
+/** Checks that sibling packages depend on each other in one direction, and that every package documents its purpose. */
+class PackageOrderTest {
+    /** For each parent package, its sub-packages. A sub-package may use only those that precede it. */
+    private static final Map<String, String> ORDER = Map.of(
+            "io.pbft.checkpoint", "io journal tree store lmdb durable",
+            "io.pbft.replica.core", "replicated state execution checkpoint monitor ordering viewchange engine",
+            "io.pbft.replica.server", "config net disk status doctor admin runtime",
+            "io.pbft.cli", "text support probe load cluster kv diagnose admin backup sim run bench demo");
+
+    private static final List<Source> MAIN = Repository.open().sources().stream()
+            .filter(source -> source.path().contains("/src/main/"))
+            .toList();
+
+    @Test
+    void subPackagesUseOnlyEarlierSiblings() {
+        assertThat(MAIN.stream().flatMap(source -> violations(source).stream())).isEmpty();
+    }
+
+    @Test
+    void upwardReferenceAndUnlistedPackageAreReported() {
+        String path = "checkpoint/src/main/java/A.java";
+        String use = "import io.pbft.checkpoint.tree.StateTree;";
+        assertThat(violations(Source.of(path, "package io.pbft.checkpoint.io;\n" + use)))
+                .containsExactly(path + " uses tree");
+        assertThat(violations(Source.of(path, "package io.pbft.checkpoint.store;\n" + use)))
+                .isEmpty();
+        assertThat(violations(Source.of(path, "package io.pbft.checkpoint.other;\n")))
+                .hasSize(1);
+    }
+
+    @Test
+    void everyPackageHasAPackageInfo() {
+        assertThat(MAIN.stream()
+                        .map(source -> source.path().replaceFirst("[^/]+$", "package-info.java"))
+                        .distinct()
+                        .filter(path -> !Repository.open().files().containsKey(path)))
+                .isEmpty();
+    }
+
+    private static List<String> violations(Source source) {
+        List<String> found = new ArrayList<>();
+        ORDER.forEach((parent, children) -> {
+            if (!source.packageName().startsWith(parent + ".")) {
+                return;
+            }
+            List<String> order = List.of(children.split(" "));
+            int position = order.indexOf(source.packageName().substring(parent.length() + 1));
+            if (position < 0) {
+                found.add(source.packageName() + " is missing from ORDER");
+            }
+            Pattern.compile(Pattern.quote(parent) + "\\.([a-z]+)\\.")
+                    .matcher(source.code())
+                    .results()
+                    .filter(use -> order.indexOf(use.group(1)) > position)
+                    .forEach(use -> found.add(source.path() + " uses " + use.group(1)));
+        });
+        return found;
+    }
+}
