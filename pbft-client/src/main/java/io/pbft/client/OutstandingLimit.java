@@ -35,8 +35,7 @@ final class OutstandingLimit {
                 return closed ? Entry.CLOSED : Entry.FULL;
             }
             long left = Math.max(0, waitNanos - (System.nanoTime() - start));
-            if (!bytes.tryAcquire(size, left, TimeUnit.NANOSECONDS)) {
-                operations.release();
+            if (!acquireBytes(size, left)) {
                 return closed ? Entry.CLOSED : Entry.FULL;
             }
         } catch (InterruptedException e) {
@@ -48,6 +47,19 @@ final class OutstandingLimit {
             return Entry.CLOSED;
         }
         return Entry.ADMITTED;
+    }
+
+    /** Releases the caller's operation permit unless the bytes are acquired. */
+    private boolean acquireBytes(int size, long waitNanos) throws InterruptedException {
+        boolean acquired = false;
+        try {
+            acquired = bytes.tryAcquire(size, waitNanos, TimeUnit.NANOSECONDS);
+            return acquired;
+        } finally {
+            if (!acquired) {
+                operations.release();
+            }
+        }
     }
 
     void leave(int size) {

@@ -1,0 +1,26 @@
+package io.pbft.client;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.pbft.client.OutstandingLimit.Entry;
+import java.util.concurrent.FutureTask;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+class OutstandingLimitTest {
+    @Test
+    @Timeout(60)
+    void interruptedWaitForBytesReleasesItsOperationPermit() throws Exception {
+        OutstandingLimit limit = new OutstandingLimit(2, 10);
+        assertThat(limit.enter(9, 0)).isEqualTo(Entry.ADMITTED);
+        FutureTask<Entry> blocked = new FutureTask<>(() -> limit.enter(5, Long.MAX_VALUE));
+        Thread waiter = new Thread(blocked);
+        waiter.start();
+        while (waiter.getState() != Thread.State.TIMED_WAITING && !blocked.isDone()) {
+            Thread.onSpinWait();
+        }
+        waiter.interrupt();
+        assertThat(blocked.get()).isEqualTo(Entry.INTERRUPTED);
+        assertThat(limit.enter(1, 0)).isEqualTo(Entry.ADMITTED);
+    }
+}
