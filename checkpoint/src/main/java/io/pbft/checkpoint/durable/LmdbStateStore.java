@@ -312,7 +312,7 @@ public final class LmdbStateStore implements StateStore {
             });
         } else if (format.get() != StateTables.FORMAT_VERSION) {
             throw new StorageFailure("the state " + env.data().toAbsolutePath() + " has format " + format.get()
-                    + "; this version of the program reads format " + StateTables.FORMAT_VERSION
+                    + ", but this version reads format " + StateTables.FORMAT_VERSION
                     + ". Use the version that wrote it");
         }
     }
@@ -342,7 +342,7 @@ public final class LmdbStateStore implements StateStore {
     private void forgetWhatNothingLeadsTo(Version found) {
         if (found.held().size() == 1 && found.step() > 0) {
             LOG.info(
-                    "{}: checkpoints before {} cannot be read any more",
+                    "{}: checkpoints before {} are no longer readable",
                     env.data(),
                     found.head().seq());
             env.write(tables.former()::clear, this::grow);
@@ -572,7 +572,7 @@ public final class LmdbStateStore implements StateStore {
                     .map(content -> new StateNodes.Node(path, content));
         } catch (StorageFailure damage) {
             LOG.warn(
-                    "a part of checkpoint {} cannot be served any more: {}",
+                    "Cannot serve part of checkpoint {} to peers: {}",
                     version.head().seq(),
                     damage.getMessage());
             return Optional.empty();
@@ -668,7 +668,7 @@ public final class LmdbStateStore implements StateStore {
         } catch (StorageFailure cause) {
             fail(cause);
         } catch (InterruptedException | RuntimeException | Error cause) {
-            fail(new StorageFailure("the state's thread ended: " + cause, cause));
+            fail(new StorageFailure("the state writer thread failed: " + cause, cause));
         }
     }
 
@@ -677,7 +677,7 @@ public final class LmdbStateStore implements StateStore {
         try {
             callbacks.execute(() -> onFailure.accept(cause));
         } catch (RejectedExecutionException e) {
-            LOG.warn("nobody is there any more to be told", cause);
+            LOG.warn("Cannot report a state failure because its executor rejected the task", cause);
         }
     }
 

@@ -58,7 +58,7 @@ final class QuarantineReader {
                 }
             }
         } catch (IOException e) {
-            LOG.warn("what was put aside of {} cannot be listed ({})", state, StorageFailure.reason(e));
+            LOG.warn("Cannot list the quarantined copies of {} ({})", state, StorageFailure.reason(e));
         }
     }
 
@@ -68,19 +68,19 @@ final class QuarantineReader {
             SavedNodes copy = new SavedNodes(data, nodesMax);
             long unreadable = copy.read(stopping::get);
             LOG.info(
-                    "{}: {} nodes and large values can be read, {} pages cannot; what the certified state has is used",
+                    "{}: salvaged {} nodes and large values for state transfer; {} pages are unreadable",
                     data,
                     copy.count(),
                     unreadable);
             if (copy.isFull()) {
-                LOG.warn("{}: it holds more than there is memory for; start with a larger heap (-Xmx)", data);
+                LOG.warn("{}: not enough memory to index all nodes. Restart with a larger heap (-Xmx)", data);
             }
             List<SavedNodes> more = new ArrayList<>(read);
             more.add(copy);
             read = List.copyOf(more);
             return copy.count();
         } catch (IOException e) {
-            LOG.warn("{}: nothing of it can be read ({})", data, StorageFailure.reason(e));
+            LOG.warn("Cannot read the quarantined state {} ({})", data, StorageFailure.reason(e));
             return 0;
         }
     }
@@ -104,7 +104,7 @@ final class QuarantineReader {
                     return found;
                 }
             } catch (IOException e) {
-                LOG.debug("{} does not give back what it gave before", copy.path(), e);
+                LOG.debug("Cannot read an indexed node from {}", copy.path(), e);
             }
         }
         return null;
@@ -117,7 +117,7 @@ final class QuarantineReader {
             try {
                 copy.close();
             } catch (IOException e) {
-                LOG.debug("{} is not closed", copy.path(), e);
+                LOG.debug("Cannot close {}", copy.path(), e);
             }
         }
         read = List.of();

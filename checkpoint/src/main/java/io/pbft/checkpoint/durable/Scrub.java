@@ -79,7 +79,7 @@ public final class Scrub implements AutoCloseable {
         } catch (StorageFailure failure) {
             onFailure.accept(failure);
         } catch (IOException e) {
-            onFailure.accept(new StorageFailure("a file cannot be looked at (" + StorageFailure.reason(e) + ")", e));
+            onFailure.accept(new StorageFailure("cannot scrub a file (" + StorageFailure.reason(e) + ")", e));
         } catch (InterruptedException e) {
             LOG.debug("interrupted", e);
         }
@@ -103,7 +103,7 @@ public final class Scrub implements AutoCloseable {
         LOG.info(
                 "scanned journal and state, {} MB: {}",
                 (journal.fileBytes() + state.fileBytes()) / 1_000_000,
-                damages.isEmpty() && state.lost().nodes().isEmpty() ? "nothing is damaged now" : "damage remains");
+                damages.isEmpty() && state.lost().nodes().isEmpty() ? "no damage remains" : "damage remains");
         long left = begin + pass.toNanos() - System.nanoTime();
         while (left > 0 && !isClosingAfter(Math.min(left, PAUSE_NANOS_MAX))) {
             left = begin + pass.toNanos() - System.nanoTime();
@@ -112,8 +112,8 @@ public final class Scrub implements AutoCloseable {
 
     private static void warn(String damage) {
         LOG.warn(
-                "{}: this replica still knows what it promised, and the next stable checkpoint supersedes what is"
-                        + " damaged; should it stop before, it has to rejoin. Check the disk's health",
+                "{}. The replica still has its votes in memory, and the next stable checkpoint supersedes the corrupt"
+                        + " data. If the replica stops before then, it must rejoin. Check the disk's health",
                 damage);
     }
 

@@ -177,7 +177,7 @@ final class SortedChanges implements AutoCloseable {
         return new StorageFailure(
                 "the file " + file.toAbsolutePath() + " of a state transfer " + problem + " (" + cause
                         + "); check free space, permissions and health of the disk, then start again. "
-                        + "What was reported durable before is not affected",
+                        + "Data that was already durable is not affected",
                 cause);
     }
 

@@ -133,7 +133,7 @@ public final class StateCheck implements LmdbPages.Values {
         Bytes path = key.slice(1, key.size());
         Digest digest = expected.remove(path);
         if (digest == null) {
-            throw new LmdbPages.Damage("node " + path + " of the state tree: nothing leads to it");
+            throw new LmdbPages.Damage("node " + path + " of the state tree: no parent references it");
         }
         try {
             TreeNode node = TreeNode.decode(LmdbEnvironment.copy(content));

@@ -64,7 +64,7 @@ final class StateInstalls {
             if (!damage.isDamageOf(StorageFailure.Part.STATE)) {
                 throw damage;
             }
-            LOG.warn("checkpoint {} is fetched from the others: {}", target.seq(), damage.getMessage());
+            LOG.warn("Cannot roll back to checkpoint {}, fetching it from peers instead: {}", target.seq(), damage.getMessage());
             return false;
         }
     }
@@ -100,11 +100,11 @@ final class StateInstalls {
         try {
             env.writeInParts(part, parts -> install(parts, Optional.of(begun)), enlarge -> {
                 throw new StorageFailure("the state " + env.data().toAbsolutePath()
-                        + " has no address space left for what is installed; start again, and that goes on");
+                        + " ran out of address space during an install. Restart the replica to resume it");
             });
             return true;
         } catch (StateReplacement.StagedDamage e) {
-            LOG.warn("{}: {}; it is fetched again. The disk may be failing", env.data(), e.getMessage());
+            LOG.warn("{}: {}. Fetching it again. The disk may be failing", env.data(), e.getMessage());
             return false;
         } finally {
             progress.none();
@@ -132,7 +132,7 @@ final class StateInstalls {
                 return;
             }
             LOG.info(
-                    "{}: the install of checkpoint {} was cut short; it goes on",
+                    "{}: resuming the interrupted install of checkpoint {}",
                     env.data(),
                     begun.get().target().seq());
         } catch (LmdbException e) {
@@ -142,7 +142,7 @@ final class StateInstalls {
             env.writeInParts(part, parts -> install(parts, Optional.empty()), Runnable::run);
             LmdbPages.check(env.data(), new StateCheck());
         } catch (StateReplacement.StagedDamage | LmdbPages.Damage e) {
-            throw env.damaged("an install that was cut short", String.valueOf(e.getMessage()));
+            throw env.damaged("an interrupted install", String.valueOf(e.getMessage()));
         } catch (IOException e) {
             throw env.damaged("a page", "it cannot be read (" + StorageFailure.reason(e) + ")");
         } finally {

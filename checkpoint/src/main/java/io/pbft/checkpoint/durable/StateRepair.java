@@ -172,7 +172,7 @@ final class StateRepair {
         Found found = findEntry(txn, head, place.key());
         if (found == null) {
             if (tables.hasRecord(txn, place.key())) {
-                throw tables.damaged(place.name(), "nothing in the state tree leads to it");
+                throw tables.damaged(place.name(), "the state tree does not reference it");
             }
             return Optional.empty();
         }

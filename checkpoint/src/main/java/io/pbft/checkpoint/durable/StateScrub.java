@@ -28,7 +28,7 @@ import org.lmdbjava.Txn;
  * <p>Not thread-safe.
  */
 final class StateScrub {
-    /** The leaf pages checked per step, along with their overflow values. This is 128 KiB and takes tens of ms. */
+    /** The leaf pages checked per step, along with their overflow values. This is 128 KiB, or about 10 ms. */
     static final int LEAVES_PER_STEP = 32;
 
     private static final List<String> TREES = List.of("meta", StateCheck.ENTRIES, StateCheck.NODES);

@@ -424,7 +424,7 @@ final class StateTables {
         try {
             return TreeNode.decode(checkedNode(txn, path, expected));
         } catch (MalformedNode e) {
-            throw new IllegalStateException("a node with the right digest is none", e);
+            throw new IllegalStateException("a node with a valid digest is malformed", e);
         }
     }
 
@@ -574,7 +574,7 @@ final class StateTables {
     Bytes value(Txn<ByteBuffer> txn, LeafEntry entry) {
         Bytes value = entry(txn, entry.key());
         if (value == null || !Objects.equals(TreeNode.digestOfValue(value), entry.valueDigest())) {
-            throw databases.env().damaged("the entry of key " + entry.key(), "its value is not the tree's");
+            throw databases.env().damaged("the entry of key " + entry.key(), "its value does not match the tree");
         }
         return value;
     }

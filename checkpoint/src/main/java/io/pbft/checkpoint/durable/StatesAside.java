@@ -40,14 +40,14 @@ final class StatesAside {
             for (Path folder : all.values()) {
                 long seq = seq(folder).orElse(firstStable + Limits.WINDOW_MAX);
                 if (seq <= stable) {
-                    LOG.info("{} is deleted: it ended at {} at most, and {} is stable here", folder, seq, stable);
+                    LOG.info("Deleting {}, which ends at or before {}, because checkpoint {} is stable", folder, seq, stable);
                     Folders.delete(folder);
                 } else {
                     left = true;
                 }
             }
         } catch (IOException e) {
-            LOG.warn("what was put aside of {} is not deleted ({})", state, StorageFailure.reason(e));
+            LOG.warn("Cannot delete the quarantined copies of {} ({})", state, StorageFailure.reason(e));
         }
         return left;
     }

@@ -170,7 +170,7 @@ final class UndoLog {
     }
 
     private StorageFailure damaged(String how) {
-        return databases.env().damaged("what it keeps of earlier checkpoints", how);
+        return databases.env().damaged("the undo log of earlier checkpoints", how);
     }
 
     /** Returns the record that a step overwrote, or null if the step did not write this key. */
@@ -238,7 +238,7 @@ final class UndoLog {
             }
         }
         if (left != 0) {
-            throw damaged("some of it is missing");
+            throw damaged("records are missing");
         }
     }
 

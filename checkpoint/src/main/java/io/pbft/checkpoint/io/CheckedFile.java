@@ -71,7 +71,7 @@ public final class CheckedFile implements AutoCloseable {
 
     private static @Nullable DirectReads openDirect(Path path) {
         if (DIRECT.isEmpty()) {
-            tellRefused(path, "this JDK has none");
+            tellRefused(path, "not supported by this JDK");
             return null;
         }
         try {
@@ -90,7 +90,7 @@ public final class CheckedFile implements AutoCloseable {
         } catch (UnsupportedOperationException e) {
             tellRefused(path, String.valueOf(e.getMessage()));
         } catch (NoSuchFileException e) {
-            LOG.debug("{} went just now", path, e);
+            LOG.debug("{} was deleted while it was being opened", path, e);
         } catch (IOException e) {
             tellRefused(path, StorageFailure.reason(e));
         }
@@ -100,8 +100,8 @@ public final class CheckedFile implements AutoCloseable {
     private static void tellRefused(Path path, String why) {
         if (TOLD.compareAndSet(false, true)) {
             LOG.info(
-                    "{}: its file system cannot read past the system's cache ({}), so the scan may find damage"
-                            + " of the disk only after the machine has restarted",
+                    "{}: direct I/O is unavailable ({}), so the scrub reads through the page cache and may detect"
+                            + " disk corruption only after a reboot",
                     path.toAbsolutePath(),
                     why);
         }
@@ -183,7 +183,7 @@ public final class CheckedFile implements AutoCloseable {
             } catch (ClosedChannelException e) {
                 throw e;
             } catch (IOException e) {
-                LOG.debug("{}: no direct read of {} bytes at {}", path, blockBytes, place, e);
+                LOG.debug("{}: a direct read of {} bytes at {} failed", path, blockBytes, place, e);
             }
         }
         return false;

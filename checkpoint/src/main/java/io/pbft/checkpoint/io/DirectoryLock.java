@@ -87,8 +87,8 @@ public final class DirectoryLock implements AutoCloseable {
     }
 
     private static StorageFailure inUse(String place) {
-        return new StorageFailure(place + " is in use by another process or store; stop that one first. "
-                + "A folder belongs to one running replica");
+        return new StorageFailure(place + " is in use by another process or store. Stop that process first. "
+                + "Each running replica needs its own data directory");
     }
 
     private static void create(Path folder, String place) {
@@ -99,7 +99,7 @@ public final class DirectoryLock implements AutoCloseable {
         } catch (IOException e) {
             throw new StorageFailure(
                     place + " cannot be created (" + StorageFailure.reason(e)
-                            + "); check the permissions of the folder above it",
+                            + "); check the permissions of its parent directory",
                     e);
         }
         if (!Files.isWritable(folder)) {
@@ -117,7 +117,7 @@ public final class DirectoryLock implements AutoCloseable {
             channel.close();
             HELD.remove(held);
         } catch (IOException e) {
-            throw new StorageFailure("the lock of a folder cannot be given back: " + StorageFailure.reason(e), e);
+            throw new StorageFailure("cannot release a directory lock: " + StorageFailure.reason(e), e);
         }
     }
 }

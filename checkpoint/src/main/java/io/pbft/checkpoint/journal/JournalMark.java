@@ -94,8 +94,8 @@ final class JournalMark implements AutoCloseable {
             if (!opened.tryLock()) {
                 opened.close();
                 throw new StorageFailure("the journal of " + file.toAbsolutePath()
-                        + " is in use by another process; stop that one first."
-                        + " A folder belongs to one running replica");
+                        + " is in use by another process. Stop that process first."
+                        + " Each running replica needs its own data directory");
             }
             return new JournalMark(folder, opened);
         } catch (IOException e) {

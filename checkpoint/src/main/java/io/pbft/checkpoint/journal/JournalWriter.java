@@ -103,7 +103,7 @@ final class JournalWriter {
     /** Makes the next group start a new segment, unless the queue is full. */
     void rollIfRoom() {
         if (!waiting.offer(new Roll())) {
-            LOG.debug("so much waits to be written that no new segment was asked for");
+            LOG.debug("Did not request a new segment because the journal queue is full");
         }
     }
 
@@ -187,7 +187,7 @@ final class JournalWriter {
         } catch (IOException e) {
             fail(SegmentJournal.failure(folder, "cannot be written", e));
         } catch (RuntimeException | Error cause) {
-            fail(new StorageFailure("the journal's thread ended: " + cause, cause));
+            fail(new StorageFailure("the journal writer thread failed: " + cause, cause));
         }
     }
 
@@ -198,7 +198,7 @@ final class JournalWriter {
         try {
             callbacks.execute(() -> onFailure.accept(failure));
         } catch (RejectedExecutionException e) {
-            LOG.warn("nobody is there any more to be told", failure);
+            LOG.warn("Cannot report a journal failure because its executor rejected the task", failure);
         }
     }
 

@@ -160,7 +160,7 @@ public final class SegmentJournal implements Journal {
             found.damages().forEach(damage -> damages.add(damage.sentence()));
             boolean gone = found.segments().isEmpty() && Files.exists(JournalMark.file(replica));
             if (gone) {
-                damages.add(own.toAbsolutePath() + ": there was a journal, and it is gone");
+                damages.add(own.toAbsolutePath() + ": the journal is gone, although its mark file exists");
             }
             return new Contents(
                     found.entries(),
@@ -224,7 +224,7 @@ public final class SegmentJournal implements Journal {
                 Folders.delete(copy);
             }
         } catch (IOException e) {
-            LOG.warn("what was put aside of {} is not deleted ({})", own, StorageFailure.reason(e));
+            LOG.warn("Cannot delete the quarantined copies of {} ({})", own, StorageFailure.reason(e));
         }
     }
 
@@ -233,29 +233,29 @@ public final class SegmentJournal implements Journal {
             throw StorageFailure.damaged(
                     Part.JOURNAL,
                     "the journal " + own.toAbsolutePath()
-                            + " is gone: there was one, and now no segment of it is there. Put it back if you have the"
-                            + " folder itself, not an old copy; if it is lost, and the others work, start this replica"
-                            + " once with --rejoin");
+                            + " is gone: its mark file exists, but it has no segments. Restore the directory only if"
+                            + " you have the original, never from an older copy. If it is lost and the other replicas"
+                            + " are healthy, start this replica once with --rejoin");
         }
         if (found.promisesLost()) {
             throw StorageFailure.damaged(
                     Part.JOURNAL,
                     "the journal " + own.toAbsolutePath()
-                            + " is damaged, and promises in it may be lost: "
+                            + " is damaged, and votes in it may be lost: "
                             + found.damages().stream()
                                     .filter(damage -> !damage.harmless())
                                     .limit(3)
                                     .map(JournalScan.Damage::sentence)
                                     .collect(Collectors.joining("; "))
                             + ". Check the disk's health, then start this replica once with --rejoin,"
-                            + " while the others work: it learns from them what happened, and keeps what is left in"
-                            + " journal.aside");
+                            + " while the other replicas are healthy. It then catches up from its peers and"
+                            + " quarantines the old journal in journal.aside");
         }
         for (JournalScan.Damage damage : found.damages()) {
-            LOG.warn("{}; nothing is lost by it", damage.sentence());
+            LOG.warn("{}. No required data was lost", damage.sentence());
         }
         if (found.tornBytes() > 0) {
-            LOG.info("the last write to the journal was cut short; it had not been reported durable, and is dropped");
+            LOG.info("Discarding an incomplete last write to the journal, which was never reported as durable");
         }
     }
 
@@ -371,7 +371,7 @@ public final class SegmentJournal implements Journal {
         return new StorageFailure(
                 "the journal " + folder.toAbsolutePath() + " " + problem + " "
                         + FullDisk.advice(folder, StorageFailure.reason(cause))
-                        + ". What was reported durable before is not affected",
+                        + ". Data that was already durable is not affected",
                 cause);
     }
 }

@@ -325,7 +325,7 @@ public final class LmdbEnvironment implements AutoCloseable {
         return new StorageFailure(
                 what + " " + folder.toAbsolutePath() + " " + problem + " "
                         + FullDisk.advice(folder, String.valueOf(cause.getMessage()))
-                        + ". What was reported durable before is not affected",
+                        + ". Data that was already durable is not affected",
                 cause);
     }
 

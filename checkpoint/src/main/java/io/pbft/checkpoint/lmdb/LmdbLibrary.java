@@ -34,8 +34,8 @@ final class LmdbLibrary {
                     + System.getProperty("java.io.tmpdir")
                     + " and loaded from there (" + PROBLEM
                     + "). Start Java with -Djava.io.tmpdir=FOLDER"
-                    + " (./pbft takes it from PBFT_JAVA_OPTS), a folder that this user may write, on a file system that"
-                    + " is not mounted noexec");
+                    + " (for ./pbft, set it in PBFT_JAVA_OPTS). The directory must be writable by this user and on a"
+                    + " file system that is not mounted noexec");
         }
     }
 
@@ -95,7 +95,7 @@ final class LmdbLibrary {
                 }
                 Files.delete(folder);
             } catch (IOException e) {
-                LOG.debug("{} goes when this process ends", folder, e);
+                LOG.debug("Cannot delete {} now, so it will be deleted on exit", folder, e);
             }
         }
     }

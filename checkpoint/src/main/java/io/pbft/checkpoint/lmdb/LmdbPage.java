@@ -64,8 +64,8 @@ public final class LmdbPage {
         this.page = page;
         this.place = "page " + number;
         this.leaf = leaf;
-        require(page.getLong(0) == number, "it is another page");
-        require(page.getShort(10) == (leaf ? LEAF : BRANCH), "it is of another kind");
+        require(page.getLong(0) == number, "its page number is wrong");
+        require(page.getShort(10) == (leaf ? LEAF : BRANCH), "its page type is wrong");
         int lower = page.getShort(12) & 0xffff;
         int upper = page.getShort(14) & 0xffff;
         require(

@@ -314,7 +314,7 @@ public final class LmdbPages {
         require(
                 created || (even % 2 == 0 && Math.abs(even - odd) == 1),
                 "its first pages",
-                "transactions " + even + " and " + odd + " are no neighbours");
+                "transactions " + even + " and " + odd + " are not consecutive");
         return even >= odd ? first : second;
     }
 
@@ -334,8 +334,8 @@ public final class LmdbPages {
         require(
                 meta.getInt(META_MAGIC_OFFSET) == META_MAGIC && meta.getInt(META_MAGIC_OFFSET + 4) == META_VERSION,
                 place,
-                "it is not the beginning of such a file");
-        require(meta.getLong(0) == number && meta.getShort(10) == LmdbPage.META, place, "it is another page");
+                "it is not an LMDB meta page");
+        require(meta.getLong(0) == number && meta.getShort(10) == LmdbPage.META, place, "its page header is wrong");
         require(meta.getInt(META_PAGE_BYTES_OFFSET) == pageBytes, place, "the size of pages is wrong");
         require(
                 (Tree.at(meta, META_FREE_OFFSET).flags() & 0xff) == TREE_INTEGER_KEYS
@@ -361,7 +361,7 @@ public final class LmdbPages {
                         && count.overflows == tree.overflows()
                         && count.entries == tree.entries(),
                 name,
-                "it has not as many pages and entries as it says");
+                "its page or entry count is wrong");
     }
 
     private void walkPage(long number, int depth, Content content, Range range, Count count)
@@ -371,7 +371,7 @@ public final class LmdbPages {
         if (depth == 1) {
             count.leaves++;
             count.entries += page.nodes();
-            require(range.holds(page, content.order), page.place(), "the page above leads to it by another key");
+            require(range.holds(page, content.order), page.place(), "its keys are outside its parent's range");
             walkLeaf(page, content, count);
             return;
         }
@@ -424,11 +424,11 @@ public final class LmdbPages {
             require(
                     flags == (content == Content.TREES ? LmdbPage.NODE_TREE : 0),
                     page.place(),
-                    "a node of it is of another kind");
+                    "a node has the wrong type");
         }
         switch (content) {
             case TREES -> {
-                require(!big && page.valueBytes(i) == TREE_BYTES, page.place(), "it describes no tree");
+                require(!big && page.valueBytes(i) == TREE_BYTES, page.place(), "a tree descriptor is invalid");
                 walkTable(StandardCharsets.UTF_8.decode(page.key(i)).toString(), Tree.at(page.value(i), 0));
             }
             case VALUES -> {
@@ -473,23 +473,23 @@ public final class LmdbPages {
         require(
                 head.getLong(0) == number && head.getShort(10) == LmdbPage.OVERFLOW && there >= needed,
                 place,
-                "it is not where that value begins");
+                "it is not the first overflow page of its value");
         take(number, there);
         longer |= there > needed;
         return there;
     }
 
     private void takeFree(ByteBuffer list, String place) throws Damage {
-        require(list.remaining() >= Long.BYTES, place, "a list of free pages is cut short");
+        require(list.remaining() >= Long.BYTES, place, "a free list is truncated");
         long length = list.getLong();
-        require(length >= 0 && length <= list.remaining() / Long.BYTES, place, "a list of free pages is cut short");
+        require(length >= 0 && length <= list.remaining() / Long.BYTES, place, "a free list is truncated");
         long before = Long.MAX_VALUE;
         for (long i = 0; i < length; i++) {
             long free = list.getLong();
             require(
                     free < before && free > 1 && free <= lastPage && !used.get((int) free),
                     place,
-                    "page " + free + " is in use, and among those that are free");
+                    "page " + free + " is in use but also on the free list");
             used.set((int) free);
             before = free;
         }

@@ -73,7 +73,7 @@ public final class StateRoot {
             StateEntry next = source.next();
             Bytes hash = next.place();
             if (last != null && last.compareTo(hash) >= 0) {
-                throw new IllegalArgumentException("the entry of key " + next.key() + " is not in its place");
+                throw new IllegalArgumentException("the entry of key " + next.key() + " is out of order");
             }
             last = hash;
             LeafEntry entry = LeafEntry.of(hash, next.placed(), next.value());

@@ -455,7 +455,7 @@ class ScrubTest {
             assertThatThrownBy(() -> pass(store))
                     .isInstanceOf(StorageFailure.class)
                     .hasMessageContaining(data().toString())
-                    .hasMessageContaining("it is another page")
+                    .hasMessageContaining("its page number is wrong")
                     .matches(failure -> ((StorageFailure) failure).isDamageOf(StorageFailure.Part.STATE));
         }
     }

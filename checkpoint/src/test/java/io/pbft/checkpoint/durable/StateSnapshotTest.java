@@ -73,7 +73,7 @@ class StateSnapshotTest {
             assertThat(StateRoot.of(all.iterator())).isEqualTo(last);
             if (size > 0) {
                 Collections.swap(all, 0, size);
-                assertThatThrownBy(() -> StateRoot.of(all.iterator())).hasMessageContaining("is not in its place");
+                assertThatThrownBy(() -> StateRoot.of(all.iterator())).hasMessageContaining("is out of order");
             }
         }
         try (StateSnapshot snapshot =
