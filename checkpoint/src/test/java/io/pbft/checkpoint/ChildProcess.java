@@ -12,22 +12,22 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 
-/** A Java process of the tests that writes to a disk and reports on its standard output, a number a line, what is durable. */
+/** Runs a child JVM that writes to disk and prints its durable progress on standard output, one number per line. */
 public final class ChildProcess {
     private ChildProcess() {}
 
-    /** What the child said before its end. */
+    /** The child's last reported number and its other output. */
     public record Said(long last, List<String> otherLines) {}
 
-    /** In the child: where it reports. */
+    /** Returns the stream that the child reports to. */
     public static PrintStream reports() {
         return new PrintStream(new FileOutputStream(FileDescriptor.out), true, StandardCharsets.US_ASCII);
     }
 
     /**
-     * Runs {@code main} until it has reported {@code killAt}, then kills it; what it reports must ascend.
+     * Runs {@code main} until it reports {@code killAt}, and then kills it. The reported numbers must increase.
      *
-     * @param shell what a shell does before it becomes the child, such as a ulimit
+     * @param shell a shell command to run before the child starts, for example a ulimit
      */
     public static Said run(String shell, Class<?> main, long killAt, Object... arguments)
             throws IOException, InterruptedException {
@@ -61,7 +61,7 @@ public final class ChildProcess {
                     otherLines.add(line);
                 }
                 if (last >= killAt) {
-                    // The process alone: its output has yet to be read to the end.
+                    // Kill through the handle, which leaves the output stream open for reading.
                     child.toHandle().destroyForcibly();
                 }
                 line = out.readLine();

@@ -9,9 +9,8 @@ import io.pbft.crypto.Signer;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
- * A stand-in for tests, thousands of times cheaper than Ed25519: a "signature" is two hashes over the public key and
- * the payload. Any change of key, payload or signature makes it invalid; it is forged by whoever wants to, and tests do
- * not. Counts what it checks.
+ * A signature scheme for tests that is thousands of times faster than Ed25519. A signature is two hashes of the public
+ * key and the payload, so any change invalidates it, but it is trivial to forge. Counts verifications.
  */
 public final class CheapScheme implements SignatureScheme {
     private final AtomicLong verifications = new AtomicLong();
@@ -46,7 +45,7 @@ public final class CheapScheme implements SignatureScheme {
         return signature(key, payload).equals(signature);
     }
 
-    /** How often {@link #verify} was called. */
+    /** Returns the number of calls to {@link #verify}. */
     public long verifications() {
         return verifications.get();
     }

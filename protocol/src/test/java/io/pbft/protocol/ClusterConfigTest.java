@@ -15,7 +15,7 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** That a configuration is read as it was written, and what is said of each mistake. */
+/** Tests the configuration round trip and the error message for each kind of mistake. */
 class ClusterConfigTest {
     private final CheapScheme scheme = new CheapScheme();
     private final ClusterConfig config = TestCluster.of(4).config();
@@ -25,7 +25,7 @@ class ClusterConfigTest {
         return ClusterConfig.parse("cluster.json", text.getBytes(StandardCharsets.UTF_8), scheme);
     }
 
-    /** The file with one place of it changed is refused with exactly this complaint. */
+    /** Asserts that replacing {@code target} in the file causes exactly this error. */
     private void refused(String target, String replacement, String complaint) {
         assertThat(json).contains(target);
         int at = json.indexOf(target);
@@ -40,7 +40,7 @@ class ClusterConfigTest {
     }
 
     @Test
-    void whatIsWrittenIsRead(@TempDir Path directory) throws IOException {
+    void configurationRoundTrips(@TempDir Path directory) throws IOException {
         Path file = directory.resolve("cluster.json");
         config.write(file);
         assertThat(ClusterConfig.read(file, scheme)).isEqualTo(config);
@@ -68,7 +68,7 @@ class ClusterConfigTest {
     }
 
     @Test
-    void aFileThatIsNotThereIsNamed(@TempDir Path directory) {
+    void missingFileIsNamed(@TempDir Path directory) {
         Path file = directory.resolve("cluster.json");
         assertThatThrownBy(() -> ClusterConfig.read(file, scheme))
                 .isInstanceOf(ConfigException.class)
@@ -79,7 +79,7 @@ class ClusterConfigTest {
     }
 
     @Test
-    void whatIsNotJsonIsNamedByItsPlace() {
+    void invalidJsonIsReportedWithItsPosition() {
         assertThatThrownBy(() -> parse("{\n  \"clusterId\" \"x\"}"))
                 .isInstanceOf(ConfigException.class)
                 .hasMessageStartingWith("cluster.json: expected JSON, found a mistake in line 2, column");
@@ -92,7 +92,7 @@ class ClusterConfigTest {
     }
 
     @Test
-    void fieldsThatAreUnknownMissingOrThereTwiceAreNamed() {
+    void unknownMissingAndDuplicateFieldsAreNamed() {
         refused(
                 "\"window\"",
                 "\"windwo\"",
@@ -173,7 +173,7 @@ class ClusterConfigTest {
     }
 
     @Test
-    void whatMustDifferAndDoesNotIsNamed() {
+    void duplicateAddressesAndKeysAreNamed() {
         refused(
                 "\"port\" : 7002",
                 "\"port\" : 7000",

@@ -3,10 +3,7 @@ package io.pbft.protocol;
 import com.code_intelligence.jazzer.junit.FuzzTest;
 import java.nio.charset.StandardCharsets;
 
-/**
- * Coverage-guided fuzzing of the configuration's parser: it complains with its own exception or its result can be
- * written and read.
- */
+/** Fuzzes the configuration parser, which must either throw ConfigException or return a value that round-trips. */
 class ConfigFuzzTest {
     @FuzzTest(maxDuration = "3s")
     void parse(byte[] json) {
@@ -16,13 +13,13 @@ class ConfigFuzzTest {
             config = ClusterConfig.parse("cluster.json", json, scheme);
         } catch (ConfigException e) {
             if (!e.getMessage().startsWith("cluster.json: ")) {
-                throw new AssertionError("without its file: " + e.getMessage());
+                throw new AssertionError("the message lacks the file name: " + e.getMessage());
             }
             return;
         }
         byte[] written = config.toJson().getBytes(StandardCharsets.UTF_8);
         if (!ClusterConfig.parse("cluster.json", written, scheme).equals(config)) {
-            throw new AssertionError("not what was written: " + config);
+            throw new AssertionError("the configuration does not round-trip: " + config);
         }
     }
 }

@@ -6,9 +6,8 @@ import io.pbft.protocol.message.Message;
 import java.util.Arrays;
 
 /**
- * Coverage-guided fuzzing of the decoder of what comes from a network: it complains with its own exception, or what
- * it returns has these very bytes for its encoding. Without JAZZER_FUZZ in the environment this runs over its seeds;
- * with it, it searches.
+ * Fuzzes the message decoder, which must either throw MalformedMessage or return a message that encodes to the same
+ * bytes. The test replays its seed corpus, and searches for new inputs only if JAZZER_FUZZ is set.
  */
 class DecodeFuzzTest {
     @FuzzTest(maxDuration = "4s")

@@ -56,14 +56,13 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /**
- * The bytes on the wire, of one message of each type, as they have been from the first version on. When this fails,
- * replicas of two versions no longer understand each other, and what a journal holds cannot be read back: that wants
- * another domain string, not another golden file.
+ * Pins the wire encoding of each message type. A failure means that replicas of different versions cannot communicate
+ * and that existing journals are unreadable. Such a change needs a new domain string, not an updated golden file.
  */
 class GoldenTest {
     @ParameterizedTest
     @EnumSource(MessageType.class)
-    void theBytesAreWhatTheyWere(MessageType type) throws IOException {
+    void encodingMatchesGoldenBytes(MessageType type) throws IOException {
         byte[] golden = golden(type);
         Message message = message(type);
         assertThat(Bytes.wrap(Codec.encode(message)).toHex())
@@ -79,9 +78,9 @@ class GoldenTest {
         }
     }
 
-    /** The example of docs/reference/wire-format.md, spelt out. */
+    /** The example in docs/reference/wire-format.md. */
     @Test
-    void thePrepareOfTheDocument() {
+    void prepareMatchesDocumentedExample() {
         String expected = "03" // PREPARE
                 + "0000000000000005" // view
                 + "0000000000000102" // seq
@@ -93,7 +92,7 @@ class GoldenTest {
     }
 
     @Test
-    void theDigestOfTheNullBatch() {
+    void nullBatchHasFixedDigest() {
         assertThat(Batch.NULL.digest().toHex())
                 .as("SHA-256 of twelve zero bytes")
                 .isEqualTo("15ec7bf0b50732b49f8228e07d24365338f9e3ab994b00af08e5a3bffe55fd8b");
@@ -185,7 +184,7 @@ class GoldenTest {
                         List.of(signed(new Checkpoint(256, digest(0xbb), 0, 0, Optional.of(border)), 4))));
     }
 
-    /** Behind the replica's number, of which the upper bit is set: the era, and its end once that is known. */
+    /** The high bit of the replica ID indicates that the era and an optional era boundary follow. */
     @Test
     void aCheckpointOfALaterEraNamesIt() {
         String head = "05" + "0000000000000100" + "bb".repeat(32);

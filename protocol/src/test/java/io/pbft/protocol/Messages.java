@@ -50,8 +50,8 @@ import java.util.Random;
 import java.util.function.IntFunction;
 
 /**
- * Random messages of every type: well-formed, so that the codec takes them, and meaningless, with signatures and
- * digests that are noise. The same seed gives the same messages. NOT thread-safe.
+ * Generates well-formed random messages of every type, with random signatures and digests. The output is determined by
+ * the seed. Not thread-safe.
  */
 public final class Messages {
     private static final long[] CORNERS = {0, 1, 2, 255, 256, Integer.MAX_VALUE, 1L << 32, Long.MAX_VALUE - 5_000};
@@ -249,9 +249,9 @@ public final class Messages {
                 number(), available, list(count, i -> new Node(bytes(Limits.STATE_PATH_BYTES_MAX), bytes(200))));
     }
 
-    // The parts
+    // Fields
 
-    /** Not negative; often at the edge of something. */
+    /** Returns a non-negative number that is often a boundary value. */
     public long number() {
         return random.nextInt(3) == 0 ? CORNERS[random.nextInt(CORNERS.length)] : random.nextInt(1_000);
     }
@@ -294,7 +294,7 @@ public final class Messages {
         return list;
     }
 
-    /** Up to five of different replicas, ascending. */
+    /** Returns up to five elements for distinct replicas, in ascending order. */
     private <E> List<E> ascending(IntFunction<E> element) {
         List<E> list = new ArrayList<>();
         for (int i = random.nextInt(6); i < Limits.REPLICAS_MAX && list.size() < 5; i += 1 + random.nextInt(8)) {

@@ -7,7 +7,7 @@ import org.junit.jupiter.api.Test;
 
 class PlaceTest {
     @Test
-    void placesStandInTheOrderOfTheEvents() {
+    void placesSortInEventOrder() {
         assertThat(Place.START).isLessThan(new Place(1, 0)).isEqualByComparingTo(Place.endOf(0));
         assertThat(new Place(1, 0)).isLessThan(new Place(1, 1));
         assertThat(new Place(1, 1)).isLessThan(Place.endOf(1));
@@ -16,7 +16,7 @@ class PlaceTest {
     }
 
     @Test
-    void whatIsPrintedIsReadBack() {
+    void textFormRoundTrips() {
         for (Place place : new Place[] {Place.START, Place.NOW, new Place(17, 3), Place.endOf(17)}) {
             assertThat(Place.parse(place.toString())).isEqualTo(place);
         }
@@ -25,7 +25,7 @@ class PlaceTest {
     }
 
     @Test
-    void whatIsNoPlaceIsRefused() {
+    void invalidTextIsRejected() {
         for (String text : new String[] {"", "x", "-1", "1.", "1.2.3", "99999999999999999999", "1.9999999999", "1 "}) {
             assertThatThrownBy(() -> Place.parse(text)).as(text).isInstanceOf(IllegalArgumentException.class);
         }

@@ -7,7 +7,7 @@ import java.lang.reflect.RecordComponent;
 import org.junit.jupiter.api.Test;
 
 class ProtocolParametersTest {
-    /** Whoever adds a parameter adds it to the builder, too. */
+    /** Fails if a new parameter is missing from the builder. */
     @Test
     void theBuilderSetsEachParameterAndNoOther() throws ReflectiveOperationException {
         RecordComponent[] parts = ProtocolParameters.class.getRecordComponents();
@@ -25,7 +25,7 @@ class ProtocolParametersTest {
     }
 
     @Test
-    void partsThatFitTogetherComeInAnyOrder() {
+    void builderAcceptsValuesInAnyOrder() {
         int interval = ProtocolParameters.DEFAULT.window();
         ProtocolParameters made = ProtocolParameters.builder()
                 .checkpointInterval(interval)
@@ -37,7 +37,7 @@ class ProtocolParametersTest {
     }
 
     @Test
-    void partsThatDoNotAreNamed() {
+    void builderNamesInvalidParameter() {
         ProtocolParameters.Builder builder = ProtocolParameters.builder().window(1);
         assertThatIllegalArgumentException().isThrownBy(builder::build).withMessageContaining("window: expected");
     }

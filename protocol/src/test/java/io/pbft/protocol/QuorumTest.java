@@ -10,7 +10,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** Quorums for every n, not only for n = 3f + 1. */
 class QuorumTest {
     @Test
-    void theSizesAreThoseOfTheFormulas() {
+    void sizesMatchFormulas() {
         for (int n = 1; n <= Limits.REPLICAS_MAX; n++) {
             Quorum quorum = new Quorum(n);
             int f = (int) Math.floor((n - 1) / 3.0);
@@ -39,7 +39,7 @@ class QuorumTest {
         }
     }
 
-    /** The properties that the proofs use, as arithmetic, for every n. */
+    /** Checks the arithmetic properties that the correctness proofs use, for every n. */
     @Test
     void quorumsIntersectAndAreAvailable() {
         for (int n = 1; n <= Limits.REPLICAS_MAX; n++) {
@@ -47,23 +47,23 @@ class QuorumTest {
             int f = quorum.faulty();
             assertThat(n).as("n > 3f").isGreaterThan(3 * f);
             assertThat(3 * (f + 1)).as("f is the most that n allows").isGreaterThanOrEqualTo(n);
-            assertThat(n - f).as("the correct replicas alone are a quorum").isGreaterThanOrEqualTo(quorum.quorum());
+            assertThat(n - f).as("the correct replicas form a quorum").isGreaterThanOrEqualTo(quorum.quorum());
             assertThat(2 * quorum.quorum() - n)
-                    .as("two quorums share a correct one")
+                    .as("two quorums share a correct replica")
                     .isGreaterThanOrEqualTo(f + 1);
             assertThat(2 * (quorum.quorum() - 1) - n)
-                    .as("and none smaller would do")
+                    .as("the quorum size is minimal")
                     .isLessThan(f + 1);
             assertThat(quorum.quorum())
-                    .as("a quorum has a weak quorum of correct ones")
+                    .as("a quorum contains f + 1 correct replicas")
                     .isGreaterThanOrEqualTo(f + quorum.weak());
         }
     }
 
-    /** The same by looking at all pairs of sets, where that is feasible. */
+    /** Checks quorum intersection exhaustively for small n. */
     @ParameterizedTest
     @ValueSource(ints = {1, 2, 3, 4, 5, 6, 7, 8, 9, 10})
-    void everyTwoQuorumsShareACorrectReplicaWhoeverIsFaulty(int n) {
+    void anyTwoQuorumsShareACorrectReplica(int n) {
         Quorum quorum = new Quorum(n);
         int smallest = Integer.MAX_VALUE;
         for (int a = 0; a < 1 << n; a++) {
@@ -76,11 +76,11 @@ class QuorumTest {
                 }
             }
         }
-        assertThat(smallest).as("the faulty ones may all be in it").isGreaterThan(quorum.faulty());
+        assertThat(smallest).as("size of the smallest intersection").isGreaterThan(quorum.faulty());
     }
 
     @Test
-    void primariesTakeTurns() {
+    void primaryRotatesRoundRobin() {
         Quorum quorum = new Quorum(7);
         for (long view = 0; view < 30; view++) {
             assertThat(quorum.primary(view)).isEqualTo((int) (view % 7));

@@ -20,7 +20,7 @@ import io.pbft.protocol.message.client.Request;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** What a sealer signs is what a verifier accepts, with the scheme that real clusters use. */
+/** Tests that the verifier accepts the sealer's output, using Ed25519. */
 class SealerTest {
     private static final Digest DIGEST = Digest.of(Bytes.utf8("d"));
 
@@ -33,7 +33,7 @@ class SealerTest {
     }
 
     @Test
-    void whatAReplicaSealsIsAccepted() {
+    void sealedMessagesAreAccepted() {
         Sealer sealer = cluster.sealer(NodeId.replica(1));
         accepted(sealer.seal(new Prepare(0, 1, DIGEST, 1)));
         accepted(sealer.seal(new Commit(0, 1, DIGEST, 1)));
@@ -57,7 +57,7 @@ class SealerTest {
     }
 
     @Test
-    void nobodySignsForAnother() {
+    void sealerRejectsStatementsOfOtherSigners() {
         Sealer sealer = cluster.sealer(NodeId.replica(1));
         assertThatThrownBy(() -> sealer.seal(new Prepare(0, 1, DIGEST, 2)))
                 .isInstanceOf(IllegalArgumentException.class)

@@ -9,7 +9,7 @@ import java.nio.file.Path;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
-/** That the fuzzers have where to start: a frame of each type among their seeds, and a configuration. */
+/** Checks that the fuzzers' seeds include a frame of each type and a valid configuration. */
 class SeedCorpusTest {
     private static final Path RESOURCES = Path.of("src/test/resources/io/pbft/protocol");
 

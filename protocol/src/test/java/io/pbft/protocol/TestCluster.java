@@ -22,10 +22,7 @@ import io.pbft.protocol.message.client.Request;
 import java.util.ArrayList;
 import java.util.List;
 
-/**
- * A cluster for tests: every node's key comes from its name, so that all of it, signatures included, is the same in
- * every run. Speaks for any node.
- */
+/** A test cluster that can sign for any node. Keys derive from node names, so all signatures are reproducible. */
 public final class TestCluster {
     private final SignatureScheme scheme;
     private final ClusterConfig config;
@@ -43,12 +40,12 @@ public final class TestCluster {
         this.config = new ClusterConfig(Digest.of(Bytes.utf8("test cluster")), replicaInfos, clientInfos, parameters);
     }
 
-    /** Two clients, checkpoints every 4, a window of 16, and cheap signatures. */
+    /** Creates a cluster with two clients, a checkpoint interval of 4, a window of 16 and cheap signatures. */
     public static TestCluster of(int replicas) {
         return new TestCluster(replicas, 2, parameters(4, 16), new CheapScheme());
     }
 
-    /** The defaults, with another checkpoint interval and window. */
+    /** Returns the default parameters with a different checkpoint interval and window. */
     public static ProtocolParameters parameters(int checkpointInterval, int window) {
         return ProtocolParameters.builder()
                 .checkpointInterval(checkpointInterval)
@@ -57,7 +54,7 @@ public final class TestCluster {
                 .build();
     }
 
-    /** The seed of a node's key. */
+    /** Returns the seed of a node's key. */
     public static Bytes privateKey(NodeId node) {
         return Digest.of(Bytes.utf8("private key of " + node)).toBytes();
     }
@@ -82,12 +79,12 @@ public final class TestCluster {
         return new Sealer(config.clusterId(), node, scheme.signer(privateKey(node)));
     }
 
-    /** A verifier that remembers nothing. */
+    /** Returns a verifier without a cache. */
     public Verifier verifier() {
         return new Verifier(config, scheme, 0);
     }
 
-    /** Signs as whoever the statement says it is by. */
+    /** Signs a statement with the key of the signer that it names. */
     public <S extends Statement> Signed<S> sign(S statement) {
         return sealer(statement.signer()).seal(statement).message();
     }
@@ -103,7 +100,7 @@ public final class TestCluster {
                 .message();
     }
 
-    /** Of the primary of {@code view} and the first backups. */
+    /** Returns a certificate signed by the primary of {@code view} and the first backups. */
     public PreparedCertificate prepared(long view, long seq, Digest digest) {
         int primary = quorum().primary(view);
         List<Signed<Prepare>> prepares = new ArrayList<>();
@@ -123,7 +120,7 @@ public final class TestCluster {
         return new CommitCertificate(view, seq, digest, commits);
     }
 
-    /** {@link CheckpointCertificate#GENESIS} at 0. */
+    /** Returns a checkpoint certificate, which is {@link CheckpointCertificate#GENESIS} for sequence number 0. */
     public CheckpointCertificate stable(long seq, Digest state) {
         if (seq == 0) {
             return CheckpointCertificate.GENESIS;
@@ -136,7 +133,7 @@ public final class TestCluster {
     }
 
     /**
-     * Of the first replicas, all with the same content, and a null request for each sequence number of {@code seqs}.
+     * Returns a NEW-VIEW with equal VIEW-CHANGEs from the first replicas and a null request for each of {@code seqs}.
      */
     public Signed<NewView> newView(
             long view, CheckpointCertificate stable, List<PreparedCertificate> prepared, List<Long> seqs) {

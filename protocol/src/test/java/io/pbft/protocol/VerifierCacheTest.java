@@ -20,7 +20,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import org.junit.jupiter.api.Test;
 
-/** The cache spares verifications and never changes a verdict. */
+/** Tests that the cache avoids verifications and never changes a verdict. */
 class VerifierCacheTest {
     private static final NodeId FROM = NodeId.replica(1);
     private static final Digest DIGEST = Digest.of(Bytes.utf8("d"));
@@ -57,7 +57,7 @@ class VerifierCacheTest {
     }
 
     @Test
-    void noPartOfAKnownSignatureMakesAnotherPass() {
+    void cachedSignatureDoesNotValidateVariants() {
         Verifier verifier = new Verifier(cluster.config(), scheme, 100);
         Commit statement = new Commit(0, 1, DIGEST, 1);
         Signature signature = cluster.sign(statement).signature();
@@ -79,7 +79,7 @@ class VerifierCacheTest {
     }
 
     @Test
-    void anInvalidSignatureIsNeverRemembered() {
+    void invalidSignatureIsNotCached() {
         Verifier verifier = new Verifier(cluster.config(), scheme, 100);
         Signature wrong = cluster.sign(new Commit(0, 2, DIGEST, 1)).signature();
         Signed<Commit> forged = new Signed<>(new Commit(0, 1, DIGEST, 1), wrong);
@@ -89,7 +89,7 @@ class VerifierCacheTest {
     }
 
     @Test
-    void theLeastRecentlyUsedIsForgotten() {
+    void leastRecentlyUsedEntryIsEvicted() {
         Verifier verifier = new Verifier(cluster.config(), scheme, 3);
         List<Signed<Commit>> commits = new ArrayList<>();
         for (int seq = 1; seq <= 4; seq++) {
@@ -102,14 +102,14 @@ class VerifierCacheTest {
         long before = scheme.verifications();
         assertThat(accepted(verifier, commits.get(0))).isTrue();
         assertThat(scheme.verifications())
-                .as("used again before the fourth came")
+                .as("the recently used entry is still cached")
                 .isEqualTo(before);
         assertThat(accepted(verifier, commits.get(1))).isTrue();
-        assertThat(scheme.verifications()).as("pushed out").isEqualTo(before + 1);
+        assertThat(scheme.verifications()).as("the oldest entry was evicted").isEqualTo(before + 1);
     }
 
     @Test
-    void aCacheOfNothingRemembersNothing() {
+    void zeroCapacityDisablesCache() {
         Verifier verifier = new Verifier(cluster.config(), scheme, 0);
         Signed<Commit> commit = cluster.sign(new Commit(0, 1, DIGEST, 1));
         assertThat(accepted(verifier, commit)).isTrue();

@@ -25,7 +25,7 @@ import java.util.Random;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
 
-/** Whatever is thrown at a verifier, it says yes or no: nothing that a peer sends may throw. */
+/** Tests that the verifier returns a verdict for any input and never throws. */
 class VerifierRobustnessTest {
     private static final Digest DIGEST = Digest.of(Bytes.utf8("d"));
 
@@ -50,7 +50,7 @@ class VerifierRobustnessTest {
         assertThat(seen).contains(Rejection.WRONG_SENDER, Rejection.UNKNOWN_SIGNER, Rejection.WRONG_COUNT);
     }
 
-    /** Any bit of a valid signed frame: what is still decoded is rejected, whichever field the bit is in. */
+    /** Flips a bit in each byte of a valid frame. The result must fail decoding or verification. */
     @Test
     void noBitOfAValidMessageCanBeChanged() {
         Batch batch =

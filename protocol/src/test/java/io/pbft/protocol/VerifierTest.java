@@ -51,7 +51,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** What a verifier accepts, and each reason for which it does not. */
+/** Tests the messages that the verifier accepts and each reason for rejection. */
 class VerifierTest {
     private static final NodeId REPLICA = NodeId.replica(2);
     private static final NodeId CLIENT = NodeId.client(1);
@@ -116,7 +116,7 @@ class VerifierTest {
     @Nested
     class Votes {
         @Test
-        void areAcceptedFromWhoeverPassesThemOn() {
+        void areAcceptedFromAnyForwardingReplica() {
             for (int from = 0; from < 4; from++) {
                 accepted(NodeId.replica(from), cluster.sign(new PrePrepare(0, 1, DIGEST, 0)));
                 accepted(NodeId.replica(from), cluster.sign(new Prepare(0, 1, DIGEST, 1)));
@@ -133,14 +133,14 @@ class VerifierTest {
         }
 
         @Test
-        void areRejectedFromStrangers() {
+        void areRejectedFromUnknownSenders() {
             rejected(NodeId.replica(4), cluster.sign(new Prepare(0, 1, DIGEST, 1)), Rejection.WRONG_SENDER);
             rejected(NodeId.replica(-1), cluster.sign(new Prepare(0, 1, DIGEST, 1)), Rejection.WRONG_SENDER);
             rejected(NodeId.client(2), cluster.request(1, 1, Bytes.EMPTY), Rejection.WRONG_SENDER);
         }
 
         @Test
-        void areRejectedWhenSignedByStrangers() {
+        void areRejectedFromUnknownSigners() {
             rejected(new Commit(0, 1, DIGEST, 4), Rejection.UNKNOWN_SIGNER);
             rejected(new Prepare(0, 1, DIGEST, 30), Rejection.UNKNOWN_SIGNER);
             rejected(new Checkpoint(4, DIGEST, 4), Rejection.UNKNOWN_SIGNER);
@@ -149,12 +149,12 @@ class VerifierTest {
         }
 
         @Test
-        void areRejectedWhenTheSignatureIsAnothers() {
+        void areRejectedWithInvalidSignature() {
             Signed<Commit> commit = cluster.sign(new Commit(0, 1, DIGEST, 1));
             rejected(REPLICA, flipped(commit), Rejection.BAD_SIGNATURE);
             rejected(REPLICA, new Signed<>(new Commit(0, 1, DIGEST, 2), commit.signature()), Rejection.BAD_SIGNATURE);
             rejected(REPLICA, new Signed<>(new Commit(0, 2, DIGEST, 1), commit.signature()), Rejection.BAD_SIGNATURE);
-            // The same fields as another type.
+            // The same fields with a different type.
             rejected(REPLICA, new Signed<>(new Prepare(0, 1, DIGEST, 1), commit.signature()), Rejection.BAD_SIGNATURE);
         }
 
@@ -165,7 +165,7 @@ class VerifierTest {
             rejected(REPLICA, elsewhere.seal(new Commit(0, 1, DIGEST, 1)).message(), Rejection.BAD_SIGNATURE);
         }
 
-        // The primary's PREPARE would count beside its PRE-PREPARE.
+        // The primary would otherwise vote twice, with its PRE-PREPARE and its PREPARE.
         @Test
         void aPrepareByThePrimaryIsRejected() {
             for (long view = 0; view < 8; view++) {
@@ -217,14 +217,14 @@ class VerifierTest {
             accepted(CLIENT, cluster.sign(new Request(1, 1, 1, Long.MAX_VALUE - 1, 3, one)));
         }
 
-        // Signatures are not looked at: what the codec could not even carry is signed as something else.
+        // Any signature works, because the request is rejected earlier. Some of these requests cannot be encoded.
         private void bad(Request request) {
             Signature any = cluster.request(1, 1, Bytes.EMPTY).signature();
             rejected(CLIENT, new Signed<>(request, any), Rejection.BAD_REQUEST);
         }
 
         @Test
-        void tooMuchIsRejected() {
+        void oversizedInputIsRejected() {
             Bytes half = Bytes.wrap(new byte[Limits.OPERATION_BYTES_MAX]);
             bad(new Request(1, 1, 1, 1, -1, List.of(half.concat(Bytes.utf8("x")))));
             bad(new Request(1, 1, 1, 1, -1, List.of(half, half, half, half, Bytes.utf8("x"))));
@@ -245,7 +245,7 @@ class VerifierTest {
         }
 
         @Test
-        void onlyItsClientSpreadsARequestAndOnlyAReplicaHoldsOne() {
+        void spreadRequiresItsClientAndHeldRequiresAReplica() {
             Signed<Request> request = cluster.request(1, 1, Bytes.utf8("x"));
             accepted(CLIENT, new Spread(request));
             rejected(NodeId.client(0), new Spread(request), Rejection.WRONG_SENDER);
@@ -259,7 +259,7 @@ class VerifierTest {
         }
 
         @Test
-        void anOutlineIsThePrimarysAndHasADigestForEachGap() {
+        void outlineMustComeFromPrimaryWithADigestPerGap() {
             NodeId primary = NodeId.replica(0);
             Digest first = batch().requests().get(0).statement().digest();
             Outline right = Outline.of(cluster.proposal(0, 1, batch()), Set.of(first));
@@ -275,7 +275,7 @@ class VerifierTest {
         }
 
         @Test
-        void anOutlineAndTheRequestsThatItNamesAreTheProposalAgain() {
+        void outlineAndHeldRequestsRestoreTheProposal() {
             Proposal proposal = cluster.proposal(0, 1, batch());
             Request first = batch().requests().get(0).statement();
             Outline outline = (Outline) Codec.decode(Codec.encode(Outline.of(proposal, Set.of(first.digest()))));
@@ -287,12 +287,12 @@ class VerifierTest {
             Proposal huge = new Proposal(proposal.prePrepare(), new Batch(1, Collections.nCopies(17, one)));
             assertThat(Outline.of(huge, Set.of(one.statement().digest()))
                             .complete(digest -> Optional.of(one.statement())))
-                    .as("a few bytes do not stand for any number of them")
+                    .as("an outline cannot expand beyond the batch size limit")
                     .isEmpty();
         }
 
         @Test
-        void aProposalThatIsNotThePrimarysIsRejected() {
+        void proposalNotSignedByPrimaryIsRejected() {
             Signed<PrePrepare> header = cluster.sign(new PrePrepare(1, 1, batch().digest(), 0));
             rejected(REPLICA, new Proposal(header, batch()), Rejection.NOT_BY_PRIMARY);
             rejected(
@@ -301,9 +301,9 @@ class VerifierTest {
                     Rejection.BAD_SIGNATURE);
         }
 
-        // The digest is computed anew over the very bytes that will be executed.
+        // The digest is recomputed from the bytes that will be executed.
         @Test
-        void aBatchOfAnotherDigestIsRejected() {
+        void batchWithMismatchedDigestIsRejected() {
             Proposal proposal = cluster.proposal(0, 1, batch());
             Batch other = new Batch(1_001, batch().requests());
             rejected(REPLICA, new Proposal(proposal.prePrepare(), other), Rejection.DIGEST_MISMATCH);
@@ -312,7 +312,7 @@ class VerifierTest {
             rejected(REPLICA, decision, Rejection.DIGEST_MISMATCH);
         }
 
-        // A primary cannot change what a client asked for, although it signs the batch that says so.
+        // The primary cannot alter a client's request, even though it signs the batch.
         @Test
         void aRequestThatItsClientDidNotSignIsRejected() {
             Signed<Request> asked = cluster.request(1, 1, Bytes.utf8("+1"));
@@ -326,21 +326,21 @@ class VerifierTest {
         }
 
         @Test
-        void aRequestThatStandsTwiceIsRejected() {
+        void duplicateRequestIsRejected() {
             Signed<Request> request = cluster.request(1, 1, Bytes.utf8("x"));
             Batch twice = new Batch(1_000, List.of(request, cluster.request(0, 1, Bytes.EMPTY), request));
             rejected(REPLICA, cluster.proposal(0, 1, twice), Rejection.DUPLICATE_REQUEST);
         }
 
         @Test
-        void timeAndRequestsGoTogether() {
+        void onlyTheNullBatchHasNoTime() {
             rejected(REPLICA, cluster.proposal(0, 1, new Batch(5, List.of())), Rejection.BAD_BATCH);
             rejected(REPLICA, cluster.proposal(0, 1, new Batch(0, batch().requests())), Rejection.BAD_BATCH);
             rejected(REPLICA, cluster.proposal(0, 1, new Batch(-1, batch().requests())), Rejection.BAD_BATCH);
         }
 
         @Test
-        void tooMuchIsRejected() {
+        void oversizedInputIsRejected() {
             Bytes large = Bytes.wrap(new byte[Limits.OPERATION_BYTES_MAX]);
             List<Signed<Request>> requests = new ArrayList<>();
             for (int i = 0; i < 5; i++) {
@@ -372,7 +372,7 @@ class VerifierTest {
     class Certificates {
         @ParameterizedTest
         @ValueSource(ints = {4, 5, 6, 7, 10, 13, 31})
-        void holdForAnyClusterSize(int replicas) {
+        void areValidForAnyClusterSize(int replicas) {
             TestCluster any = TestCluster.of(replicas);
             Verifier its = any.verifier();
             assertThat(its.verify(any.prepared(3, 1, DIGEST))).isEmpty();
@@ -394,9 +394,9 @@ class VerifierTest {
             three.add(cluster.sign(new Prepare(0, 1, DIGEST, 3)));
             refused(prepared(good, three), Rejection.WRONG_COUNT);
             refused(prepared(good, reversed(prepares)), Rejection.NOT_ASCENDING);
-            // One sender twice.
+            // A duplicate sender.
             refused(prepared(good, replaced(prepares, 1, prepares.get(0))), Rejection.NOT_ASCENDING);
-            // The primary among the backups.
+            // A PREPARE from the primary.
             Signed<Prepare> primarys = cluster.sign(new Prepare(0, 1, DIGEST, 0));
             refused(prepared(good, replaced(prepares, 0, primarys)), Rejection.PREPARE_BY_PRIMARY);
             refused(prepared(good, replaced(prepares, 1, vote(0, 1, OTHER))), Rejection.VOTE_MISMATCH);
@@ -451,7 +451,7 @@ class VerifierTest {
             rejected(CLIENT, new StableProof(cluster.stable(4, DIGEST)), Rejection.WRONG_SENDER);
         }
 
-        /** Whoever goes on first gets it late from the others, and none of them lies. */
+        /** The first replica to enter the new era still receives this proof from correct peers. */
         @Test
         void theProofOfABorderBelongsToTheEraThatEndsThere() {
             CheckpointCertificate border = cluster.stable(4, DIGEST);
@@ -478,7 +478,7 @@ class VerifierTest {
         }
     }
 
-    /** Everything in a VIEW-CHANGE is verified, and one bad part makes all of it bad. */
+    /** Every part of a VIEW-CHANGE is verified, and one invalid part invalidates the message. */
     @Nested
     class ViewChanges {
         private final CheckpointCertificate stable = cluster.stable(4, DIGEST);
@@ -493,7 +493,7 @@ class VerifierTest {
         }
 
         @Test
-        void mustBeWhole() {
+        void mustBeWellFormed() {
             rejected(new ViewChange(0, stable, List.of(), 1), Rejection.BAD_VIEW);
             rejected(new ViewChange(1, stable, prepared, 1), Rejection.BAD_VIEW);
             rejected(new ViewChange(2, stable, reversed(prepared), 1), Rejection.NOT_ASCENDING);
@@ -516,7 +516,7 @@ class VerifierTest {
             rejected(REPLICA, flipped(cluster.sign(new ViewChange(2, stable, prepared, 1))), Rejection.BAD_SIGNATURE);
         }
 
-        /** One for each nested signature, with a bit of it flipped; the whole is signed anew. */
+        /** Returns one variant for each nested signature, with a flipped bit and a valid outer signature. */
         private List<Signed<ViewChange>> flippedInside(ViewChange good) {
             List<Signed<ViewChange>> all = new ArrayList<>();
             List<Signed<Checkpoint>> proof = good.stable().proof();
@@ -568,9 +568,9 @@ class VerifierTest {
             rejected(REPLICA, flipped(cluster.sign(good)), Rejection.BAD_SIGNATURE);
         }
 
-        /** The senders in V differ, and the entries of O are of the new view and its primary. */
+        /** The senders in V must be distinct, and the entries of O must come from the new view's primary. */
         @Test
-        void aNewViewMustBeWhole() {
+        void newViewMustBeWellFormed() {
             NewView good = cluster.newView(2, stable, prepared, List.of(5L, 6L)).statement();
             List<Signed<ViewChange>> changes = good.viewChanges();
             List<Signed<PrePrepare>> o = good.proposals();
@@ -641,7 +641,7 @@ class VerifierTest {
             accepted(NodeId.replica(3), new Reply(root, List.of(item(4, Optional.of(result)))));
         }
 
-        // The signature says whose reply it is, not the sender.
+        // A reply is attributed to its signer, not its sender.
         @Test
         void aReplyInTheNameOfAnotherReplicaIsRejected() {
             NodeId liar = NodeId.replica(2);
@@ -655,7 +655,7 @@ class VerifierTest {
         }
 
         @Test
-        void whatTheRootDoesNotCoverIsRejected() {
+        void itemsNotCoveredByTheRootAreRejected() {
             NodeId from = NodeId.replica(3);
             Item good = item(1, Optional.of(result));
             rejected(
@@ -684,7 +684,7 @@ class VerifierTest {
         }
 
         @Test
-        void aClientTakesItsOwnAlone() {
+        void clientAcceptsOnlyItsOwnReplies() {
             Verifier its = new Verifier(VerifierContext.of(cluster.config()).withSelf(CLIENT), cluster.scheme(), 10);
             assertThat(its.verify(REPLICA, new Reply(root, List.of(item(1, Optional.empty())))))
                     .isInstanceOf(Verdict.Accepted.class);
@@ -723,7 +723,7 @@ class VerifierTest {
                 List.of(new ReadRequest(1, true, true, Bytes.EMPTY), new ReplyFetch(1, 1), FOLLOW);
 
         @Test
-        void areTakenFromTheRightKindOfNode() {
+        void areAcceptedOnlyFromTheRightKindOfNode() {
             for (Message message : replicas) {
                 accepted(REPLICA, message);
                 rejected(CLIENT, message, Rejection.WRONG_SENDER);

@@ -21,11 +21,11 @@ import org.jspecify.annotations.Nullable;
 import org.lmdbjava.Txn;
 
 /**
- * Makes a large state for a measurement, at checkpoint 1: the same files' content that millions of puts and a checkpoint
- * leave, in a fraction of the time. Entries are appended in the order of their keys and nodes written in that of the tree.
+ * Builds a large state at checkpoint 1 for benchmarks. The content equals that of millions of puts and a checkpoint,
+ * but loads much faster because entries are appended in key order and nodes are written in tree order.
  */
 public final class BulkLoad {
-    /** A key's number and the beginning of its hash share a long. */
+    /** A key's index and its hash prefix are packed into one long. */
     private static final int NUMBER_BITS = 24;
 
     private static final int PER_TRANSACTION = 200_000;
@@ -36,7 +36,7 @@ public final class BulkLoad {
     private final int valueBytes;
     private final List<Node> nodes = new ArrayList<>();
 
-    /** The first bits of the hashes of all keys, in ascending order, each with the number of its key. */
+    /** The packed hash prefix and index of every key, in ascending order. */
     private final long[] order;
 
     private record Node(Bytes path, Bytes content) {}
@@ -48,7 +48,7 @@ public final class BulkLoad {
         this.order = new long[keys];
     }
 
-    /** @param folder a replica's folder, without a state */
+    /** Creates the state in the data directory {@code folder}, which must not contain one yet. */
     public static void load(Path folder, int keys, int valueBytes) {
         if (keys >= 1 << NUMBER_BITS) {
             throw new IllegalArgumentException("at most " + (1 << NUMBER_BITS) + " keys");

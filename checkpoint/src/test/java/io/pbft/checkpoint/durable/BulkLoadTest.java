@@ -12,7 +12,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 class BulkLoadTest {
     @Test
-    void aLoadedStateIsTheOneThatPutsMake(@TempDir Path folder) {
+    void bulkLoadMatchesIndividualPuts(@TempDir Path folder) {
         MemoryStateStore model = new MemoryStateStore(new MemoryStateStore.Disk());
         for (int i = 0; i < 3_000; i++) {
             model.state().put(BulkLoad.key(i), BulkLoad.value(new Random(i), 300));

@@ -10,18 +10,18 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Runs one of the benchmarks of this module, by hand and alone on the machine:
+ * Runs one of this module's benchmarks manually. Use an otherwise idle machine:
  *
  * <pre>
- *   mvn -q -o -pl checkpoint -am test -Djacoco.skip -Dtest=ByHandTest -Dsurefire.failIfNoSpecifiedTests=false \
- *       -Dby.hand="CheckpointBench FOLDER 10000 100000 1000000 10000000"
+ * mvn -q -o -pl checkpoint -am test -Djacoco.skip -Dtest=ByHandTest -Dsurefire.failIfNoSpecifiedTests=false \
+ *     -Dby.hand="CheckpointBench FOLDER 10000 100000 1000000 10000000"
  * </pre>
  */
 @EnabledIfSystemProperty(named = "by.hand", matches = ".+")
 class ByHandTest {
     private static final Logger LOG = LoggerFactory.getLogger(ByHandTest.class);
 
-    /** Where a benchmark says what it has measured. */
+    /** Logs a benchmark result. */
     @FormatMethod
     static void report(String format, Object... figures) {
         LOG.info("{}", String.format(Locale.ROOT, format, figures));

@@ -10,8 +10,8 @@ import java.util.Set;
 import java.util.concurrent.LinkedBlockingQueue;
 
 /**
- * What a checkpoint of 1,000 changed keys costs in states of different sizes. Run by hand: {@code CheckpointBench
- * FOLDER KEYS...}. A state that is not in the folder is made first; run it again to measure without that.
+ * Measures a checkpoint of 1,000 changed keys in states of different sizes. Run it manually as {@code CheckpointBench
+ * FOLDER KEYS...}. A missing state is created first, so run it again to exclude that effect.
  */
 final class CheckpointBench {
     private static final int CHANGED = 1_000;

@@ -15,13 +15,13 @@ import java.util.Set;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.function.Consumer;
 
-/** Installs one state after the other until it is killed, and reports each once it is installed. */
+/** Installs states in a loop until it is killed, and reports each completed install. */
 final class InstallChild {
     private static final int KEYS = 2_000;
 
     private InstallChild() {}
 
-    /** Argument: the folder. Begins behind what is installed there. */
+    /** Takes the data directory as its argument, and continues after the state installed there. */
     public static void main(String[] args) throws InterruptedException {
         PrintStream out = ChildProcess.reports();
         LinkedBlockingQueue<Runnable> callbacks = new LinkedBlockingQueue<>();
@@ -54,7 +54,7 @@ final class InstallChild {
         return new MemoryStateStore(new MemoryStateStore.Disk());
     }
 
-    /** The state at {@code seq}, whatever was there before: other keys and values each time. */
+    /** Produces the state at {@code seq}, which depends only on {@code seq} and differs each time. */
     static void change(MemoryStateStore store, long seq, Consumer<Digest> onDurable) {
         Random random = new Random(seq);
         for (int i = 0; i < KEYS; i++) {

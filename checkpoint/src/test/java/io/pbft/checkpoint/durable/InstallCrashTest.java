@@ -27,12 +27,12 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** An install of many transactions is cut short after each of them in turn, and goes on at the next start. */
+/** Interrupts a multi-transaction install after each transaction, and checks that the next start completes it. */
 @Timeout(120)
 class InstallCrashTest {
     private static final long PART_BYTES = 256 << 10;
 
-    /** Small, so that an install has to make room first. */
+    /** Small enough that an install must grow the map first. */
     private static final long MAP_BYTES = 1 << 20;
 
     private static final long SEQ = 10;
@@ -47,7 +47,7 @@ class InstallCrashTest {
     private Digest target = Digest.ZERO;
     private Digest targetBefore = Digest.ZERO;
 
-    /** After so many transactions the process ends. */
+    /** The number of transactions until the simulated crash. */
     private int partsLeft = Integer.MAX_VALUE;
 
     private Runnable betweenParts = () -> {};
@@ -61,7 +61,7 @@ class InstallCrashTest {
         betweenParts.run();
         partsLeft--;
         if (partsLeft == 0) {
-            throw new IllegalStateException("the process ends here, says this test");
+            throw new IllegalStateException("simulated crash");
         }
     }
 
@@ -72,7 +72,7 @@ class InstallCrashTest {
         }
     }
 
-    /** Entries 0 to {@code entries}, of which every third is changed and every seventh is missing. */
+    /** Fills the source with {@code entries} entries, and then changes every third and deletes every seventh. */
     private void sourceWith(int entries) {
         put(source.state(), 0, entries, 1);
         for (int i = 0; i < entries; i += 3) {
@@ -93,7 +93,7 @@ class InstallCrashTest {
         }
     }
 
-    /** Of a state that is not the target any more when half of it is there. */
+    /** Stages half of an earlier target. */
     private void stageHalf(LmdbStateStore store) {
         if (targetBefore.equals(Digest.ZERO)) {
             return;
@@ -110,7 +110,7 @@ class InstallCrashTest {
         assertThat(progress.entriesMissing()).isPositive();
     }
 
-    /** @return whether it came to its end */
+    /** Returns whether the install completed before the simulated crash. */
     private boolean installUntil(int parts) throws Exception {
         try (LmdbStateStore store = open()) {
             stageHalf(store);
@@ -140,7 +140,7 @@ class InstallCrashTest {
         assertThat(found.root()).isEqualTo(target);
     }
 
-    /** @return how many transactions it took */
+    /** Crashes after each transaction in turn, and returns the number of attempts. */
     private int cutEverywhere(int before, int after) throws Exception {
         sourceWith(after);
         int parts = 1;
@@ -156,11 +156,11 @@ class InstallCrashTest {
             parts++;
         }
         assertWhole();
-        assertThat(wholeAtOnce).as("cut behind the last transaction").isEqualTo(1);
+        assertThat(wholeAtOnce).as("crashes after the last transaction").isEqualTo(1);
         return parts;
     }
 
-    /** The start that goes on is cut short, too. */
+    /** Also interrupts the recovery at the next start. */
     private boolean isWholeAfterNoOrOnePart() {
         partsLeft = 1;
         try {
@@ -174,18 +174,18 @@ class InstallCrashTest {
     }
 
     @Test
-    void whereMostStays() throws Exception {
+    void resumesIfMostEntriesAreUnchanged() throws Exception {
         assertThat(cutEverywhere(1_000, 1_050)).isGreaterThan(4);
     }
 
     @Test
-    void whereAllIsNew() throws Exception {
+    void resumesIfAllEntriesAreNew() throws Exception {
         assertThat(cutEverywhere(0, 600)).isGreaterThan(4);
     }
 
-    /** What is staged of another target lies in the places of what stays, of what comes and of what goes. */
+    /** Nodes staged for an earlier target occupy the paths of unchanged, added and removed nodes. */
     @Test
-    void whereTheTargetHasMoved() throws Exception {
+    void resumesIfTheTargetChanged() throws Exception {
         put(source.state(), 0, 1_600, 3);
         for (int i = 0; i < 1_600; i += 5) {
             source.state().delete(Bytes.utf8("key " + i));
@@ -198,18 +198,18 @@ class InstallCrashTest {
     }
 
     @Test
-    void whereMostGoes() throws Exception {
+    void resumesIfMostEntriesAreDeleted() throws Exception {
         assertThat(cutEverywhere(900, 6)).isGreaterThan(4);
     }
 
     @Test
-    void whatFitsIntoOneTransactionIsOne() throws Exception {
+    void smallInstallUsesOneTransaction() throws Exception {
         assertThat(cutEverywhere(3, 5)).isEqualTo(2);
     }
 
-    /** Between two transactions hardly anything in the tree is what the tree says: that is no damage. */
+    /** The tree is inconsistent between two transactions, which the scrub must not report as corruption. */
     @Test
-    void whatLooksForDamageMeanwhileFindsNone() throws Exception {
+    void scrubDuringInstallFindsNoCorruption() throws Exception {
         sourceWith(1_000);
         localWith(1_000);
         try (LmdbStateStore store = open()) {
@@ -229,9 +229,9 @@ class InstallCrashTest {
         assertWhole();
     }
 
-    /** And not with what the start has made up for. */
+    /** The progress of the install that startup completed must not carry over. */
     @Test
-    void theNextInstallSaysThatItHasNotBegun() throws Exception {
+    void nextInstallStartsWithZeroProgress() throws Exception {
         sourceWith(1_000);
         localWith(1_000);
         assertThat(installUntil(3)).isFalse();
@@ -254,9 +254,9 @@ class InstallCrashTest {
         }
     }
 
-    /** Nothing of the state before is left, and not all of the one after: it says so, and is fetched anew. */
+    /** Neither the old nor the new state is complete, so the store must report corruption to trigger a new fetch. */
     @Test
-    void whatIsDamagedMeanwhileIsDamageOfTheState() throws Exception {
+    void corruptStagingAfterCrashIsStateCorruption() throws Exception {
         sourceWith(1_000);
         localWith(1_000);
         assertThat(installUntil(3)).isFalse();
@@ -269,7 +269,7 @@ class InstallCrashTest {
                                 .isTrue());
     }
 
-    /** Wherever the file has it. */
+    /** Corrupts every occurrence of the text in the file. */
     private void damageStaged(String text) throws IOException {
         Path data = folder.resolve("state/data.mdb");
         String bytes = Files.readString(data, StandardCharsets.ISO_8859_1);

@@ -21,7 +21,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Whoever calls journal and state may be interrupted, or have been: nothing is lost by it, and no folder stays locked. */
+/** Tests that interrupting the calling thread loses no journal or state data and leaves no directory locked. */
 @Timeout(120)
 class InterruptionTest {
     @TempDir
@@ -47,7 +47,7 @@ class InterruptionTest {
 
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
-    void aJournalOfAnInterruptedThreadGoesOnAndCloses(boolean ownThread) {
+    void journalWorksOnInterruptedThread(boolean ownThread) {
         Thread.currentThread().interrupt();
         for (int start = 0; start < 3; start++) {
             try (SegmentJournal journal = open(ownThread)) {
@@ -59,9 +59,9 @@ class InterruptionTest {
         }
     }
 
-    /** The interruption comes in the middle of a write, a sync, or between two. */
+    /** Interrupts arrive during writes, during syncs and between them. */
     @Test
-    void interruptionsWhileItWritesLoseNothing() throws InterruptedException {
+    void interruptsDuringWritesLoseNothing() throws InterruptedException {
         Thread writer = Thread.currentThread();
         CompletableFuture<Boolean> end = new CompletableFuture<>();
         Thread interrupter = new Thread(() -> {
@@ -88,7 +88,7 @@ class InterruptionTest {
     }
 
     @Test
-    void aStateOfAnInterruptedThreadGoesOnAndCloses() {
+    void stateWorksOnInterruptedThread() {
         Thread.currentThread().interrupt();
         for (int start = 0; start < 3; start++) {
             try (LmdbStateStore store = LmdbStateStore.open(folder, Runnable::run, failures::add)) {
@@ -98,7 +98,7 @@ class InterruptionTest {
                 store.checkpoint(start + 1, Map.of(), root -> durable.complete(true));
                 assertThat(durable.join()).isTrue();
                 while (!store.scrub()) {
-                    // Until it was all.
+                    // Run one full pass.
                 }
             }
         }

@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** LMDB's own programs may look at a state, also while its replica stops and starts. */
+/** Tests that LMDB's own tools can read a state while its replica restarts. */
 class LmdbReadersTest {
     @TempDir
     private Path folder;
@@ -39,7 +39,7 @@ class LmdbReadersTest {
 
     @Test
     @Timeout(120)
-    void aReaderSeesWhatItSawWhenTheReplicaStartsAgain() throws IOException, InterruptedException, ExecutionException {
+    void externalReaderKeepsItsSnapshotAcrossRestart() throws IOException, InterruptedException, ExecutionException {
         work(3);
         CompletableFuture<ChildProcess.Said> reader = CompletableFuture.supplyAsync(() -> {
             try {

@@ -34,7 +34,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.lmdbjava.Env;
 
-/** What only the store on LMDB does; what all stores do is in {@link StateStoreContract}. */
+/** Tests the behavior specific to LMDB. {@link StateStoreContract} covers the behavior of all stores. */
 @Timeout(120)
 public class LmdbStateStoreTest extends StateStoreContract {
     @TempDir
@@ -83,7 +83,7 @@ public class LmdbStateStoreTest extends StateStoreContract {
     }
 
     @Test
-    void severalCheckpointsMayBeUnderWay() {
+    void severalCheckpointsMayBeInFlight() {
         List<Long> durable = new ArrayList<>();
         Bytes key = utf8("k");
         try (LmdbStateStore store = open()) {
@@ -108,9 +108,9 @@ public class LmdbStateStoreTest extends StateStoreContract {
         }
     }
 
-    /** Of operations that fail some write where a checkpoint under way has written, or one that becomes durable between them. */
+    /** Some failed operations overwrite keys of a checkpoint that is in flight or that completes between operations. */
     @Test
-    void whatFailsWhileCheckpointsAreUnderWayLeavesNoTrace() {
+    void rollbackDuringInFlightCheckpointsLeavesNoTrace() {
         Random random = new Random(7);
         MemoryStateStore model = new MemoryStateStore(new MemoryStateStore.Disk());
         List<Digest> expected = new ArrayList<>();
@@ -137,7 +137,7 @@ public class LmdbStateStoreTest extends StateStoreContract {
         }
     }
 
-    /** An operation that writes and deletes a few keys, often one of them twice, and fails now and then. */
+    /** Runs an operation that writes and deletes a few keys, often repeatedly, and sometimes fails. */
     private static void runOnBoth(StateStore one, StateStore other, Random random) {
         boolean fails = random.nextInt(3) == 0;
         long writes = random.nextLong();
@@ -186,7 +186,7 @@ public class LmdbStateStoreTest extends StateStoreContract {
     }
 
     @Test
-    void servedCheckpointsDoNotMakeTheFileGrowWithoutEnd() throws IOException {
+    void retainedCheckpointsKeepFileSizeBounded() throws IOException {
         Path data = folder.resolve("one/state/data.mdb");
         try (LmdbStateStore store = open()) {
             long early = 0;
@@ -255,9 +255,9 @@ public class LmdbStateStoreTest extends StateStoreContract {
         assertThat(failures).isEmpty();
     }
 
-    /** Each target replaces all that was staged for the one before; pages of what was replaced are used again. */
+    /** Each target replaces all nodes staged for the previous target, whose pages must be reused. */
     @Test
-    void aMovingTargetDoesNotMakeTheFileGrowWithoutEnd() throws IOException {
+    void changingTargetKeepsFileSizeBounded() throws IOException {
         try (StateStore source = openOther();
                 LmdbStateStore target = open()) {
             target.state().put(utf8("k"), utf8("v"));
@@ -278,7 +278,7 @@ public class LmdbStateStoreTest extends StateStoreContract {
     }
 
     @Test
-    void whatIsDamagedInTheStagingAreaIsFetchedAgain() throws IOException {
+    void corruptStagedNodeIsFetchedAgain() throws IOException {
         String text = "a value whose staged copy is going to be damaged";
         try (StateStore source = openOther()) {
             for (int i = 0; i < 100; i++) {
@@ -287,7 +287,7 @@ public class LmdbStateStoreTest extends StateStoreContract {
             Digest[] root = new Digest[1];
             source.checkpoint(10, Map.of(), digest -> root[0] = digest);
             settle();
-            // All but one of the sixteen leaves below the root, and not the one with the text.
+            // Fetch all but one of the root's sixteen leaves, including the leaf that contains the text.
             Bytes held = Bytes.fromHex("00");
             StateNodes.Node last = source.node(10, held).orElseThrow();
             if (last.content().toUtf8().contains(text)) {
@@ -326,11 +326,11 @@ public class LmdbStateStoreTest extends StateStoreContract {
     }
 
     @Test
-    void anInstallSaysHowFarItIs() throws IOException {
+    void installReportsProgress() throws IOException {
         try (StateStore source = openOther();
                 StateStore target = open()) {
             for (int i = 0; i < 3_000; i++) {
-                // Every fourth is a node of its own in the staging area.
+                // Every fourth value is large and is staged as a separate node.
                 source.state().put(utf8("k" + i), large(i, i % 4 == 0 ? 5_000 : 50));
             }
             Digest[] root = new Digest[1];
@@ -351,9 +351,9 @@ public class LmdbStateStoreTest extends StateStoreContract {
         }
     }
 
-    /** Killed while states are installed: it stands at one of them, whole, and not before the last that it reported. */
+    /** After a kill, the store must contain one complete state that is no older than the last one reported. */
     @Test
-    void aKilledInstallLeavesTheStateBeforeOrTheOneAfter() throws IOException, InterruptedException {
+    void killedInstallLeavesOldOrNewState() throws IOException, InterruptedException {
         for (int round = 1; round <= 3; round++) {
             ChildProcess.Said said = ChildProcess.run("true", InstallChild.class, 12L * round, folder.resolve("one"));
             assertThat(said.otherLines()).isEmpty();
@@ -389,7 +389,7 @@ public class LmdbStateStoreTest extends StateStoreContract {
                 .hasMessageContaining("checksum");
     }
 
-    /** That others are asked for it: {@link ScrubTest}. */
+    /** {@link ScrubTest} checks that the node is then fetched from peers. */
     @Test
     void aDamagedNodeIsNotServed() throws IOException {
         String value = "a short value in a leaf";
@@ -402,7 +402,7 @@ public class LmdbStateStoreTest extends StateStoreContract {
         }
     }
 
-    /** In its place: the file may be open. */
+    /** Corrupts the file in place, because it may be open. */
     private static void flip(Path file, String text) throws IOException {
         byte[] bytes = Files.readAllBytes(file);
         byte[] wanted = text.getBytes(StandardCharsets.UTF_8);
@@ -419,7 +419,7 @@ public class LmdbStateStoreTest extends StateStoreContract {
     }
 
     @Test
-    void anotherFormatIsRefused() {
+    void unsupportedFormatIsRejected() {
         open().close();
         try (Env<ByteBuffer> env = Env.create(new LmdbBuffers())
                 .setMaxDbs(4)
@@ -436,7 +436,7 @@ public class LmdbStateStoreTest extends StateStoreContract {
     }
 
     @Test
-    void aFolderIsOpenedOnce() {
+    void directoryCannotBeOpenedTwice() {
         try (StateStore store = open()) {
             assertThat(store.seq()).isZero();
             assertThatThrownBy(this::open).isInstanceOf(StorageFailure.class).hasMessageContaining("in use");
@@ -444,7 +444,7 @@ public class LmdbStateStoreTest extends StateStoreContract {
     }
 
     @Test
-    void whatIsClosedReportsNothingMore() {
+    void closedStoreRunsNoCallbacks() {
         List<Digest> durable = new ArrayList<>();
         StateStore store = open();
         store.state().put(utf8("k"), utf8("v"));
@@ -459,9 +459,9 @@ public class LmdbStateStoreTest extends StateStoreContract {
         }
     }
 
-    /** Killed while checkpoints are written: it stands at one, whole, and not before the last that it reported. */
+    /** After a kill, the store must contain one complete checkpoint that is no older than the last one reported. */
     @Test
-    void aKilledProcessStandsAtACheckpointThatIsNotOlderThanReported() throws IOException, InterruptedException {
+    void killedProcessRecoversReportedCheckpoint() throws IOException, InterruptedException {
         MemoryStateStore model = new MemoryStateStore(new MemoryStateStore.Disk());
         for (int round = 1; round <= 3; round++) {
             long killAt = 60L * round + 7;

@@ -7,7 +7,7 @@ import io.pbft.crypto.Bytes;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
-/** What it holds in memory; what is read from it {@link io.pbft.checkpoint.store.StateStoreContract} compares. */
+/** Tests the overlay's memory use. {@link io.pbft.checkpoint.store.StateStoreContract} covers its reads. */
 class OverlayTest {
     private static final Bytes KEY = Bytes.utf8("k");
     private static final Bytes VALUE = Bytes.utf8("v");
@@ -31,9 +31,9 @@ class OverlayTest {
         state.undo();
     }
 
-    /** A client may repeat without end what fails, and an operation may write far more than its request has bytes. */
+    /** A client can repeat a failing operation indefinitely, and a small request can write much more than its size. */
     @Test
-    void whatFailsAgainAndAgainTakesNoMemory() {
+    void rolledBackWritesRetainNoMemory() {
         for (int i = 0; i < 100; i++) {
             fail();
         }
@@ -48,14 +48,14 @@ class OverlayTest {
         assertThat(state.take().changes()).isEmpty();
     }
 
-    /** The log lets go of a batch as soon as it is executed, and a checkpoint may take long. */
+    /** The log releases a batch once it is executed, but a checkpoint can take much longer. */
     @Test
     void aValueKeepsNothingElseOfItsBatchInMemory() {
         Bytes batch = Bytes.wrap(new byte[1_000]);
         state.put(KEY, batch.view(10, 20));
         Bytes kept = state.get(KEY).orElseThrow();
         assertThat(kept).isEqualTo(batch.view(10, 20));
-        // What would have to be copied for it is a copy already.
+        // compact() returns the same instance only if the value is already a copy.
         assertThat(kept.compact()).isSameAs(kept);
     }
 }

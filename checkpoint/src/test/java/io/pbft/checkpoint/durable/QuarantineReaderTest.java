@@ -28,7 +28,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
-/** States that were found damaged and put aside bring back what they still hold. */
+/** Tests that intact nodes are salvaged from quarantined states. */
 @Timeout(120)
 class QuarantineReaderTest {
     private static final int PAGE_BYTES = 4096;
@@ -42,12 +42,12 @@ class QuarantineReaderTest {
     private Digest root = Digest.ZERO;
 
     private static Bytes key(int i) {
-        // Some have long keys, which lie elsewhere.
+        // Some keys are long enough to be stored under a hashed key.
         return Bytes.utf8(i % 50 == 0 ? "k".repeat(600) + i : "k" + i);
     }
 
     private static Bytes value(int i) {
-        // Small ones stand in leaves, large ones on their own, the largest on pages of their own.
+        // Mix inline values, large values and values that need overflow pages.
         return Bytes.utf8(("v" + i + ";").repeat(i % 20 == 0 ? 2_000 : i % 10 == 0 ? 100 : 3));
     }
 
@@ -57,7 +57,7 @@ class QuarantineReaderTest {
         });
     }
 
-    /** Its last checkpoint is not the one that is certified. */
+    /** Creates a state whose certified checkpoint is not its latest. */
     private void fill(Path replica) throws InterruptedException {
         try (LmdbStateStore store = open(replica)) {
             for (int i = 0; i < ENTRIES; i++) {
@@ -73,7 +73,7 @@ class QuarantineReaderTest {
         }
     }
 
-    /** How a disk damages a file. */
+    /** Kinds of disk corruption. */
     enum Damage {
         FIRST_PAGES {
             @Override
@@ -158,10 +158,10 @@ class QuarantineReaderTest {
         assertThat(store.systemEntries()).hasSize(1);
     }
 
-    /** An earlier checkpoint than the last one that the copy stood at. */
+    /** The target is older than the quarantined state's latest checkpoint. */
     @ParameterizedTest
     @EnumSource
-    void whatOneCopyHasIsNotAskedFor(Damage damage) throws Exception {
+    void salvagedNodesAreNotFetched(Damage damage) throws Exception {
         Path other = folder.resolve("other");
         fill(other);
         fill(folder);
@@ -184,9 +184,9 @@ class QuarantineReaderTest {
         }
     }
 
-    /** The others have lost theirs: nobody is asked. */
+    /** No peer is needed, so this works even if all peers have lost their states. */
     @Test
-    void copiesDamagedInDifferentPlacesMakeOneState() throws Exception {
+    void differentlyCorruptCopiesCombineIntoOneState() throws Exception {
         for (Damage damage : Damage.values()) {
             fill(folder);
             damageAndPutAside(folder, damage);
@@ -203,10 +203,7 @@ class QuarantineReaderTest {
         assertThat(Folders.aside(folder.resolve("state"))).hasSize(Damage.values().length);
     }
 
-    /**
-     * Whatever a file holds, also where it looks like leaves: it is read to its end, and nothing has a digest that it does
-     * not have.
-     */
+    /** A random file with plausible leaves must be read to the end without producing a false match. */
     @Test
     void garbageIsReadWithoutHarm() throws IOException {
         for (int round = 0; round < 50; round++) {
@@ -218,7 +215,7 @@ class QuarantineReaderTest {
                 garbage.putLong(at, page)
                         .putShort(at + 10, (short) (page % 3 == 0 ? LmdbPage.OVERFLOW : LmdbPage.LEAF));
                 for (int node = 16; node < 2_000; node += 8) {
-                    // Small offsets, sizes and page numbers: many of them lie inside.
+                    // Use small offsets, sizes and page numbers, so that many are in bounds.
                     garbage.putShort(at + node, (short) random.nextInt(PAGE_BYTES));
                     garbage.putInt(at + PAGE_BYTES / 2 + node, random.nextInt(200));
                 }

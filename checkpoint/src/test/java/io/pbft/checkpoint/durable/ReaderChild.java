@@ -13,14 +13,14 @@ import org.lmdbjava.Env;
 import org.lmdbjava.EnvFlags;
 import org.lmdbjava.Txn;
 
-/** Reads a state as LMDB's own programs do, in one transaction, before and after what others do meanwhile. */
+/** Reads a state twice in one transaction, like an LMDB tool, while another process writes to it. */
 final class ReaderChild {
     static final String READING = "reading";
     static final String GO_ON = "go-on";
 
     private ReaderChild() {}
 
-    /** @param arguments the state's folder, and one for signs: it makes one when it reads, and waits for the other */
+    /** Takes the state directory and a directory for the marker files that synchronize it with the test. */
     public static void main(String[] arguments) throws IOException {
         Path signs = Path.of(arguments[1]);
         try (Env<ByteBuffer> env = Env.create(new LmdbBuffers())

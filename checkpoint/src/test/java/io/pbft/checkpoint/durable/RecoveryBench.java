@@ -11,8 +11,8 @@ import java.util.List;
 import java.util.concurrent.CountDownLatch;
 
 /**
- * How long the journal takes to append, and to be opened and read after the end of a process, as it grows. Run by hand:
- * {@code RecoveryBench FOLDER MEGABYTES...}
+ * Measures the journal's append latency and its recovery time at different sizes. Run it manually as {@code
+ * RecoveryBench FOLDER MEGABYTES...}.
  */
 final class RecoveryBench {
     private static final int ENTRY_BYTES = 10_000;
@@ -44,7 +44,7 @@ final class RecoveryBench {
         durable.await();
     }
 
-    /** One at a time: each waits for its own sync. */
+    /** Appends one entry at a time, so that each needs its own fsync. */
     private static void measureAppends(Path folder) throws InterruptedException {
         long[] nanos = new long[APPENDS];
         try (SegmentJournal journal = open(folder)) {

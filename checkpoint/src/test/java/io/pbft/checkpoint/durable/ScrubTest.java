@@ -48,7 +48,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.lmdbjava.Txn;
 
-/** What is damaged while it is in use is found without being needed, and put right. */
+/** Tests that the scrub detects and repairs corruption while the replica is running. */
 @Timeout(120)
 class ScrubTest {
     private static final int ENTRIES = 3_000;
@@ -68,14 +68,14 @@ class ScrubTest {
         return folder.resolve("one/state/data.mdb");
     }
 
-    /** Returns once all that the writer had to do before is done. */
+    /** Takes a checkpoint, which also waits for all earlier tasks of the writer thread. */
     private void checkpoint(StateStore store) throws InterruptedException {
         store.checkpoint(++seq, Map.of(), root -> {});
         callbacks.take().run();
     }
 
     private static String text(int i) {
-        // Every tenth one is large: it stands outside of the tree.
+        // Every tenth value is too large to be stored in a leaf.
         return ("value " + i + ";").repeat(i % 10 == 0 ? 100 : 5);
     }
 
@@ -90,22 +90,20 @@ class ScrubTest {
 
     private static void pass(LmdbStateStore store) {
         while (!store.scrub()) {
-            // Until it was all.
+            // Run one full pass.
         }
     }
 
-    /**
-     * What stands right before a key: LMDB's size of it ends with 0, that in a leaf of the tree with the size itself.
-     */
+    /** Selects a copy by the byte before its key, which is 0 in an LMDB entry and the key size in a tree leaf. */
     private enum In {
         ENTRIES,
         TREE
     }
 
     /**
-     * Damages the value of a key wherever the file has it, old pages too, in its own place: it is open.
+     * Corrupts a key's value in place, in every page of the open file including stale ones.
      *
-     * @param in which of the two that hold a small value; a large one is only an entry
+     * @param in which of the two copies of a small value to corrupt; a large value exists only as an entry
      */
     private void flip(In in, int key) throws IOException {
         byte[] bytes = Files.readAllBytes(data());
@@ -152,7 +150,7 @@ class ScrubTest {
         }
     }
 
-    /** Steps come by every record once, whatever is written between them. */
+    /** A pass visits every record once, regardless of the writes between its steps. */
     @Test
     void everyRecordIsSeenWhileOthersAreWritten() throws Exception {
         try (LmdbStateStore store = open("one")) {
@@ -174,7 +172,7 @@ class ScrubTest {
     }
 
     @Test
-    void aPassLeavesNothingOut() throws Exception {
+    void passVisitsEveryEntryOnce() throws Exception {
         try (LmdbStateStore store = open("one")) {
             fill(store);
             checkpoint(store);
@@ -188,7 +186,7 @@ class ScrubTest {
 
             @Override
             public void end() {
-                throw new IllegalStateException("a part has no end");
+                throw new IllegalStateException("a partial check must not call end()");
             }
         };
         try (LmdbEnvironment env =
@@ -206,7 +204,7 @@ class ScrubTest {
     }
 
     @Test
-    void anEntryWithASmallValueIsWrittenAnewFromItsLeaf() throws Exception {
+    void smallValueIsRepairedFromItsLeaf() throws Exception {
         LmdbStateStore store = open("one");
         fill(store);
         checkpoint(store);
@@ -221,9 +219,9 @@ class ScrubTest {
         assertWhole(store);
     }
 
-    /** Execution cannot wait, and need not: what the tree holds as well is read there. */
+    /** Execution cannot wait for a repair, so the value is read from its copy in the leaf. */
     @Test
-    void aDamagedSmallValueThatIsReadBeforeItWasFoundIsReadFromItsLeafAndPutBack() throws Exception {
+    void readOfCorruptSmallValueUsesLeafAndRepairsIt() throws Exception {
         LmdbStateStore store = open("one");
         fill(store);
         checkpoint(store);
@@ -240,7 +238,7 @@ class ScrubTest {
                 .contains(Bytes.utf8("key 40").toString());
     }
 
-    /** So are those that a scan comes by, with keys of any length. */
+    /** The same applies to scans, for keys of any length. */
     @Test
     void aScanReadsDamagedSmallValuesFromTheirLeaves() throws Exception {
         LmdbStateStore store = open("one");
@@ -262,9 +260,9 @@ class ScrubTest {
         store.close();
     }
 
-    /** What another replica asks for and the disk has damaged is not served, and put back: it halts nobody. */
+    /** A corrupt node that a peer requests is repaired instead of served, and the replica does not halt. */
     @Test
-    void whatOthersAskForAndIsDamagedIsPutBack() throws Exception {
+    void corruptNodeRequestedByPeerIsRepaired() throws Exception {
         LmdbStateStore store = open("one");
         fill(store);
         checkpoint(store);
@@ -310,7 +308,7 @@ class ScrubTest {
     }
 
     @Test
-    void nodesAndLargeValuesAreTakenFromOthersAndNothingElseIs() throws Exception {
+    void repairAcceptsOnlyMatchingNodesFromPeers() throws Exception {
         LmdbStateStore store = open("one");
         fill(store);
         checkpoint(store);
@@ -327,7 +325,7 @@ class ScrubTest {
             assertThat(store.repairs()).isEqualTo(new LmdbStateStore.Repairs(3, 0));
             assertThat(store.lost().nodes()).hasSize(3);
 
-            // A lie, and what nobody asked for.
+            // A forged node and an unrequested node.
             Bytes path = store.lost().nodes().keySet().iterator().next();
             store.restore(new StateNodes.Node(path, Bytes.utf8("something else")));
             store.restore(new StateNodes.Node(Bytes.fromHex("0f0f0f0f"), Bytes.utf8("x")));
@@ -340,9 +338,9 @@ class ScrubTest {
         assertWhole(store);
     }
 
-    /** Others are asked at the path where they have it, whatever was written since it was found. */
+    /** The requested path must follow the tree as later writes move the record. */
     @Test
-    void whatIsLostMovesWithTheTree() throws Exception {
+    void lostPathsFollowTreeChanges() throws Exception {
         LmdbStateStore store = open("one");
         fill(store);
         checkpoint(store);
@@ -368,7 +366,7 @@ class ScrubTest {
     }
 
     @Test
-    void whatATransferReplacedIsNotLost() throws Exception {
+    void transferClearsLostRecords() throws Exception {
         LmdbStateStore store = open("one");
         fill(store);
         checkpoint(store);
@@ -391,9 +389,9 @@ class ScrubTest {
         store.close();
     }
 
-    /** The leaf of a large value is damaged too: the value's path is only known once that is whole. */
+    /** The leaf of a large value is also corrupt, so the value's path is unknown until the leaf is repaired. */
     @Test
-    void whatLeadsToADamagedValueIsPutBackFirst() throws Exception {
+    void corruptLeafIsRepairedBeforeItsValue() throws Exception {
         LmdbStateStore store = open("one");
         fill(store);
         checkpoint(store);
@@ -415,7 +413,7 @@ class ScrubTest {
         assertWhole(store);
     }
 
-    /** Damages a value that stands right behind its key: so do those of long keys, in their entries. */
+    /** Corrupts a value that directly follows its key, as in the entry of a long key. */
     private void flipBehind(Bytes key, String value) throws IOException {
         flipAll(key.concat(Bytes.utf8(value)), key.size() + 3);
     }
@@ -424,7 +422,7 @@ class ScrubTest {
         flipAll(TreeNode.digestOfValue(value).toBytes(), 0);
     }
 
-    /** Damages a byte in {@code wanted} wherever the file has that. */
+    /** Corrupts one byte in every occurrence of {@code wanted} in the file. */
     private void flipAll(Bytes wanted, int at) throws IOException {
         byte[] sought = wanted.toByteArray();
         byte[] bytes = Files.readAllBytes(data());
@@ -440,13 +438,13 @@ class ScrubTest {
         assertThat(flipped).isPositive();
     }
 
-    /** A page that says something wrong about itself is not to be repaired by writing through it. */
+    /** A corrupt page header cannot be repaired safely by writing through LMDB. */
     @Test
     void damagedPagesAreReportedAsDamageOfTheWholeState() throws Exception {
         try (LmdbStateStore store = open("one")) {
             fill(store);
             checkpoint(store);
-            // The number of every page but the first two.
+            // Corrupt the page number of every page except the meta pages.
             try (FileChannel channel = FileChannel.open(data(), StandardOpenOption.WRITE)) {
                 for (long page = 2; page < channel.size() / 4096; page++) {
                     channel.write(ByteBuffer.wrap(new byte[] {1}), page * 4096 + 6);
@@ -470,9 +468,9 @@ class ScrubTest {
         return new JournalEntry(kind, seq, 1, Bytes.utf8(content));
     }
 
-    /** What the damaged segment held is superseded, and the segment goes: then a start finds nothing wrong. */
+    /** Once its entries are superseded, the corrupt segment is removed and the journal reopens cleanly. */
     @Test
-    void aDamagedPromiseIsReportedAndGoesWithTheNextStableCheckpoint() throws Exception {
+    void corruptVoteIsReportedUntilNextStableCheckpoint() throws Exception {
         try (SegmentJournal journal = SegmentJournal.open(folder, Runnable::run, failures::add)) {
             append(journal, entry(Kind.VIEW_CHANGE, 0, "lasting"));
             append(journal, entry(Kind.COMMIT, 17, "promised"));
@@ -496,10 +494,10 @@ class ScrubTest {
         }
     }
 
-    /** Segments begin, fill, go and are used again while they are read. */
+    /** Segments are created, filled, retired and reused during the scan. */
     @Test
-    void aJournalThatIsWrittenToIsNotTakenForDamaged() {
-        // Groups that take long to write, and segments that go soon.
+    void concurrentJournalWritesAreNotReportedAsCorruption() {
+        // Use groups that are slow to write and segments that are retired quickly.
         Bytes content = StateStoreContract.large(3, 3 << 20);
         try (SegmentJournal journal = SegmentJournal.open(folder, Runnable::run, failures::add)) {
             CompletableFuture<Integer> writing = CompletableFuture.supplyAsync(() -> {
@@ -521,7 +519,7 @@ class ScrubTest {
     }
 
     @Test
-    void passFollowsPassAndNothingIsReadAfterTheEnd() throws Exception {
+    void scrubRepeatsPassesUntilClosed() throws Exception {
         LmdbStateStore store = open("one");
         fill(store);
         checkpoint(store);

@@ -6,11 +6,11 @@ import io.pbft.crypto.Digest;
 import java.nio.file.Path;
 import java.util.concurrent.locks.LockSupport;
 
-/** Reads a checkpoint while another process has the state in use, as a backup does, and then until it is killed. */
+/** Reads a checkpoint from a running replica, like a backup, and keeps the snapshot open until it is killed. */
 final class SnapshotChild {
     private SnapshotChild() {}
 
-    /** @param arguments the replica's folder, the checkpoint's number, its root */
+    /** Takes the data directory, the checkpoint's sequence number and its root. */
     public static void main(String[] arguments) {
         long seq = Long.parseLong(arguments[1]);
         Digest root = Digest.fromHex(arguments[2]);

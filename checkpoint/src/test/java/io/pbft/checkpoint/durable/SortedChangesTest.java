@@ -27,7 +27,7 @@ class SortedChangesTest {
     private final TreeMap<Bytes, Optional<Bytes>> model = new TreeMap<>();
 
     @BeforeEach
-    void inAFolderOfItsOwn() {
+    void chooseSpillFile() {
         file = folder.resolve("sort");
     }
 
@@ -47,7 +47,7 @@ class SortedChangesTest {
         return sorted;
     }
 
-    private void comeBackSorted(int changes, int memoryBytes) {
+    private void assertSorts(int changes, int memoryBytes) {
         List<Bytes> order = new ArrayList<>();
         TreeMap<Bytes, Optional<Bytes>> found = new TreeMap<>();
         try (SortedChanges sorted = filled(changes, memoryBytes)) {
@@ -64,17 +64,17 @@ class SortedChangesTest {
 
     @Test
     void fewAreSortedInMemory() {
-        comeBackSorted(300, SortedChanges.MEMORY_BYTES);
+        assertSorts(300, SortedChanges.MEMORY_BYTES);
     }
 
     @Test
     void manyAreMergedFromAFile() {
-        comeBackSorted(2_000, 500_000);
+        assertSorts(2_000, 500_000);
     }
 
     @Test
-    void nothingIsNothing() {
-        comeBackSorted(0, SortedChanges.MEMORY_BYTES);
+    void emptyInputProducesNoChanges() {
+        assertSorts(0, SortedChanges.MEMORY_BYTES);
     }
 
     @Test

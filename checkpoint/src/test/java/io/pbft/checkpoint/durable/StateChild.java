@@ -11,13 +11,13 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.LinkedBlockingQueue;
 
-/** A process that takes checkpoints until it is killed, and says of each when it is durable. */
+/** Takes checkpoints until it is killed, and reports each one once it is durable. */
 public final class StateChild {
     private static final int KEYS = 300;
 
     private StateChild() {}
 
-    /** Argument: the folder. Begins behind the last durable checkpoint. */
+    /** Takes the data directory as its argument, and continues after the last durable checkpoint. */
     public static void main(String[] args) throws InterruptedException {
         PrintStream out = ChildProcess.reports();
         LinkedBlockingQueue<Runnable> callbacks = new LinkedBlockingQueue<>();
@@ -39,7 +39,7 @@ public final class StateChild {
         }
     }
 
-    /** What happens between the checkpoint before {@code seq} and that one: the same always. */
+    /** Applies the deterministic changes for {@code seq} and takes that checkpoint. */
     static void change(StateStore store, long seq, java.util.function.Consumer<io.pbft.crypto.Digest> onDurable) {
         for (int i = 0; i < 20; i++) {
             Bytes key = Bytes.utf8("k" + (seq * 31 + i * 17L) % KEYS);

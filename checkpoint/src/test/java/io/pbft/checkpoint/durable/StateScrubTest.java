@@ -20,7 +20,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Records of which each is right for itself, and which are not what the tree means. */
+/** Tests records that are missing, or that have valid checksums but do not match the tree. */
 class StateScrubTest {
     private static final int KEYS = 3_000;
     private static final int VALUE_BYTES = 100;
@@ -62,7 +62,7 @@ class StateScrubTest {
     }
 
     @Test
-    void entriesThatAreGoneOrOlderAreFoundAndPutBack() {
+    void missingAndStaleEntriesAreRepaired() {
         assertThat(look()).isEmpty();
         env.write(txn -> {
             tables.deleteEntry(txn, place(5));
@@ -77,7 +77,7 @@ class StateScrubTest {
     }
 
     @Test
-    void nodesThatAreGoneAreFoundAndTakenFromOthers() {
+    void missingNodesAreRepairedFromPeers() {
         Map<Bytes, Bytes> gone = new TreeMap<>();
         env.write(txn -> {
             for (Bytes path : List.of(Bytes.EMPTY, Bytes.fromHex("03"), Bytes.fromHex("0405"))) {

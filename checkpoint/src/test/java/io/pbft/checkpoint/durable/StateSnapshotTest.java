@@ -23,7 +23,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** A checkpoint is read as a whole, whatever the replica does meanwhile. */
+/** Tests that a snapshot is consistent regardless of concurrent writes. */
 class StateSnapshotTest {
     @TempDir
     private Path folder;
@@ -32,7 +32,7 @@ class StateSnapshotTest {
         return Bytes.utf8("key " + i);
     }
 
-    /** Every seventh is too large for its leaf. */
+    /** Every seventh value is too large for its leaf. */
     private static Bytes value(long seq, int i) {
         return Bytes.utf8("of " + seq + "-".repeat(i % 7 == 0 ? 300 : 3));
     }
@@ -58,7 +58,7 @@ class StateSnapshotTest {
 
     @ParameterizedTest
     @ValueSource(ints = {0, 15, 16, 17, 700})
-    void whatPassesHasTheRootOfTheState(int size) {
+    void snapshotEntriesProduceTheCheckpointRoot(int size) {
         Digest first;
         Digest last;
         try (LmdbStateStore store = open()) {
@@ -89,7 +89,7 @@ class StateSnapshotTest {
 
     @Test
     @Timeout(120)
-    void aReplicaAtWorkIsReadAndOneThatReadAndDiedIsForgotten() throws Exception {
+    void runningReplicaIsReadableAndDeadReaderIsCleared() throws Exception {
         try (LmdbStateStore store = open()) {
             Digest stable = checkpoint(store, 10, 500);
             store.release(10, Set.of());

@@ -22,7 +22,9 @@ class StatesAsideTest {
 
     private final LinkedBlockingQueue<Runnable> callbacks = new LinkedBlockingQueue<>();
 
-    /** Takes checkpoints up to {@code last} in a new state, of which {@code stable} is stable, and puts it aside. */
+    /**
+     * Creates a state with checkpoints up to {@code last}, marks {@code stable} as stable, and quarantines the state.
+     */
     private void liveAndPutAside(long first, long last, long stable) throws InterruptedException {
         try (LmdbStateStore store = LmdbStateStore.open(replica, callbacks::add, failure -> {
             throw failure;
@@ -41,24 +43,24 @@ class StatesAsideTest {
         return Files.exists(replica.resolve(aside).resolve("data.mdb"));
     }
 
-    /** However often it starts: what stood at 9 stays while nothing later than 8 is stable. */
+    /** A copy at checkpoint 9 survives any number of restarts while the stable checkpoint is at most 8. */
     @Test
-    void noCopyGoesBeforeALaterCheckpointIsStable() throws IOException, InterruptedException {
+    void copyIsRetainedUntilALaterCheckpointIsStable() throws IOException, InterruptedException {
         liveAndPutAside(7, 9, 7);
         liveAndPutAside(1, 2, 1);
         liveAndPutAside(1, 1, 1);
         assertThat(holds("state.aside")).isTrue();
         liveAndPutAside(7, 8, 8);
         assertThat(holds("state.aside")).isTrue();
-        assertThat(holds("state.aside-2")).as("it stood at 2").isFalse();
+        assertThat(holds("state.aside-2")).as("the copy at checkpoint 2 is superseded").isFalse();
         liveAndPutAside(9, 10, 10);
         assertThat(holds("state.aside")).isFalse();
         assertThat(Folders.aside(LmdbStateStore.folder(replica)).keySet()).containsExactly(4, 5);
     }
 
-    /** Nobody can say where it stood: so it stays until that can only be behind what is stable. */
+    /** A copy with an unknown sequence number is retained until the stable checkpoint reaches its upper bound. */
     @Test
-    void whatCannotBeReadStays() throws IOException, InterruptedException {
+    void unreadableCopyIsRetainedForAFullWindow() throws IOException, InterruptedException {
         liveAndPutAside(1, 2, 1);
         Path data = replica.resolve("state.aside/data.mdb");
         byte[] bytes = Files.readAllBytes(data);
@@ -75,7 +77,7 @@ class StatesAsideTest {
             store.release(100 + Limits.WINDOW_MAX, Set.of());
         }
         assertThat(holds("state.aside"))
-                .as("nothing that it may hold is needed any more")
+                .as("the copy is certainly superseded")
                 .isFalse();
     }
 }

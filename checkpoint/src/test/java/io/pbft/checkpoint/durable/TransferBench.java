@@ -13,10 +13,9 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.stream.Collectors;
 
 /**
- * What it costs to bring one store to the state of another, without a network between them. Run by hand:
- * {@code TransferBench FOLDER KEYS VALUE_BYTES PER_MILLE...}. Per mille: how many entries are changed at the source
- * before each transfer; "all" is a transfer into an empty store. The source is made where it is not there yet; run it
- * again to measure without that.
+ * Measures a state transfer between two local stores. Run it manually as {@code TransferBench FOLDER KEYS VALUE_BYTES
+ * PER_MILLE...}. Each PER_MILLE is the share of entries to change at the source before a transfer, or "all" for a
+ * transfer into an empty store. A missing source is created first, so run it again to exclude that effect.
  */
 final class TransferBench {
     private final LinkedBlockingQueue<Runnable> callbacks = new LinkedBlockingQueue<>();
@@ -114,9 +113,7 @@ final class TransferBench {
                 memory());
     }
 
-    /**
-     * Of this process, as the system sees it: the file's pages in memory count as well, and are given up when needed.
-     */
+    /** Returns this process's memory use as the kernel reports it, which includes reclaimable file pages. */
     static String memory() throws IOException {
         Path status = Path.of("/proc/self/status");
         if (!Files.exists(status)) {

@@ -27,7 +27,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What a disk, or another program, may have made of them; what they are for is in {@link io.pbft.checkpoint.store.HeldCheckpointsContract}. */
+/**
+ * Tests an undo log that is corrupt or that an older version left stale. {@link
+ * io.pbft.checkpoint.store.HeldCheckpointsContract} covers normal use.
+ */
 @Timeout(120)
 class UndoLogTest {
     @TempDir
@@ -51,9 +54,9 @@ class UndoLogTest {
         return root[0];
     }
 
-    /** Version 1 knows four tables, and writes its checkpoints without what they write over. */
+    /** Version 1 has only four tables and writes checkpoints without undo records. */
     @Test
-    void aProgramThatDoesNotKnowOfThemWasHere() throws InterruptedException {
+    void staleUndoLogFromOlderVersionIsDiscarded() throws InterruptedException {
         try (LmdbStateStore store = open("one")) {
             checkpoint(store, 10, "first");
             checkpoint(store, 20, "second");
@@ -85,9 +88,9 @@ class UndoLogTest {
         }
     }
 
-    /** The state is whole: only the way back is not. */
+    /** Only the undo records are corrupt, and the current state is intact. */
     @Test
-    void whatIsDamagedOfThemIsFetched() throws IOException, InterruptedException {
+    void corruptUndoRecordFallsBackToFetching() throws IOException, InterruptedException {
         Digest root;
         try (LmdbStateStore store = open("one");
                 LmdbStateStore other = open("other")) {
@@ -117,9 +120,9 @@ class UndoLogTest {
         }
     }
 
-    /** Without the first lines of a step nobody knows what the others mean; of the state nothing is missing. */
+    /** A step's records are unusable without its header, but the current state is unaffected. */
     @Test
-    void aDamagedStepEndsTheWayBackAlone() throws IOException, InterruptedException {
+    void corruptStepHidesOnlyEarlierCheckpoints() throws IOException, InterruptedException {
         Digest first;
         Digest second;
         try (LmdbStateStore store = open("one")) {

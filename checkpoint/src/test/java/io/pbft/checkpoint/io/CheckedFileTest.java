@@ -16,7 +16,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** A way of reading that a file system refuses is no damage, and what the disk does not give back is. */
+/** Tests that media errors are reported as corruption and that unsupported direct I/O is not. */
 class CheckedFileTest {
     /** Not a multiple of any block. */
     private static final int BYTES = 300_100;
@@ -34,7 +34,7 @@ class CheckedFileTest {
         Files.write(path, content);
     }
 
-    /** A disk that is read in blocks of its own size, as the JDK and the system want it. */
+    /** A fake disk that enforces the alignment rules of direct I/O for its block size. */
     private final class Disk implements CheckedFile.DirectReads {
         private final int blockBytes;
         private final int damagedFrom;
@@ -88,7 +88,7 @@ class CheckedFileTest {
     }
 
     @Test
-    void whatTheDiskHasIsReadWhateverTheFileSystem() throws IOException {
+    void cachedAndUncachedReadsReturnTheContent() throws IOException {
         try (CheckedFile file = CheckedFile.uncached(path)) {
             assertReadsAll(file);
         }
@@ -99,7 +99,7 @@ class CheckedFileTest {
 
     @ParameterizedTest
     @ValueSource(ints = {512, 4096, 16_384, 65_536})
-    void largerBlocksAreFoundOut(int blockBytes) throws IOException {
+    void blockSizeIsDetected(int blockBytes) throws IOException {
         Disk disk = new Disk(blockBytes, 0, 0);
         try (CheckedFile file = open(disk)) {
             assertReadsAll(file);
@@ -108,7 +108,7 @@ class CheckedFileTest {
     }
 
     @Test
-    void whereNoBlocksAreRightTheFileIsReadLikeAnyOther() throws IOException {
+    void unsupportedBlockSizeFallsBackToCachedReads() throws IOException {
         Disk disk = new Disk(1 << 22, 0, 0);
         try (CheckedFile file = open(disk)) {
             assertReadsAll(file);
@@ -118,7 +118,7 @@ class CheckedFileTest {
 
     @ParameterizedTest
     @ValueSource(ints = {4096, 65_536})
-    void aBlockThatTheDiskDoesNotGiveBackIsDamage(int blockBytes) throws IOException {
+    void unreadableBlockIsReportedAsCorruption(int blockBytes) throws IOException {
         try (CheckedFile file = open(new Disk(blockBytes, 66_000, 67_000))) {
             assertReads(file, 0, 152);
             assertThatThrownBy(() -> file.read(66_500, ByteBuffer.allocate(16)))

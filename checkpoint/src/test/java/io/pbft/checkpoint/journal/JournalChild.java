@@ -9,11 +9,11 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.CountDownLatch;
 
-/** A process that appends to a journal until it is killed, and says of each entry when it is durable. */
+/** Appends to a journal until it is killed, and reports each entry once it is durable. */
 final class JournalChild {
     private JournalChild() {}
 
-    /** Arguments: the folder, and the first sequence number. */
+    /** Takes the data directory and the first sequence number. */
     public static void main(String[] args) throws InterruptedException {
         PrintStream out = ChildProcess.reports();
         CountDownLatch begun = new CountDownLatch(1);
@@ -34,7 +34,7 @@ final class JournalChild {
                 out.println(reported);
                 begun.countDown();
             });
-            // The first alone: a whole first group may already be more than a test leaves room for.
+            // Write the first entry by itself, because a full first group could exceed a test's file size limit.
             begun.await();
             if (seq % 500 == 0) {
                 journal.truncate(seq - 5_000);

@@ -51,7 +51,7 @@ class SegmentJournalTest {
     }
 
     @Test
-    void whatWasReportedDurableIsThereAfterAReopenInOrder() {
+    void durableEntriesAreLoadedInOrderAfterReopen() {
         JournalEntry big = new JournalEntry(Kind.PROPOSAL, 7, 2, StateStoreContract.large(1, 4 << 20));
         try (SegmentJournal journal = open()) {
             assertThat(journal.load()).isEmpty();
@@ -71,7 +71,7 @@ class SegmentJournalTest {
     }
 
     @Test
-    void whatWaitsSharesOneSynchronousWriteAndCompletesInOrder() throws InterruptedException {
+    void queuedAppendsShareOneFsyncAndCompleteInOrder() throws InterruptedException {
         CountDownLatch started = new CountDownLatch(1);
         CountDownLatch go = new CountDownLatch(1);
         List<Integer> order = new ArrayList<>();
@@ -106,7 +106,7 @@ class SegmentJournalTest {
     }
 
     @Test
-    void whatMayBeLostCostsNoWriteAndIsDurableWithTheNext() {
+    void reservedEntriesAreWrittenWithTheNextAppend() {
         ArrayDeque<Runnable> tasks = new ArrayDeque<>();
         List<String> order = new ArrayList<>();
         try (SegmentJournal journal = SegmentJournal.openWithoutThread(folder, tasks::add, failures::add)) {
@@ -138,14 +138,14 @@ class SegmentJournalTest {
         }
     }
 
-    /** What a process would find that starts now, after a crash of the one that writes. */
+    /** Returns the entries that a restart would find if the writer crashed now. */
     private List<JournalEntry> written() {
         return JournalScan.read(SegmentJournal.folder(folder), java.util.Optional.empty())
                 .entries();
     }
 
     @Test
-    void closeWritesWhatWaits() {
+    void closeWritesQueuedEntries() {
         SegmentJournal journal = open();
         for (int i = 0; i < 50; i++) {
             JournalEntry entry = entry(Kind.PREPARE, i, 0, "x");
@@ -160,7 +160,7 @@ class SegmentJournalTest {
     }
 
     @Test
-    void withoutAThreadGroupsAreWrittenWhereCompletionsRun() {
+    void withoutAThreadTheExecutorWritesGroups() {
         ArrayDeque<Runnable> tasks = new ArrayDeque<>();
         List<Integer> order = new ArrayList<>();
         int appends = JournalWriter.WAITING_MAX + 10;
@@ -176,7 +176,7 @@ class SegmentJournalTest {
             tasks.remove().run();
             assertThat(order).containsExactly(0, 1, 2);
             assertThat(tasks).isEmpty();
-            // More than may wait, while nothing runs: whoever appends writes then.
+            // Overflow the queue while no task runs, so that the appending thread has to write.
             for (int i = 3; i < appends; i++) {
                 int number = i;
                 journal.append(() -> List.of(entry(Kind.PREPARE, number, 0, "x")), () -> order.add(number));
@@ -196,7 +196,7 @@ class SegmentJournalTest {
     }
 
     @Test
-    void withoutAThreadAFailedWriteIsTheEndToo() {
+    void withoutAThreadAFailedWriteIsPermanent() {
         ArrayDeque<Runnable> tasks = new ArrayDeque<>();
         List<Integer> order = new ArrayList<>();
         try (SegmentJournal journal = SegmentJournal.openWithoutThread(folder, tasks::add, failures::add)) {
@@ -217,7 +217,7 @@ class SegmentJournalTest {
     }
 
     @Test
-    void truncationTakesWhatLiesBehindTheCheckpointWithTheNextAppend() {
+    void truncationIsPersistedWithTheNextAppend() {
         try (SegmentJournal journal = open()) {
             for (Kind kind : Kind.values()) {
                 for (long seq = 1; seq <= 3; seq++) {
@@ -259,7 +259,7 @@ class SegmentJournalTest {
     }
 
     @Test
-    void aFolderIsOpenedOnce() {
+    void directoryCannotBeOpenedTwice() {
         try (SegmentJournal journal = open()) {
             assertThat(journal.load()).isEmpty();
             assertThatThrownBy(this::open)
@@ -270,9 +270,9 @@ class SegmentJournalTest {
         open().close();
     }
 
-    /** Whoever deletes what looks like a leftover does not make room for a second process by it. */
+    /** Deleting the lock file as a presumed leftover must not admit a second process. */
     @Test
-    void aSecondProcessIsRefusedWithoutTheFileThatIsThereToBeLocked() throws IOException, InterruptedException {
+    void secondProcessIsRejectedAfterLockFileIsDeleted() throws IOException, InterruptedException {
         try (SegmentJournal journal = open()) {
             appendAndWait(journal, entry(Kind.COMMIT, 1, 0, "a"));
             for (int i = 0; i < 2; i++) {
@@ -302,10 +302,10 @@ class SegmentJournalTest {
     }
 
     @Test
-    void aFolderThatMayNotBeWrittenIsNamed() throws IOException {
+    void readOnlyDirectoryIsNamed() throws IOException {
         Path journal = Files.createDirectory(folder.resolve("journal"));
         Files.setPosixFilePermissions(journal, PosixFilePermissions.fromString("r-xr-xr-x"));
-        // The superuser may write everywhere.
+        // The superuser ignores permissions.
         Assumptions.assumeFalse(Files.isWritable(journal));
         assertThatThrownBy(this::open)
                 .isInstanceOf(StorageFailure.class)
@@ -328,7 +328,7 @@ class SegmentJournalTest {
     }
 
     @Test
-    void segmentsFollowEachOtherAndGoOnceTheyLieBehindTheCheckpoint() throws IOException {
+    void segmentsRollAndAreRetiredAfterTruncation() throws IOException {
         try (SegmentJournal journal = open()) {
             appendAndWait(journal, entry(Kind.VIEW_CHANGE, 0, 0, "left"), entry(Kind.STABLE, 0, 0, "none"));
             fill(journal, 1, 400);
@@ -338,7 +338,7 @@ class SegmentJournalTest {
             assertThat(segments()).hasSize(2);
             assertThat(SegmentFiles.spares(folder.resolve("journal"))).hasSize(1);
             fill(journal, 401, 600);
-            // The spare was used again, with what it held before still in it.
+            // The spare was reused and still contains its old data.
             assertThat(SegmentFiles.spares(folder.resolve("journal"))).isEmpty();
         }
         List<JournalEntry> expected = new ArrayList<>();
@@ -361,7 +361,7 @@ class SegmentJournalTest {
     }
 
     @Test
-    void aSegmentThatLargeGroupsLeftShortIsUsedAgainAndGrows() throws IOException {
+    void shortSegmentIsReusedAndGrows() throws IOException {
         Path own = folder.resolve("journal");
         try (SegmentJournal journal = open()) {
             for (int seq = 1; seq <= 4; seq++) {
@@ -374,7 +374,7 @@ class SegmentJournalTest {
             fill(journal, 6, 150);
             assertThat(SegmentFiles.spares(own)).isEmpty();
         }
-        // What the file held before lies behind the last group.
+        // The file's old data follows the last group.
         try (SegmentJournal journal = open()) {
             fill(journal, 151, 300);
             assertThat(segments().get(1)).hasSize(JournalFormat.SEGMENT_BYTES);
@@ -388,7 +388,7 @@ class SegmentJournalTest {
     }
 
     @Test
-    void aGroupLargerThanASegmentHasOneOfItsOwn() {
+    void oversizedGroupGetsItsOwnSegment() {
         JournalEntry huge = new JournalEntry(Kind.NEW_VIEW, 0, 0, StateStoreContract.large(1, 40 << 20));
         try (SegmentJournal journal = open()) {
             appendAndWait(journal, entry(Kind.COMMIT, 1, 0, "a"));
@@ -401,10 +401,7 @@ class SegmentJournalTest {
         }
     }
 
-    /**
-     * Every length that a cut can leave of the last write: it is dropped, what was durable before is there, and it goes
-     * on.
-     */
+    /** Tears the last write at many offsets. Earlier entries must survive, and appends must continue. */
     @Test
     void aTornTailIsDropped() throws IOException {
         long before;
@@ -435,9 +432,9 @@ class SegmentJournalTest {
         }
     }
 
-    /** Killed while it begins a segment, and later within a write to the one before: neither was ever durable. */
+    /** One crash occurs while a segment is created, and a later one during a write to the previous segment. */
     @Test
-    void aTornTailIsDroppedWhereAnEarlierCrashLeftASegmentThatWasNotBegun() throws IOException {
+    void tornTailIsDroppedAfterCrashLeftAnEmptySegment() throws IOException {
         try (SegmentJournal journal = open()) {
             appendAndWait(journal, entry(Kind.COMMIT, 1, 0, "a"));
         }
@@ -446,7 +443,7 @@ class SegmentJournalTest {
                 new byte[0],
                 new byte[17],
                 new byte[SegmentWriter.GROWTH_BYTES],
-                // One that was used before, and has its new name but not its new head.
+                // A reused segment that was renamed but has no new header yet.
                 used);
         long view = 1;
         for (byte[] beginning : beginnings) {
@@ -472,9 +469,9 @@ class SegmentJournalTest {
         }
     }
 
-    /** What comes after a torn tail has no room in that segment: then what was torn stays where it is. */
+    /** The next group does not fit in the segment, so it does not overwrite the torn tail. */
     @Test
-    void aTornTailThatNothingIsWrittenOverIsNotTakenForDamageLater() throws IOException {
+    void tornTailInClosedSegmentIsNotReportedAsCorruption() throws IOException {
         JournalEntry half = new JournalEntry(Kind.PROPOSAL, 1, 0, StateStoreContract.large(1, 9 << 20));
         try (SegmentJournal journal = open()) {
             appendAndWait(journal, half);
@@ -499,7 +496,7 @@ class SegmentJournalTest {
         }
     }
 
-    /** Each segment in turn is as it was some time before. */
+    /** Replaces each segment in turn with an older copy. */
     @Test
     void anOlderCopyOfOneSegmentIsNoticed() throws IOException {
         for (int old = 0; old < 2; old++) {
@@ -517,9 +514,9 @@ class SegmentJournalTest {
         }
     }
 
-    /** The same cut, but the write had been reported durable: the mark knows. */
+    /** This resembles a torn tail, but the mark shows that the write was durable. */
     @Test
-    void anEndThatHadBeenDurableIsMissed() throws IOException {
+    void lossOfDurableLastGroupIsDetected() throws IOException {
         try (SegmentJournal journal = open()) {
             appendAndWait(journal, entry(Kind.COMMIT, 1, 0, "a"));
             appendAndWait(journal, entry(Kind.COMMIT, 2, 0, "b"));
@@ -529,7 +526,7 @@ class SegmentJournalTest {
     }
 
     @Test
-    void aDamagedRecordIsFoundAndItsPlaceNamed() throws IOException {
+    void corruptRecordIsDetectedAndNamed() throws IOException {
         try (SegmentJournal journal = open()) {
             appendAndWait(journal, entry(Kind.COMMIT, 17, 2, "a promise that must not be forgotten"));
             appendAndWait(journal, entry(Kind.COMMIT, 18, 2, "b"));
@@ -539,7 +536,7 @@ class SegmentJournalTest {
     }
 
     @Test
-    void damageToWhatWasReplacedOrTruncatedIsHarmless() throws IOException {
+    void corruptionOfSupersededEntriesIsHarmless() throws IOException {
         try (SegmentJournal journal = open()) {
             appendAndWait(journal, entry(Kind.VIEW_CHANGE, 0, 0, "an old one"));
             appendAndWait(journal, entry(Kind.COMMIT, 17, 2, "an old one"));
@@ -556,7 +553,7 @@ class SegmentJournalTest {
     }
 
     @Test
-    void aDamagedGroupInTheMiddleIsMissed() throws IOException {
+    void corruptGroupIsDetected() throws IOException {
         try (SegmentJournal journal = open()) {
             for (int i = 1; i <= 3; i++) {
                 appendAndWait(journal, entry(Kind.COMMIT, i, 0, "a"));
@@ -570,16 +567,16 @@ class SegmentJournalTest {
         }
     }
 
-    /** What may be on its way to the disk is nothing that a look at a journal in use could call damaged. */
+    /** A scan of a live journal must not report an in-flight write as corrupt. */
     @Test
-    void whatIsWrittenSinceALookBeganIsNotLookedAt() throws IOException {
+    void scanIgnoresGroupsAfterItsMark() throws IOException {
         try (SegmentJournal journal = open()) {
             for (int i = 1; i <= 3; i++) {
                 appendAndWait(journal, entry(Kind.COMMIT, i, 0, "content " + i));
             }
         }
         long id = JournalMark.peek(folder).orElseThrow().journal();
-        // The first block is the segment's, and each group has one.
+        // The segment header and each group occupy one block.
         flip(segments().get(0), 2 * JournalFormat.BLOCK_BYTES + JournalFormat.GROUP_HEAD_BYTES + 3);
         Path journal = folder.resolve("journal");
         assertThat(JournalScan.readUncached(journal, new JournalMark.Mark(id, 1))
@@ -591,7 +588,7 @@ class SegmentJournalTest {
     }
 
     @Test
-    void aMissingSegmentIsMissed() throws IOException {
+    void missingSegmentIsDetected() throws IOException {
         try (SegmentJournal journal = open()) {
             fill(journal, 1, 450);
         }
@@ -612,7 +609,7 @@ class SegmentJournalTest {
     }
 
     @Test
-    void segmentsThatChangedPlacesAreNoticed() throws IOException {
+    void swappedSegmentsAreDetected() throws IOException {
         try (SegmentJournal journal = open()) {
             fill(journal, 1, 450);
         }
@@ -623,7 +620,7 @@ class SegmentJournalTest {
         assertRefused("--rejoin");
     }
 
-    /** All that a segment's first block says is known from elsewhere. */
+    /** The segment header is redundant. */
     @Test
     void aDamagedFirstBlockIsRepaired() throws IOException {
         try (SegmentJournal journal = open()) {
@@ -655,7 +652,7 @@ class SegmentJournalTest {
     }
 
     @Test
-    void aJournalThatIsGoneIsMissedAndANewOneIsBegunWhereItWasPutAside() throws IOException {
+    void missingJournalIsDetectedAndRecreatedAfterQuarantine() throws IOException {
         assertThat(SegmentJournal.wasBegun(folder)).isFalse();
         try (SegmentJournal journal = open()) {
             appendAndWait(journal, entry(Kind.COMMIT, 1, 0, "a"));
@@ -677,9 +674,9 @@ class SegmentJournalTest {
         }
     }
 
-    /** The mark says less then: nothing is lost by its loss alone. */
+    /** The mark is only a lower bound, so losing it loses no data. */
     @Test
-    void aMarkThatCannotBeReadIsMadeAnew() throws IOException {
+    void corruptMarkIsRewritten() throws IOException {
         try (SegmentJournal journal = open()) {
             appendAndWait(journal, entry(Kind.COMMIT, 1, 0, "a"));
         }
@@ -694,7 +691,7 @@ class SegmentJournalTest {
     }
 
     @Test
-    void anotherFormatIsRefused() throws IOException {
+    void unsupportedFormatIsRejected() throws IOException {
         open().close();
         Path segment = segments().get(0);
         ByteBuffer block = ByteBuffer.wrap(Files.readAllBytes(segment));
@@ -743,7 +740,7 @@ class SegmentJournalTest {
         }
     }
 
-    /** Killed while it appends, truncates and grows: what it had reported durable is there, whole. */
+    /** Kills the process while it appends, truncates and grows segments. */
     @Test
     void aKilledProcessLosesNothingItReportedDurable() throws IOException, InterruptedException {
         long first = 1;
@@ -755,9 +752,9 @@ class SegmentJournalTest {
         }
     }
 
-    /** Whatever the disk refuses: what was durable stays, and the journal goes on once there is room again. */
+    /** Durable entries survive a failed write, and the journal continues once space is available. */
     @Test
-    void aDiskThatTakesNoMoreIsReportedAndWhatWasDurableIsThere() throws IOException, InterruptedException {
+    void fullDiskIsReportedAndDurableEntriesSurvive() throws IOException, InterruptedException {
         ChildProcess.Said said = ChildProcess.run("ulimit -f 3000", JournalChild.class, Long.MAX_VALUE, folder, 1);
         assertThat(said.last()).isPositive();
         assertThat(said.otherLines()).hasSize(1);
@@ -772,7 +769,7 @@ class SegmentJournalTest {
                 .isGreaterThanOrEqualTo(killAt);
     }
 
-    /** Everything from the last truncation to what was reported is there; the next sequence number. */
+    /** Checks the entries from the last truncation through {@code reported}, and returns the next sequence number. */
     private long checkJournal(long reported) {
         try (SegmentJournal journal = open()) {
             List<JournalEntry> entries = journal.load();

@@ -21,10 +21,9 @@ import org.lmdbjava.EnvFlags;
 import org.lmdbjava.Txn;
 
 /**
- * A random history of an LMDB file, of whatever may be asked of LMDB: records written and deleted in bulk, values that grow and
- * shrink, also within one transaction, several tables that are emptied and dropped, transactions that are given up, readers that
- * stay, the file closed and opened. It has pages of any size that LMDB can have: the smaller, the sooner its list of free pages
- * takes more than one of them.
+ * Runs a random workload on an LMDB file. It includes bulk writes and deletions, values that grow and shrink within and
+ * across transactions, emptied tables, aborted transactions, long-lived readers and reopening. It supports all page
+ * sizes, because with small pages the free list quickly spans several of them.
  */
 public final class LmdbHistory implements AutoCloseable {
     static final int[] PAGE_BYTES = {512, 1024, 2048, 4096, 8192, 16_384, 32_768};
@@ -42,7 +41,7 @@ public final class LmdbHistory implements AutoCloseable {
     private final List<Dbi<ByteBuffer>> tables = new ArrayList<>();
     private Env<ByteBuffer> env;
 
-    /** @param keys that a table has at most */
+    /** Creates a file whose tables each have at most {@code keys} keys. */
     LmdbHistory(Path folder, long seed, int pageBytes, int keys) throws IOException {
         this.folder = folder;
         this.random = new Random(seed);
@@ -58,7 +57,7 @@ public final class LmdbHistory implements AutoCloseable {
         return folder.resolve(LmdbEnvironment.DATA_FILE);
     }
 
-    /** What LMDB begins a file with; it takes the size of pages from there, and for a new one that of the machine. */
+    /** Builds the meta pages, because LMDB uses the machine's page size unless an existing file specifies one. */
     private static byte[] firstPages(int pageBytes) {
         ByteBuffer pages = ByteBuffer.allocate(2 * pageBytes).order(ByteOrder.nativeOrder());
         for (int page = 0; page < 2; page++) {
@@ -81,7 +80,7 @@ public final class LmdbHistory implements AutoCloseable {
         return opened;
     }
 
-    /** Goes on by one transaction, and what may come between two. */
+    /** Runs one write transaction, possibly after reopening the file or changing the readers. */
     void step() {
         if (random.nextInt(12) == 0) {
             closeReaders(0);
@@ -113,8 +112,7 @@ public final class LmdbHistory implements AutoCloseable {
                 table.delete(txn, key(i));
             }
         } else {
-            // Again in the same transaction, too: then LMDB has the pages at hand, and may keep more than the value
-            // needs.
+            // Overwrite values within a transaction, which can leave them with more pages than they need.
             for (int times = random.nextInt(3); times >= 0; times--) {
                 int most = random.nextInt(6) == 0 ? value.capacity() : pageBytes / (1 + random.nextInt(20));
                 for (int i = from; i < to; i++) {
@@ -147,7 +145,7 @@ public final class LmdbHistory implements AutoCloseable {
         }
     }
 
-    /** A checksum of all that LMDB reads, in its order. */
+    /** Returns a checksum of all records as LMDB reads them. */
     long readByLmdb() {
         Sum sum = new Sum();
         try (Txn<ByteBuffer> txn = env.txnRead()) {
@@ -162,14 +160,14 @@ public final class LmdbHistory implements AutoCloseable {
         return sum.value();
     }
 
-    /** The same of what our reading shows. */
+    /** Returns the same checksum as computed by LmdbPages. */
     static long readByUs(Path data) throws IOException, LmdbPages.Damage {
         Sum sum = new Sum();
         LmdbPages.check(data, sum);
         return sum.value();
     }
 
-    /** Looks at all of one table as the scrub does, some pages at a time. */
+    /** Checks every table a few pages at a time, like the scrub. */
     void scrub() throws IOException, LmdbPages.Damage {
         for (String table : TABLES) {
             Bytes after = Bytes.EMPTY;
@@ -184,7 +182,7 @@ public final class LmdbHistory implements AutoCloseable {
         }
     }
 
-    /** A copy that LMDB makes by walking through all of it, which fails where a page is neither used nor free. */
+    /** Has LMDB copy the file. A compacting copy fails if a page is neither used nor free. */
     Path copy(org.lmdbjava.CopyFlags... flags) throws IOException {
         Path copy = Files.createTempDirectory(folder, "copy");
         env.copy(copy.toFile(), flags);
@@ -210,7 +208,7 @@ public final class LmdbHistory implements AutoCloseable {
 
         @Override
         public void end() {
-            // Whoever asks compares.
+            // The caller compares the checksum.
         }
 
         public long value() {

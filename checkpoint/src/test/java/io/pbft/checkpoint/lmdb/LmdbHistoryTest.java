@@ -9,14 +9,14 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.lmdbjava.CopyFlags;
 
-/** What LMDB reads as whole is whole. */
+/** Tests that the page check accepts every valid file and reads the same records as LMDB. */
 class LmdbHistoryTest {
     @TempDir
     private Path folder;
 
     @ParameterizedTest
     @ValueSource(ints = {512, 1024, 2048, 4096, 8192, 16_384, 32_768})
-    void ourReadingAgreesWithThatOfLmdbAfterEachCommit(int pageBytes) throws IOException, LmdbPages.Damage {
+    void pageCheckAgreesWithLmdbAfterEachCommit(int pageBytes) throws IOException, LmdbPages.Damage {
         for (int seed = 0; seed < 2; seed++) {
             try (LmdbHistory history = new LmdbHistory(folder.resolve("history-" + seed), seed, pageBytes, 600)) {
                 for (int i = 0; i < 40; i++) {

@@ -11,7 +11,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Native code is unpacked to load it. */
+/** Tests the cleanup of the extracted native library. */
 class LmdbLibraryTest {
     @TempDir
     private Path folder;

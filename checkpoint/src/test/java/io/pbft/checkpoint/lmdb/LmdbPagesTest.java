@@ -39,7 +39,7 @@ class LmdbPagesTest {
         LmdbPages.check(data(), new StateCheck());
     }
 
-    /** States of all shapes: small and large values, long keys, deletions, pages that became free. */
+    /** Writes a varied state with small and large values, long keys, deletions and freed pages. */
     private void work(long seed, int rounds) throws IOException, LmdbPages.Damage {
         Random random = new Random(seed);
         try (LmdbStateStore store = LmdbStateStore.open(folder, Runnable::run, failure -> {})) {
@@ -68,26 +68,26 @@ class LmdbPagesTest {
     }
 
     @Test
-    void whatLmdbWroteIsAsItMustBe() throws IOException, LmdbPages.Damage {
+    void filesWrittenByLmdbAreValid() throws IOException, LmdbPages.Damage {
         for (int seed = 0; seed < 10; seed++) {
             work(seed, 4);
         }
     }
 
     @Test
-    void noFileAndAnEmptyOneAreAsTheyMustBe() throws IOException {
+    void missingAndEmptyFilesAreValid() throws IOException {
         assertThatCode(this::check).doesNotThrowAnyException();
         Files.createDirectory(folder.resolve("state"));
         Files.createFile(data());
         assertThatCode(this::check).doesNotThrowAnyException();
     }
 
-    /** In the head of a page that is in use nothing can change unseen. */
+    /** Any change to the header of a live page must be detected. */
     @Test
-    void everyDamagedHeadOfAPageInUseIsFound() throws IOException, LmdbPages.Damage {
+    void corruptLivePageHeaderIsDetected() throws IOException, LmdbPages.Damage {
         work(1, 4);
         byte[] whole = Files.readAllBytes(data());
-        // A page that was never used, or is free, may hold anything: those are the ones that can be overwritten.
+        // Identify live pages by overwriting each page, because unused and free pages may contain anything.
         int found = 0;
         for (int page = 0; page * PAGE_BYTES < whole.length; page++) {
             byte[] intact = Arrays.copyOfRange(whole, page * PAGE_BYTES, (page + 1) * PAGE_BYTES);
@@ -98,7 +98,7 @@ class LmdbPagesTest {
                 for (int offset : new int[] {0, 7, 10, 11, 12, 13, 14, 15}) {
                     damaged = intact.clone();
                     damaged[offset] ^= (byte) (1 << (page + offset) % 8);
-                    // The first pages have no bounds.
+                    // Meta pages have no bounds fields.
                     assertThat(isFound(page, damaged) || (page < 2 && offset > 11))
                             .as("page %d, byte %d", page, offset)
                             .isTrue();
@@ -130,9 +130,9 @@ class LmdbPagesTest {
         }
     }
 
-    /** By a wrong one LMDB looks for a record where it is not, and says that there is none. */
+    /** A corrupt branch key would make LMDB search the wrong page and report a record as absent. */
     @Test
-    void everyDamagedKeyByWhichAPageIsFoundIsFound() throws IOException {
+    void corruptBranchKeyIsDetected() throws IOException {
         BulkLoad.load(folder, 3_000, 100);
         byte[] whole = Files.readAllBytes(data());
         int tried = 0;
@@ -163,9 +163,11 @@ class LmdbPagesTest {
         return isFound(damaged);
     }
 
-    /** LMDB frees as many pages as the first one says, so one too many would be one of another record. */
+    /**
+     * LMDB frees as many pages as the overflow header specifies, so a higher count would free another record's page.
+     */
     @Test
-    void aWrongNumberOfPagesOfAValueIsFoundAlsoWhileTheStateIsInUse() throws Exception {
+    void wrongOverflowPageCountIsDetectedByCheckAndScrub() throws Exception {
         try (LmdbStateStore store = LmdbStateStore.open(folder, Runnable::run, failure -> {})) {
             store.state().put(Bytes.utf8("small"), Bytes.utf8("value"));
             store.state().put(Bytes.utf8("large"), StateStoreContract.large(7, 20_000));
@@ -194,7 +196,7 @@ class LmdbPagesTest {
 
     private static boolean findsNothing(LmdbStateStore store) {
         while (!store.scrub()) {
-            // Until it was all.
+            // Run one full pass.
         }
         return store.repairs().found() == 0;
     }
@@ -206,7 +208,7 @@ class LmdbPagesTest {
     }
 
     @Test
-    void aFileThatIsCutShortIsFound() throws IOException, LmdbPages.Damage {
+    void truncatedFileIsDetected() throws IOException, LmdbPages.Damage {
         work(1, 2);
         byte[] whole = Files.readAllBytes(data());
         for (int size : new int[] {1, 100, PAGE_BYTES, 2 * PAGE_BYTES, whole.length / 2}) {
@@ -215,7 +217,7 @@ class LmdbPagesTest {
     }
 
     @Test
-    void pagesThatChangedPlacesAreFound() throws IOException, LmdbPages.Damage {
+    void swappedPagesAreDetected() throws IOException, LmdbPages.Damage {
         work(1, 2);
         byte[] swapped = Files.readAllBytes(data());
         byte[] first = Arrays.copyOfRange(swapped, 0, PAGE_BYTES);
@@ -225,7 +227,7 @@ class LmdbPagesTest {
     }
 
     @Test
-    void aFileOfSomethingElseIsNamed() throws IOException {
+    void nonLmdbFileIsNamed() throws IOException {
         Files.createDirectory(folder.resolve("state"));
         Files.write(data(), new byte[20_000]);
         assertThatThrownBy(() -> LmdbStateStore.open(folder, Runnable::run, failure -> {}))

@@ -22,12 +22,12 @@ import java.util.Set;
 import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
 
-/** Which checkpoints every {@link StateStore} holds, across restarts, and that it can go back to them. */
+/** Tests that every {@link StateStore} retains the required checkpoints across restarts and can roll back to them. */
 public abstract class HeldCheckpointsContract {
-    /** The store under test: again, after a close, over the same disk. */
+    /** Opens the store under test. Each call uses the same disk. */
     public abstract StateStore open();
 
-    /** Lets what the store does in the background get done, with its callbacks. */
+    /** Waits for the store's background work and runs its callbacks. */
     public abstract void settle();
 
     Digest checkpoint(StateStore store, long seq, Map<Bytes, Optional<Bytes>> system) {
@@ -52,7 +52,7 @@ public abstract class HeldCheckpointsContract {
         return Bytes.utf8("k" + i);
     }
 
-    /** With the case: two restarts while somebody fetches the last stable checkpoint. */
+    /** Covers repeated restarts while a peer fetches the last stable checkpoint. */
     @Test
     void theLastStableCheckpointIsHeldUntilTheNextOneIsStable() {
         TreeMap<Long, Digest> roots = new TreeMap<>();
@@ -89,7 +89,7 @@ public abstract class HeldCheckpointsContract {
         store.close();
     }
 
-    /** The root, where each node and value below it is served, and is what the node above it says. */
+    /** Checks that every node and value is served and matches its parent, and returns the root. */
     private static Digest wholeTree(StateStore store, long seq) {
         assertThat(store.holds(seq)).isTrue();
         return digestOf(store, seq, Bytes.EMPTY);
@@ -119,7 +119,7 @@ public abstract class HeldCheckpointsContract {
         return Digest.of(node.content());
     }
 
-    /** What a checkpoint was: what the store shows when it stands there again. */
+    /** The expected contents of the store after a rollback to a checkpoint. */
     private record Past(Digest root, List<StateView.Entry> entries, List<StateView.Entry> system) {
         static Past of(StateStore store) {
             return new Past(
@@ -130,7 +130,7 @@ public abstract class HeldCheckpointsContract {
     }
 
     @Test
-    void aStoreGoesBackToWhatItHolds() {
+    void storeRollsBackToRetainedCheckpoints() {
         Random random = new Random(7);
         TreeMap<Long, Past> past = new TreeMap<>();
         StateStore store = open();
@@ -145,7 +145,8 @@ public abstract class HeldCheckpointsContract {
             long seq = store.seq() + 1 + random.nextInt(3);
             again += past.containsKey(seq) ? 1 : 0;
             checkpoint(store, seq, Map.of(Bytes.utf8("t"), Optional.of(Bytes.utf8("at " + round))));
-            // After a way back the numbers come again: what was there first is what others were told of.
+            // Sequence numbers repeat after a rollback. The store serves the first version, which it announced to
+            // peers.
             past.putIfAbsent(seq, Past.of(store));
             if (random.nextInt(3) == 0) {
                 store.release(seq - random.nextInt(6), Set.of());
@@ -178,7 +179,7 @@ public abstract class HeldCheckpointsContract {
         return taken.stream().filter(store::holds).toList();
     }
 
-    /** Also keys that LMDB does not take as they are, and values that are no part of a leaf. */
+    /** Makes a random change. Some keys exceed LMDB's key size, and some values are too large for a leaf. */
     private static void change(State state, Random random) {
         int number = random.nextInt(120);
         byte[] key = new byte[number % 5 == 0 ? 490 + number : 4];

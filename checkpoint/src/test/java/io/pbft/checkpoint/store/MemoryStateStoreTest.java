@@ -14,7 +14,7 @@ import java.util.Optional;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
 
-/** What only the store in memory does; what all stores do is in {@link StateStoreContract}. */
+/** Tests the in-memory store's own behavior. {@link StateStoreContract} covers the behavior of all stores. */
 public class MemoryStateStoreTest extends StateStoreContract {
     private final MemoryStateStore.Disk disk = new MemoryStateStore.Disk();
 
@@ -34,7 +34,7 @@ public class MemoryStateStoreTest extends StateStoreContract {
     }
 
     @Test
-    void aCrashLosesTheCheckpointThatIsUnderWay() {
+    void crashLosesInFlightCheckpoint() {
         Deque<Runnable> writes = new ArrayDeque<>();
         List<Long> durable = new ArrayList<>();
         MemoryStateStore store = new MemoryStateStore(disk, writes::add);
@@ -54,9 +54,9 @@ public class MemoryStateStoreTest extends StateStoreContract {
         assertThat(after.state().get(Bytes.utf8("a"))).isEqualTo(Optional.of(Bytes.utf8("1")));
     }
 
-    /** The plan of a transfer is made against the durable state: a checkpoint that becomes durable later changes it. */
+    /** A transfer compares against the durable state, which an in-flight checkpoint will change. */
     @Test
-    void aTransferWaitsForTheCheckpointThatIsUnderWay() {
+    void transferWaitsForInFlightCheckpoint() {
         Deque<Runnable> writes = new ArrayDeque<>();
         MemoryStateStore source = new MemoryStateStore(new MemoryStateStore.Disk());
         MemoryStateStore target = new MemoryStateStore(disk, writes::add);

@@ -22,15 +22,15 @@ import java.util.stream.Collectors;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 
-/** What every {@link StateStore} does. */
+/** Tests the behavior that every {@link StateStore} must have. */
 public abstract class StateStoreContract extends HeldCheckpointsContract {
-    /** Another one, empty, to compare with. */
+    /** Opens a second, empty store. */
     public abstract StateStore openOther();
 
     @Override
     public void settle() {}
 
-    /** Lets it get done up to its callbacks. */
+    /** Waits for the store's background work without running its callbacks. */
     public void letTheDiskWork() {}
 
     public static Bytes utf8(String text) {
@@ -141,7 +141,7 @@ public abstract class StateStoreContract extends HeldCheckpointsContract {
         }
     }
 
-    /** Short ones, and long ones that agree in a long beginning. */
+    /** Returns a short key, or a long key that shares a long prefix with other keys. */
     private static Bytes someKey(Random random) {
         int number = random.nextInt(60);
         if (number % 3 > 0) {
@@ -171,7 +171,7 @@ public abstract class StateStoreContract extends HeldCheckpointsContract {
     }
 
     @Test
-    void whatIsUndoneLeavesNoTrace() {
+    void undoneWritesLeaveNoTrace() {
         try (StateStore one = open();
                 StateStore other = openOther()) {
             for (StateStore store : List.of(one, other)) {
@@ -194,7 +194,7 @@ public abstract class StateStoreContract extends HeldCheckpointsContract {
     }
 
     @Test
-    void rootsAreEqualHoweverTheStateCameToBe() {
+    void rootIsIndependentOfWriteHistory() {
         try (StateStore one = open();
                 StateStore other = openOther()) {
             for (int i = 0; i < 100; i++) {
@@ -216,7 +216,7 @@ public abstract class StateStoreContract extends HeldCheckpointsContract {
     }
 
     @Test
-    void systemEntriesAreOfTheLastDurableCheckpointAndApart() {
+    void systemEntriesAreDurableAndSeparateFromApplicationKeys() {
         try (StateStore store = open()) {
             store.state().put(utf8("t"), utf8("application"));
             checkpoint(store, 10, Map.of(utf8("t"), Optional.of(utf8("1")), utf8("s"), Optional.of(utf8("2"))));
@@ -274,7 +274,7 @@ public abstract class StateStoreContract extends HeldCheckpointsContract {
         return store.node(seq, Bytes.EMPTY).map(node -> Digest.of(node.content()));
     }
 
-    /** Fills {@code target} from {@code source}; the bytes that it took. */
+    /** Transfers a checkpoint from {@code source} to {@code target}, and returns the number of bytes received. */
     public long transfer(StateStore source, StateStore target, long seq, Digest root) {
         StateInstall install = target.install(seq, root);
         fetch(source, install);
@@ -305,7 +305,7 @@ public abstract class StateStoreContract extends HeldCheckpointsContract {
     }
 
     @Test
-    void aTransferredStateIsTheState() {
+    void transferredStateEqualsSource() {
         try (StateStore target = open();
                 StateStore source = openOther()) {
             fill(source.state(), 0, 500, 0);
@@ -334,7 +334,7 @@ public abstract class StateStoreContract extends HeldCheckpointsContract {
     }
 
     @Test
-    void bytesMovedGrowWithWhatDiffers() {
+    void transferSizeGrowsWithTheDifference() {
         try (StateStore target = open();
                 StateStore source = openOther()) {
             fill(source.state(), 0, 3000, 0);
@@ -378,7 +378,7 @@ public abstract class StateStoreContract extends HeldCheckpointsContract {
     }
 
     @Test
-    void whatArrivedIsKeptForTheNextTarget() {
+    void receivedNodesAreReusedForTheNextTarget() {
         try (StateStore target = open();
                 StateStore source = openOther()) {
             fill(source.state(), 0, 500, 0);
@@ -401,7 +401,7 @@ public abstract class StateStoreContract extends HeldCheckpointsContract {
     }
 
     @Test
-    void untilTheEndOfTheInstallTheStateIsTheOneBefore() {
+    void oldStateIsVisibleUntilInstallCompletes() {
         try (StateStore target = open();
                 StateStore source = openOther()) {
             target.state().put(utf8("k1"), utf8("before"));
@@ -435,7 +435,7 @@ public abstract class StateStoreContract extends HeldCheckpointsContract {
     }
 
     @Test
-    void aTargetThatComesBackIsFetchedWhereTheOneBetweenReplacedIt() {
+    void returningToEarlierTargetRefetchesReplacedNodes() {
         try (StateStore target = open();
                 StateStore source = openOther()) {
             fill(source.state(), 0, 600, 0);
@@ -486,7 +486,7 @@ public abstract class StateStoreContract extends HeldCheckpointsContract {
     }
 
     @Test
-    void whatIsServedIsNotReleased() {
+    void servedCheckpointIsNotReleased() {
         try (StateStore store = open()) {
             for (int i = 1; i <= 6; i++) {
                 store.state().put(utf8("k"), utf8("v" + i));
@@ -506,11 +506,11 @@ public abstract class StateStoreContract extends HeldCheckpointsContract {
         }
     }
 
-    /** One more, empty. */
+    /** Opens a third, empty store. */
     public abstract StateStore openThird();
 
     @Test
-    void theWayToAnEmptyStateIsATransferToo() {
+    void transferOfEmptyStateClearsTheStore() {
         try (StateStore target = open();
                 StateStore source = openOther()) {
             fill(target.state(), 0, 100, 0);

@@ -18,7 +18,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** The tree is a function of the set of entries, and of nothing else. */
+/** Tests that the tree depends only on the set of entries. */
 class StateTreeTest {
     private static final StateTree TREE = new StateTree(StateTree.IN_MEMORY);
 
@@ -39,7 +39,7 @@ class StateTreeTest {
         return Bytes.wrap(bytes);
     }
 
-    /** The rule of the shape, by the book: no increments, no batches. */
+    /** A reference implementation that builds the whole tree directly from the shape rule. */
     private static Digest naive(List<Map.Entry<Bytes, Bytes>> entries, int depth) {
         return Digest.of(naiveNode(entries, depth));
     }
@@ -95,7 +95,7 @@ class StateTreeTest {
 
     @ParameterizedTest
     @ValueSource(longs = {1, 2, 3, 4, 5, 6, 7, 8})
-    void rootDependsOnTheEntriesAlone(long seed) {
+    void rootDependsOnlyOnTheEntries(long seed) {
         Random random = new Random(seed);
         TreeMap<Bytes, Bytes> model = new TreeMap<>();
         TreeNode tree = Leaf.EMPTY;
@@ -127,7 +127,7 @@ class StateTreeTest {
     }
 
     @Test
-    void deletionLeavesTheTreeAsIfTheKeyHadNeverBeen() {
+    void deletionRestoresThePreviousRoot() {
         List<Digest> roots = new ArrayList<>();
         TreeNode tree = Leaf.EMPTY;
         for (int i = 0; i < 300; i++) {
@@ -168,7 +168,7 @@ class StateTreeTest {
     }
 
     @Test
-    void writingWhatIsThereChangesNothing() {
+    void noOpUpdateReturnsTheSameTree() {
         TreeMap<Bytes, Bytes> model = new TreeMap<>();
         for (int i = 0; i < 100; i++) {
             model.put(key(i), Bytes.utf8("v" + i));

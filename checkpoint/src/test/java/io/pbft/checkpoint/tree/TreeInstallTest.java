@@ -12,7 +12,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
 
-/** What a plan costs; what it finds is in {@link io.pbft.checkpoint.store.StateStoreContract}. */
+/** Tests the cost of finding missing nodes. {@link io.pbft.checkpoint.store.StateStoreContract} covers correctness. */
 class TreeInstallTest {
     private static final int ENTRIES = 20_000;
 
@@ -20,7 +20,7 @@ class TreeInstallTest {
     private final StagingOnly local = new StagingOnly();
     private Digest root = Digest.ZERO;
 
-    /** A store with nothing but a staging area. */
+    /** A store that has only a staging area. */
     private static final class StagingOnly implements TreeInstall.Local {
         @Override
         public boolean holds(long seq, Digest root) {
@@ -92,7 +92,7 @@ class TreeInstallTest {
     }
 
     @Test
-    void theNextTargetCostsWhatChanged() {
+    void nextTargetExaminesOnlyChangedNodes() {
         TreeInstall first = new TreeInstall(1, root, local, null);
         int all = fetch(first);
         assertThat(all).isGreaterThan(ENTRIES / 16);
@@ -106,7 +106,7 @@ class TreeInstallTest {
     }
 
     @Test
-    void whatACrashLeftIsLookedThroughPieceByPiece() {
+    void stagedNodesAreExaminedIncrementallyAfterCrash() {
         int all = fetch(new TreeInstall(1, root, local, null));
         local.lookedUp = 0;
         TreeInstall again = new TreeInstall(1, root, local, null);
@@ -121,7 +121,7 @@ class TreeInstallTest {
     }
 
     @Test
-    void nothingIsAskedForWhileTheDiskIsBehind() {
+    void noNodesAreRequestedWhileTheDiskIsBehind() {
         TreeInstall install = new TreeInstall(1, root, local, null);
         local.keepsUp = false;
         assertThat(install.missing(Set.of(), 9)).isEmpty();
@@ -131,7 +131,7 @@ class TreeInstallTest {
     }
 
     @Test
-    void theListStaysShort() {
+    void missingListStaysShort() {
         TreeInstall install = new TreeInstall(1, root, local, null);
         int longest = 0;
         while (!install.complete()) {
@@ -145,7 +145,7 @@ class TreeInstallTest {
     }
 
     @Test
-    void aNodeThatNobodyAskedForIsNotTaken() {
+    void unrequestedNodeIsIgnored() {
         TreeInstall install = new TreeInstall(1, root, local, null);
         Bytes below = Bytes.fromHex("0102");
         assertThat(install.offer(new StateNodes.Node(below, Bytes.wrap(new byte[1 << 20]))))

@@ -58,7 +58,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
-/** The codec's two identities, its limits, and what it refuses. */
+/** Tests the codec's round trips, its limits and its rejection of malformed input. */
 class CodecTest {
     private static final Signature SIGNATURE = Signature.copyOf(new byte[Signature.SIZE], 0, Signature.SIZE);
     private static final Digest DIGEST = Digest.of(Bytes.utf8("d"));
@@ -80,7 +80,7 @@ class CodecTest {
 
     @ParameterizedTest
     @EnumSource(MessageType.class)
-    void encodeAfterDecodeIsTheIdentityOnWhateverIsAccepted(MessageType type) {
+    void acceptedFramesAreCanonical(MessageType type) {
         Random random = new Random(type.code());
         Messages messages = new Messages(100 + type.code());
         int accepted = 0;
@@ -100,7 +100,7 @@ class CodecTest {
                 .isPositive();
     }
 
-    /** Either refused with its own exception, or the encoding of what it was decoded to. */
+    /** Returns whether the frame decodes, and asserts that a decoded message encodes to the same bytes. */
     private static boolean acceptedCanonically(byte[] frame) {
         Message message;
         try {
@@ -164,7 +164,7 @@ class CodecTest {
 
     @ParameterizedTest
     @EnumSource(MessageType.class)
-    void theFrameIsTheEncodingWhereverTheMessageComesFrom(MessageType type) {
+    void frameEqualsEncodingForLocalAndDecodedMessages(MessageType type) {
         Messages messages = new Messages(300 + type.code());
         for (int i = 0; i < 100; i++) {
             Message message = messages.next(type);
@@ -178,7 +178,7 @@ class CodecTest {
     }
 
     @Test
-    void thePiecesOfADecisionAreItsEncodingWhereverItsBatchComesFrom() {
+    void streamedDecisionEqualsItsEncoding() {
         Messages messages = new Messages(9);
         for (int i = 0; i < 100; i++) {
             Proposal own = (Proposal) messages.next(MessageType.PROPOSAL);
@@ -210,14 +210,14 @@ class CodecTest {
     }
 
     @Test
-    void aProposalHasTheFrameThatItCameIn() {
+    void decodedProposalReusesItsFrame() {
         Messages messages = new Messages(6);
         Bytes frame = Bytes.wrap(Codec.encode(messages.next(MessageType.PROPOSAL)));
         assertThat(Codec.frame(Codec.decode(frame))).isSameAs(frame);
     }
 
     @Test
-    void aBatchThatIsProposedAnewHasAnotherFrameAndTheSameDigest() {
+    void reproposedBatchHasNewFrameAndSameDigest() {
         Messages messages = new Messages(8);
         for (int i = 0; i < 100; i++) {
             Proposal first = (Proposal) messages.next(MessageType.PROPOSAL);
@@ -235,7 +235,7 @@ class CodecTest {
     }
 
     @Test
-    void aRequestOfABatchIsTheSameAlone() {
+    void compactedRequestEqualsOriginal() {
         Messages messages = new Messages(9);
         for (int i = 0; i < 100; i++) {
             Bytes frame = Bytes.wrap(Codec.encode(messages.next(MessageType.PROPOSAL)));
@@ -249,7 +249,7 @@ class CodecTest {
     }
 
     @Test
-    void whatTheJournalKeepsComesBack() {
+    void journaledCertificatesRoundTrip() {
         Messages messages = new Messages(11);
         for (int i = 0; i < 300; i++) {
             PreparedCertificate prepared = messages.preparedCertificate(i);
@@ -264,7 +264,7 @@ class CodecTest {
     }
 
     @Test
-    void digestsAreThoseOfTheEncoding() {
+    void digestsCoverTheEncoding() {
         Messages messages = new Messages(12);
         for (int i = 0; i < 100; i++) {
             Batch batch = messages.batch();
@@ -408,7 +408,7 @@ class CodecTest {
         refused(signed(new Request(Learners.LAST_ID + 1, 1, 1, 1, 0, List.of())), Reason.OUT_OF_RANGE);
         refused(signed(new Request(1, 1, 1, 1, Limits.REPLICAS_MAX, List.of())), Reason.OUT_OF_RANGE);
         assertThatThrownBy(() -> Codec.encode(signed(new Commit(1, 1, DIGEST, 256))))
-                .as("nothing is cut off silently")
+                .as("values are not silently truncated")
                 .isInstanceOf(IllegalArgumentException.class);
         assertThatThrownBy(() -> Codec.encode(signed(new Request(1, 1, 1, 1, -2, List.of()))))
                 .isInstanceOf(IllegalArgumentException.class);
@@ -447,7 +447,7 @@ class CodecTest {
     }
 
     @Test
-    void whatIsBeyondALimitIsRefused() {
+    void valuesBeyondLimitsAreRejected() {
         Bytes large = Bytes.wrap(new byte[Limits.OPERATION_BYTES_MAX + 1]);
         refused(signed(new Request(1, 1, 1, 1, 0, List.of(large))), Reason.TOO_LONG);
         Bytes half = Bytes.wrap(new byte[Limits.OPERATION_BYTES_MAX]);
@@ -511,7 +511,7 @@ class CodecTest {
                         .concat(Bytes.wrap(new byte[] {3}))
                         .concat(cluster.toBytes())
                         .concat(Codec.digest(prepare).toBytes()));
-        // Fields that encode alike, types that differ.
+        // The fields encode identically, but the types differ.
         assertThat(SigningPayload.of(cluster, new Commit(1, 2, DIGEST, 3))).isNotEqualTo(payload);
         assertThat(SigningPayload.of(DIGEST, prepare)).isNotEqualTo(payload);
         assertThat(SigningPayload.of(cluster, new Prepare(1, 2, DIGEST, 2))).isNotEqualTo(payload);

@@ -7,12 +7,12 @@ import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** Operations in one piece are the list that they were made of. */
+/** Tests that packed operations behave like the list they were created from. */
 class OperationsTest {
     private static final List<Bytes> LIST = List.of(Bytes.utf8("one"), Bytes.EMPTY, Bytes.utf8("three"));
 
     @Test
-    void theyAreTheListThatTheyWereMadeOf() {
+    void equalsSourceList() {
         Operations operations = Operations.copyOf(LIST);
         assertThat(operations).isEqualTo(LIST).hasSameHashCodeAs(LIST).containsExactlyElementsOf(LIST);
         assertThat(LIST).isEqualTo(operations);
@@ -22,16 +22,16 @@ class OperationsTest {
         assertThat(operations.bytes(2)).isEqualTo(5);
     }
 
-    /** The same bytes cut elsewhere are other operations. */
+    /** The same bytes with different boundaries are different operations. */
     @Test
-    void whereOneEndsCounts() {
+    void boundariesAffectEquality() {
         Operations operations = Operations.copyOf(LIST);
         List<Bytes> other = List.of(Bytes.utf8("on"), Bytes.utf8("e"), Bytes.utf8("three"));
         assertThat(operations).isNotEqualTo(Operations.copyOf(other));
     }
 
     @Test
-    void whatTheListBecomesLaterDoesNotMatter() {
+    void isIndependentOfSourceList() {
         List<Bytes> list = new ArrayList<>(LIST);
         Operations operations = Operations.copyOf(list);
         list.clear();

@@ -41,7 +41,7 @@ class KvCodecTest {
             new KvResult.Entries(List.of(new KvResult.Entry(KEY, VALUE), new KvResult.Entry(VALUE, KEY)), true));
 
     @Test
-    void operationsComeBackAndMutationsAreRefusedOrCanonical() {
+    void operationsRoundTripAndMutationsAreRejectedOrCanonical() {
         for (KvOperation operation : OPERATIONS) {
             assertThat(KvOperation.decode(operation.encode())).isEqualTo(operation);
             mutations(operation.encode(), bytes -> KvOperation.decode(bytes).encode());
@@ -49,7 +49,7 @@ class KvCodecTest {
     }
 
     @Test
-    void resultsComeBackAndMutationsAreRefusedOrCanonical() {
+    void resultsRoundTripAndMutationsAreRejectedOrCanonical() {
         for (KvResult result : RESULTS) {
             assertThat(KvResult.decode(result.encode())).isEqualTo(result);
             mutations(result.encode(), bytes -> KvResult.decode(bytes).encode());
@@ -89,7 +89,7 @@ class KvCodecTest {
     }
 
     @Test
-    void limitsHoldAndAreNamed() {
+    void limitsAreEnforcedAndNamed() {
         Bytes longKey = Bytes.wrap(new byte[Limits.KEY_BYTES_MAX + 1]);
         Bytes longValue = Bytes.wrap(new byte[KvOperation.VALUE_BYTES_MAX + 1]);
         refused(() -> new KvOperation.Get(Bytes.EMPTY), "key of 0 bytes: expected 1 to 4096");
@@ -113,7 +113,7 @@ class KvCodecTest {
         assertThatThrownBy(making).isInstanceOf(IllegalArgumentException.class).hasMessage(message);
     }
 
-    /** Room for the largest key and value in every operation that has one of each, and in every result. */
+    /** The largest key and value must fit in every operation and result that contains one of each. */
     @Test
     void theLargestKeyAndValueFitEverywhere() {
         Bytes key = Bytes.wrap(new byte[Limits.KEY_BYTES_MAX]);
@@ -132,7 +132,7 @@ class KvCodecTest {
     }
 
     @Test
-    void readsAreTheOnesThatChangeNothing() {
+    void onlyGetAndScanAreReads() {
         for (KvOperation operation : OPERATIONS) {
             assertThat(operation.isRead())
                     .isEqualTo(operation instanceof KvOperation.Get || operation instanceof KvOperation.Scan);

@@ -20,7 +20,7 @@ import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 
-/** What members believe of a replica that is to join. */
+/** Tests which messages members accept from a learner. */
 class LearnersTest {
     private static final NodeId JOINING = NodeId.replica(4);
 
@@ -28,8 +28,8 @@ class LearnersTest {
     private final PublicKey key =
             cluster.scheme().signer(TestCluster.privateKey(JOINING)).publicKey();
 
-    /** @param served by the numbers with which they ask */
-    private boolean believes(Map<Integer, PublicKey> served, NodeId from, Message message) {
+    /** Returns whether the message is accepted if {@code served} contains the known keys by client ID. */
+    private boolean accepts(Map<Integer, PublicKey> served, NodeId from, Message message) {
         return cluster.verifier()
                         .withClientsInState(
                                 client -> served.containsKey(client) ? List.of(served.get(client)) : List.of())
@@ -42,7 +42,7 @@ class LearnersTest {
     }
 
     @Test
-    void itMayAskForTheStateAndSayThatItIsReady() {
+    void learnerMayFetchStateAndReportReadiness() {
         Map<Integer, PublicKey> served = Map.of(Learners.client(4), key);
         Signed<Request> ready = cluster.sealer(JOINING)
                 .asLearner()
@@ -50,20 +50,20 @@ class LearnersTest {
                 .message();
         for (Message message :
                 List.of(new Status(0, false, 0, 0, true), new StateFetch(4, List.of(Bytes.EMPTY)), ready)) {
-            assertThat(believes(served, JOINING, message))
+            assertThat(accepts(served, JOINING, message))
                     .as(message.toString())
                     .isTrue();
-            assertThat(believes(Map.of(), JOINING, message))
-                    .as("nobody waits for it")
+            assertThat(accepts(Map.of(), JOINING, message))
+                    .as("no plan awaits the learner")
                     .isFalse();
-            assertThat(believes(served, NodeId.replica(5), message))
-                    .as("another")
+            assertThat(accepts(served, NodeId.replica(5), message))
+                    .as("a different replica sends it")
                     .isFalse();
         }
     }
 
     @Test
-    void itMaySayNothingElse() {
+    void learnerMaySendNoOtherMessages() {
         Map<Integer, PublicKey> served =
                 Map.of(Learners.client(4), key, 0, cluster.config().key(NodeId.client(0)));
         Digest digest = Digest.of(Bytes.utf8("batch"));
@@ -75,7 +75,7 @@ class LearnersTest {
                 cluster.request(0, 1, Bytes.utf8("a client's, passed on")),
                 new BatchFetch(List.of(digest)),
                 new StateNodes(4, false, List.of()))) {
-            assertThat(believes(served, JOINING, message))
+            assertThat(accepts(served, JOINING, message))
                     .as(message.toString())
                     .isFalse();
         }

@@ -25,12 +25,12 @@ import java.util.Optional;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
 
-/** Administrators get other keys, and return to earlier ones: whoever knows them from any time before finds those of today. */
+/** Tests that a client with any earlier administrator keys can find the current ones, even if keys are reused. */
 class SuccessionTest {
     private final CheapScheme scheme = new CheapScheme();
     private final TestCluster cluster = new TestCluster(4, 1, ProtocolParameters.DEFAULT, scheme);
 
-    /** What the replicas remember of a cluster. */
+    /** The history of a cluster, as its replicas store it. */
     private final class History {
         private final List<Signer> administrators = new ArrayList<>();
         private final List<Long> since = new ArrayList<>();
@@ -52,7 +52,7 @@ class SuccessionTest {
                     needed, administrators.stream().map(Signer::publicKey).toList(), number);
         }
 
-        /** An administrator gets one of its keys, and {@code by} agree to it. */
+        /** Changes an administrator's key, with the approval of {@code by}. */
         void change(int place, int key, List<Signer> by) {
             number++;
             Registration next = new Registration(
@@ -67,7 +67,7 @@ class SuccessionTest {
             now = now.with(known(now.administrators().needed()));
         }
 
-        /** The next era begins, with the same replicas. */
+        /** Starts the next era with the same replicas. */
         void border(List<Signer> by) {
             Era era = now.era();
             Plan plan = new Plan(era.number() + 1, now.replicas(), now.parameters(), 0, Long.MAX_VALUE);
@@ -84,7 +84,9 @@ class SuccessionTest {
             now = now.next(links.get(links.size() - 1));
         }
 
-        /** Where a client ends that knows the cluster like this, and is shown so many successions at once. */
+        /**
+         * Returns the configuration that a client reaches from {@code known}, with limited successions per response.
+         */
         ClusterConfig follow(ClusterConfig known, int shownAtOnce) {
             ClusterConfig newest = known;
             ClusterConfig from = known;
@@ -117,7 +119,7 @@ class SuccessionTest {
     }
 
     @Test
-    void whatWasSignedWithAKeyInBetweenIsFollowed() {
+    void changeSignedWithIntermediateKeyIsFollowed() {
         History history = new History(1, 2);
         ClusterConfig first = history.now;
         history.change(0, 1, List.of(key(0, 0)));
@@ -127,7 +129,7 @@ class SuccessionTest {
         assertThat(history.follow(first, Integer.MAX_VALUE).era()).isEqualTo(history.now.era());
     }
 
-    /** Up to 4 administrators with 3 keys each, and some eras; {@code moments} gets the configuration after each change. */
+    /** Generates a history of up to 4 administrators with 3 keys each. {@code moments} receives each configuration. */
     private History random(Random random, List<ClusterConfig> moments) {
         int count = 1 + random.nextInt(4);
         History history = new History(1 + random.nextInt(count), count);
@@ -148,9 +150,9 @@ class SuccessionTest {
         return history;
     }
 
-    /** Whoever has the configuration of any moment, and whoever followed to there, part by part. */
+    /** Starts from every configuration in the history and follows it over several responses. */
     @Test
-    void everybodyFollowsToTheEndOfRandomHistories() {
+    void everyStartingPointReachesTheEndOfRandomHistories() {
         for (int seed = 0; seed < 40; seed++) {
             Random random = new Random(seed);
             List<ClusterConfig> moments = new ArrayList<>();
@@ -158,7 +160,7 @@ class SuccessionTest {
             for (ClusterConfig known : moments) {
                 int shownAtOnce = history.administrators.size() + 1 + random.nextInt(30);
                 assertThat(history.follow(known, shownAtOnce).era())
-                        .as("seed %d, from %s, %d at once", seed, known.administrators(), shownAtOnce)
+                        .as("seed %d, from %s, %d per response", seed, known.administrators(), shownAtOnce)
                         .isEqualTo(history.now.era());
                 Administrators then = known.administrators();
                 ClusterConfig withoutNumber = known.with(new Administrators(then.needed(), then.keys()));
@@ -182,7 +184,7 @@ class SuccessionTest {
                 .isLessThan(3_010);
     }
 
-    /** What it takes to follow an answer, which leads to that era. */
+    /** Returns the number of verifications needed to follow a response, which must lead to {@code era}. */
     private long verifications(ClusterConfig known, EraProofChain.Answer shown, long era) {
         long before = scheme.verifications();
         assertThat(EraProofChain.follow(known, shown, scheme).proven().era().number())
@@ -190,9 +192,9 @@ class SuccessionTest {
         return scheme.verifications() - before;
     }
 
-    /** A client verifies on the thread that serves all its operations. */
+    /** This cost matters because a client verifies on the thread that serves all its operations. */
     @Test
-    void whoeverShowsOneChangeAThousandTimesHasItVerifiedOnce() {
+    void repeatedChangeIsVerifiedOnce() {
         History history = new History(1, 2);
         ClusterConfig first = history.now;
         history.change(0, 1, List.of(key(1, 0)));
@@ -206,9 +208,11 @@ class SuccessionTest {
                 .isLessThan(10);
     }
 
-    /** Two administrators had one key after each other. A liar that leaves out the first change makes it look like at once. */
+    /**
+     * Two administrators use the same key at different times. Omitting the first change makes them appear to share it.
+     */
     @Test
-    void whoeverMakesTwoSeemToHaveOneKeyProvesNothing() {
+    void omissionThatDuplicatesAKeyProvesNothing() {
         History history = new History(1, 2);
         ClusterConfig first = history.now;
         history.change(0, 1, List.of(key(0, 0)));
@@ -224,11 +228,10 @@ class SuccessionTest {
     }
 
     /**
-     * A liar gives false numbers and leaves changes out. With the administrators from before it, whoever believed it finds what
-     * it hid.
+     * A Byzantine replica forges numbers and omits changes. A client recovers by reusing its initial administrators.
      */
     @Test
-    void aLieHidesNothingFromWhoeverRemembersTheFirstAdministrators() {
+    void initialAdministratorsRecoverFromForgedSuccessions() {
         int misled = 0;
         for (int seed = 0; seed < 200; seed++) {
             Random random = new Random(seed);
@@ -249,6 +252,6 @@ class SuccessionTest {
                     .as("seed %d", seed)
                     .isEqualTo(history.now.era());
         }
-        assertThat(misled).as("the lies were worth something").isPositive();
+        assertThat(misled).as("clients misled by forged successions").isPositive();
     }
 }

@@ -70,7 +70,7 @@ class EquivocationTest {
     }
 
     @Test
-    void requestsAndRepliesNeverDo() {
+    void requestsAndRepliesNeverConflict() {
         noConflict(new ReplyRoot(1, A, 1, 1), new ReplyRoot(1, B, 1, 1));
         noConflict(
                 cluster.request(0, 1, Bytes.utf8("x")).statement(),
@@ -78,7 +78,7 @@ class EquivocationTest {
     }
 
     @Test
-    void evidenceIsAFileThatAnybodyCanCheck() {
+    void evidenceFileRoundTripsAndVerifies() {
         Equivocation evidence =
                 new Equivocation(cluster.sign(new Commit(3, 7, A, 2)), cluster.sign(new Commit(3, 7, B, 2)));
         Bytes file = evidence.encode();
@@ -91,7 +91,7 @@ class EquivocationTest {
     }
 
     @Test
-    void nobodyCanMakeOneUp() {
+    void forgedEvidenceIsRejected() {
         Signed<Commit> said = cluster.sign(new Commit(3, 7, A, 2));
         Signature signature = cluster.sign(new Commit(3, 7, B, 1)).signature();
         Equivocation forged = new Equivocation(said, new Signed<>(new Commit(3, 7, B, 2), signature));
@@ -103,7 +103,7 @@ class EquivocationTest {
     }
 
     @Test
-    void filesThatAreNoneAreRefused() {
+    void malformedFilesAreRejected() {
         Equivocation evidence =
                 new Equivocation(cluster.sign(new Commit(3, 7, A, 2)), cluster.sign(new Commit(3, 7, B, 2)));
         byte[] file = evidence.encode().toByteArray();

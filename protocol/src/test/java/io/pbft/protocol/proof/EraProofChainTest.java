@@ -32,14 +32,14 @@ import java.util.TreeMap;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** A client that was away finds the replicas of today. */
+/** Tests that a client with an outdated configuration can find the current replicas. */
 class EraProofChainTest {
     private static final int CHANGES = 6;
 
     private final SignatureScheme scheme = new CheapScheme();
     private final Signer administrator = signer("administrator");
 
-    /** By their numbers, as they are members now. */
+    /** The signers of the current members, by ID. */
     private final TreeMap<Integer, Signer> replicas = new TreeMap<>();
 
     private final ClusterConfig first;
@@ -64,7 +64,7 @@ class EraProofChainTest {
         return scheme.signer(Digest.of(Bytes.utf8(name)).toBytes());
     }
 
-    /** One replica after the other gets another key. */
+    /** Rotates the replicas' keys one at a time. */
     @BeforeEach
     void changeAll() {
         while (links.size() < CHANGES) {
@@ -101,7 +101,7 @@ class EraProofChainTest {
                 .proven();
     }
 
-    /** Administrator 0 gets another key, which {@code approves} agrees to. */
+    /** Changes the key of administrator 0, with the approval of {@code approves}. */
     private Succession succession(long number, Signer next, Signer approves) {
         Registration registered =
                 new Registration(Administrators.FIRST_ID, next.publicKey(), "", Rights.ALL, true, number - 1);
@@ -123,7 +123,7 @@ class EraProofChainTest {
         ClusterConfig later = first.next(links.get(0)).next(links.get(1));
         Bytes rest = EraProofChain.answer(known(2), links, List.of()).orElseThrow();
         assertThat(EraProofChain.readAnswer(rest).links()).isEqualTo(links.subList(2, 6));
-        assertThat(follow(later, links)).as("and what was known").isEqualTo(newest);
+        assertThat(follow(later, links)).as("known links are skipped").isEqualTo(newest);
         assertThat(EraProofChain.answer(known(6), links, List.of())).isEmpty();
     }
 
@@ -139,15 +139,15 @@ class EraProofChainTest {
         assertThat(EraProofChain.answer(known(3), gap, List.of())).isEmpty();
     }
 
-    /** All keys of the replicas before may be known to others by now. */
+    /** The keys of all former replicas may have leaked. */
     @Test
-    void oldReplicasAloneNameNoNewOnes() {
+    void linkWithoutAdministratorApprovalIsRejected() {
         Link forged = link(0, signer("thief"), signer("thief"));
         assertThat(follow(newest, List.of(forged))).isEqualTo(newest);
     }
 
     @Test
-    void administratorsAloneNameNoNewOnes() {
+    void linkWithoutReplicaQuorumIsRejected() {
         Signer own = replicas.get(1);
         replicas.put(1, signer("thief"));
         Link forged = link(0, signer("another thief"), administrator);
@@ -156,7 +156,7 @@ class EraProofChainTest {
     }
 
     @Test
-    void administratorsWithOtherKeysProveThemselves() {
+    void successionsProveRotatedAdministratorKeys() {
         Signer second = signer("second administrator");
         Signer third = signer("third administrator");
         Succession toSecond = succession(9, second, administrator);
@@ -169,12 +169,12 @@ class EraProofChainTest {
         assertThat(found.era().number()).isEqualTo(7);
         assertThat(found.administrators()).isEqualTo(new Administrators(1, List.of(third.publicKey()), 11));
         assertThat(follow(first, links, toThird).era().number())
-                .as("who was between the two is not known")
+                .as("the intermediate administrator is unknown")
                 .isEqualTo(6);
         newest = found;
         links.add(link(3, signer("replica of era 8"), second));
         assertThat(follow(found, links, succession(9, second, third)))
-                .as("nobody is led back")
+                .as("an old succession does not restore an old key")
                 .isEqualTo(found);
         assertThat(EraProofChain.readAnswer(
                                 EraProofChain.answer(new EraProofChain.Known(7, 9), links, List.of(toSecond, toThird))
@@ -183,9 +183,9 @@ class EraProofChainTest {
                 .containsExactly(toThird);
     }
 
-    /** Between two eras administrators get more new keys than fit into an answer: whoever was away follows part by part. */
+    /** The key changes between two eras exceed one response, so the client needs several requests. */
     @Test
-    void whatDoesNotFitIntoAnAnswerIsInTheNext() {
+    void longHistorySpansSeveralResponses() {
         List<Succession> all = new ArrayList<>();
         Signer last = administrator;
         for (int number = 2; (long) all.size() * Succession.BYTES_MIN < 2L * EraProofChain.BYTES_MAX; number++) {
@@ -206,7 +206,7 @@ class EraProofChainTest {
             assertThat(answer.size()).isLessThan(2 * EraProofChain.BYTES_MAX);
             EraProofChain.Reached reached = EraProofChain.follow(asked, EraProofChain.readAnswer(answer), scheme);
             assertThat(reached.isBehind(asked))
-                    .as("answer %d leads on", answers)
+                    .as("response %d makes progress", answers)
                     .isTrue();
             asked = reached.next();
             answers++;
@@ -216,7 +216,7 @@ class EraProofChainTest {
     }
 
     @Test
-    void whoShowsTheSameAgainIsNotAskedWithoutEnd() {
+    void repeatedResponseEndsTheExchange() {
         Signer second = signer("second administrator");
         Link forged = link(0, signer("another thief"), signer("thief"));
         EraProofChain.Answer shown =
@@ -228,9 +228,9 @@ class EraProofChainTest {
                 .isFalse();
     }
 
-    /** A plan is signed by the administrators of then, and its era may begin long after one of them got another key. */
+    /** An era may start long after an administrator who signed its plan has changed keys. */
     @Test
-    void whoSignedAPlanMayHaveAnotherKeyWhenItsEraBegins() {
+    void planSignerMayRotateKeyBeforeEraStarts() {
         Signer second = signer("second administrator");
         Succession toSecond = succession(9, second, administrator);
         ClusterConfig asked = follow(first, List.of(), toSecond);
@@ -246,7 +246,7 @@ class EraProofChainTest {
 
     /** The number of a succession is not signed. */
     @Test
-    void aFalseNumberHidesNothingThatFollows() {
+    void forgedNumberDoesNotHideLaterSuccessions() {
         Signer second = signer("second administrator");
         Signer third = signer("third administrator");
         links.add(link(2, signer("replica of era 7"), second));
@@ -272,9 +272,9 @@ class EraProofChainTest {
                 .isEqualTo(8);
     }
 
-    /** Each names the right administrator, and one signature in a thousand is verified. */
+    /** All 1,000 forged successions name a real administrator, but only the first signature is verified. */
     @Test
-    void aLiarCostsOneSignature() {
+    void forgedSuccessionsCostOneVerification() {
         Signer thief = signer("thief");
         Change.Approved forged = succession(9, thief, thief).change();
         Change.Approval wrong = new Change.Approval(
@@ -287,12 +287,12 @@ class EraProofChainTest {
         EraProofChain.Answer shown = new EraProofChain.Answer(List.of(link(0, signer("another thief"), thief)), lies);
         EraProofChain.Reached reached = EraProofChain.follow(newest, shown, counting);
         assertThat(reached.proven()).isEqualTo(newest);
-        assertThat(reached.isBehind(newest)).as("it is not asked again").isFalse();
+        assertThat(reached.isBehind(newest)).as("no further request is needed").isFalse();
         assertThat(counting.verifications()).isOne();
     }
 
     @Test
-    void administratorsThatNobodyAgreedToAreNone() {
+    void unapprovedAdministratorsAreRejected() {
         Signer thief = signer("thief");
         Link forged = link(0, signer("another thief"), thief);
         assertThat(follow(newest, List.of(forged), succession(9, thief, thief))).isEqualTo(newest);
@@ -309,7 +309,7 @@ class EraProofChainTest {
     }
 
     @Test
-    void questionsAndAnswersAreToldFromMessages() {
+    void chainFramesAreDistinctFromMessages() {
         assertThat(EraProofChain.readQuestion(EraProofChain.question(newest))).contains(known(6));
         assertThat(EraProofChain.readQuestion(Bytes.wrap(Codec.encode(links.get(0)))))
                 .isEmpty();

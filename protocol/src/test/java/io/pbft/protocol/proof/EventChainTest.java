@@ -24,7 +24,7 @@ class EventChainTest {
     }
 
     @Test
-    void whoReadsItFindsTheSameEventsAndDigests() {
+    void decodedChainHasSameEventsAndDigests() {
         List<List<Emitted>> links = List.of(List.of(event(4, 0, "a"), event(4, 2, "b")), List.of(event(9, 1, "")));
         EventChain told = chain(true, links);
         List<EventChain.Link> read = EventChain.links(told.content());
@@ -33,7 +33,7 @@ class EventChainTest {
                 .extracting(link -> new Events.Mark(link.place(), link.digest()))
                 .isEqualTo(told.marks());
         assertThat(chain(false, links).marks())
-                .as("whoever sends no events has the same digests")
+                .as("a digest-only chain has the same digests")
                 .isEqualTo(told.marks());
         assertThat(chain(false, links).content()).isEqualTo(Bytes.EMPTY);
     }
@@ -54,7 +54,7 @@ class EventChainTest {
     }
 
     @Test
-    void whatGoesBackOrIsCutOffIsNoChain() {
+    void unorderedOrTruncatedChainIsRejected() {
         Bytes back = chain(true, List.of(List.of(event(5, 0, "b")), List.of(event(5, 1, "a"))))
                 .content();
         assertThatThrownBy(() -> EventChain.links(back)).isInstanceOf(MalformedMessage.class);

@@ -27,7 +27,7 @@ class FormatTest {
     }
 
     @Test
-    void recordsComeBackAndSayWhichTheyAre() {
+    void recordsRoundTripWithTypeProperty() {
         Asked add = new Asked.Add("Größe", 3);
         assertThat(JSON.encode(add).toUtf8()).isEqualTo("{\"type\":\"Add\",\"name\":\"Größe\",\"count\":3}");
         assertThat(JSON.decode(JSON.encode(add))).isEqualTo(add);
@@ -36,7 +36,7 @@ class FormatTest {
         assertThat(JSON.encode(show).toUtf8()).contains("{\"a\":2,\"z\":1}");
     }
 
-    /** As a data class of Kotlin is, unless it says more. */
+    /** Resembles a Kotlin data class without annotations. */
     private static final class Plain {
         private final int count;
 
@@ -50,7 +50,7 @@ class FormatTest {
     }
 
     @Test
-    void whatNoOperationCouldBeReadAsIsRefusedAtOnce() {
+    void undecodableTypeIsRejectedAtCreation() {
         assertThat(new Plain(1).getCount()).isEqualTo(1);
         assertThatThrownBy(() -> Format.json(Plain.class))
                 .hasMessageContaining("Plain cannot be read from JSON: make it a record");
@@ -72,20 +72,20 @@ class FormatTest {
                 "{\"type\":\"Add\",\"name\":\"a\",\"count\":1,\"more\":1}",
                 "{\"type\":\"Add\",\"name\":\"a\",\"count\":1} {}"
             })
-    void whatIsNoValueIsRefusedInWordsThatNoLibraryChose(String json) {
+    void invalidInputIsRejectedWithFixedMessage(String json) {
         assertThatThrownBy(() -> JSON.decode(Bytes.utf8(json)))
                 .isExactlyInstanceOf(IllegalArgumentException.class)
                 .hasMessage("this is no Asked");
     }
 
     @Test
-    void aConstructorsOwnWordsStay() {
+    void constructorMessageIsPreserved() {
         assertThatThrownBy(() -> JSON.decode(Bytes.utf8("{\"type\":\"Add\",\"name\":\"a\",\"count\":0}")))
                 .hasMessage("a count is 1 or more");
     }
 
     @Test
-    void whatHasMethodsOfItsOwnNeedsNoMore() {
+    void customTextAndBytesFormatsWork() {
         Format<Optional<?>> broken = Format.of(optional(), value -> new byte[0], bytes -> {
             throw new java.io.IOException("truncated at 7");
         });
@@ -100,7 +100,7 @@ class FormatTest {
     }
 
     @Test
-    void aNameStandsInFrontOfWhatIsSubmitted() {
+    void serviceNamePrefixesOperations() {
         Service<String, String> echo = Service.of(Format.text(), Format.text());
         assertThat(echo.encode("hi")).isEqualTo(Bytes.utf8("hi"));
         assertThat(echo.named("echo").encode("hi").toHex()).isEqualTo("ff04" + "6563686f" + "6869");
