@@ -65,7 +65,7 @@ final class DamagedRecords {
         boolean more = false;
         for (StateRepair.Place place : places) {
             if (damaged.add(place)) {
-                LOG.warn("{} is damaged at {}. Repairing the record. Check the disk's health", env.data(), place.name());
+                LOG.warn("{} is damaged at {}. Repairing it. Check the disk's health", env.data(), place.name());
                 repairs = new LmdbStateStore.Repairs(repairs.found() + 1, repairs.repaired());
                 more = true;
             }

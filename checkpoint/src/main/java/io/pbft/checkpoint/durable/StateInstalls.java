@@ -64,7 +64,7 @@ final class StateInstalls {
             if (!damage.isDamageOf(StorageFailure.Part.STATE)) {
                 throw damage;
             }
-            LOG.warn("Cannot roll back to checkpoint {}, fetching it from peers instead: {}", target.seq(), damage.getMessage());
+            LOG.warn("Cannot roll back, fetching checkpoint {} from peers: {}", target.seq(), damage.getMessage());
             return false;
         }
     }

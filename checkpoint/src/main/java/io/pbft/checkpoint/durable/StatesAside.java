@@ -40,7 +40,7 @@ final class StatesAside {
             for (Path folder : all.values()) {
                 long seq = seq(folder).orElse(firstStable + Limits.WINDOW_MAX);
                 if (seq <= stable) {
-                    LOG.info("Deleting {}, which ends at or before {}, because checkpoint {} is stable", folder, seq, stable);
+                    LOG.info("Deleting {}: it ends at or before {}, and checkpoint {} is stable", folder, seq, stable);
                     Folders.delete(folder);
                 } else {
                     left = true;

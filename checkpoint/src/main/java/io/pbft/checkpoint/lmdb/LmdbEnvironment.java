@@ -313,8 +313,7 @@ public final class LmdbEnvironment implements AutoCloseable {
         return StorageFailure.damaged(
                 Part.STATE,
                 what + " " + file.toAbsolutePath() + " is damaged at " + how
-                        + ". Check the disk's health, then start this replica again: it gets " + what
-                        + " from the others");
+                        + ". Check the disk's health, then restart this replica to fetch " + what + " from its peers");
     }
 
     public StorageFailure failed(String doing, LmdbException cause) {

@@ -256,7 +256,7 @@ class ScrubTest {
         flip(In.ENTRIES, 40);
         assertThatThrownBy(() -> store.state().scan(Bytes.EMPTY, Bytes.EMPTY, 2 * ENTRIES))
                 .isInstanceOf(StorageFailure.class)
-                .hasMessageContaining("start this replica again: it gets the state from the others");
+                .hasMessageContaining("restart this replica to fetch the state from its peers");
         store.close();
     }
 

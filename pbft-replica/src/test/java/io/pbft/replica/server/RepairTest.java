@@ -122,7 +122,7 @@ class RepairTest {
             assertThat(cause)
                     .isInstanceOf(StorageFailure.class)
                     .hasMessageContaining(data().toString())
-                    .hasMessageContaining("start this replica again: it gets the state from the others");
+                    .hasMessageContaining("restart this replica to fetch the state from its peers");
 
             cluster.stop(ID);
             cluster.start(ID);
