@@ -155,18 +155,18 @@ stalls() {
     load
     for _ in 1 2 3 4 5 6 7; do replace_primary; done
     expect PbftViewsChange
-    names "The primary was replaced again and again."
+    names "The primary has changed repeatedly."
 }
 
 away() {
     echo "one replica is killed"
     kill_replica 3
     expect PbftReplicaDown PbftNoneToSpare
-    names "Replica 3 does not answer." "The loss of one more replica would stop the cluster."
+    names "Replica 3 is unreachable." "The loss of one more replica would stop the cluster."
     echo "another one is killed"
     kill_replica 2
     expect PbftDoesNotServe PbftReplicaNotReady
-    names "Nothing can be written."
+    names "The cluster has no quorum and cannot accept writes."
     start 2
     start 3
     ready 0 1 2 3
@@ -185,7 +185,7 @@ damages() {
         printf X | dd of="$state" bs=1 seek="$at" conv=notrunc status=none
     done
     expect PbftDiskDamaged
-    names "Replica 2 has a disk that damages data."
+    names "Replica 2 has a disk that corrupts data."
 }
 
 odd() {
@@ -194,7 +194,7 @@ odd() {
     mkdir "$dir/odd"
     sed 's/"pipelineDepth" : [0-9]*/"pipelineDepth" : 7/' "$dir/c/cluster.json" >"$dir/odd/cluster.json"
     alerts=(PbftConfigurationsDiffer)
-    sentences=("Replica 3 runs with another cluster.json.")
+    sentences=("Replica 3 runs with a different cluster.json.")
     clock=(env)
     if cc -shared -fPIC -O2 -o "$dir/ahead.so" -x c - 2>/dev/null <<'END'
 #define _GNU_SOURCE
@@ -211,14 +211,14 @@ END
     then
         clock=(env LD_PRELOAD="$dir/ahead.so")
         alerts+=(PbftClockOff)
-        sentences+=("Replica 3 has a wrong clock.")
+        sentences+=("Replica 3 has a skewed clock.")
     fi
     if unshare -Urm true 2>/dev/null; then
         # The mount is seen by this process alone, and ends with it.
         small=(unshare -Urm bash -c 'mkdir "$0/replica-3" && mount -t tmpfs -o size=600m,mode=700 tmpfs "$0/replica-3" &&
             cp -a "$0/../c/replica-3/." "$0/replica-3" && exec "$@"' "$dir/odd")
         alerts+=(PbftDiskFull)
-        sentences+=("Replica 3 will halt when its disk is full.")
+        sentences+=("Replica 3 is low on disk space and will halt if the disk fills up.")
     else
         cp -a "$dir/c/replica-3" "$dir/odd"
         small=(env)
@@ -233,7 +233,7 @@ END
 
     echo "its disk is lost"
     rm -rf "$dir/odd" "$dir/c/replica-3/journal"
-    names "Replicas [3] have lost promises, and do not start as usual."
+    names "Replicas [3] have lost journal entries and cannot start normally."
     start 3 --rejoin
     ready 3
 }
@@ -244,7 +244,7 @@ lies() {
     load
     for _ in 1 2 3 4; do [ "$(primary)" = 1 ] || replace_primary; done
     expect PbftReplicaLies
-    names "Replica 1 signed statements that contradict each other."
+    names "Replica 1 signed conflicting messages."
 }
 
 differ() {
@@ -295,7 +295,7 @@ END
     done
     load
     expect PbftStatesDiffer
-    names "The replicas have different states, and soon nothing more will be answered."
+    names "The replicas have different states, so the cluster will soon stall."
 }
 
 promtool check rules "$here/alerts.yml" >/dev/null

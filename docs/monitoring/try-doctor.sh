@@ -95,49 +95,49 @@ says
 
 echo "a replica is paused"
 kill -STOP "${running[3]}"
-says "Replica 3 does not answer." "the replica is paused, or starved"
+says "Replica 3 is unreachable." "the replica is paused, or starved"
 kill -CONT "${running[3]}"
 says
 
 echo "one replica is cut off from the others"
 between add 3 0 1 2
-says "Replica 3 does not reach replicas [0, 1, 2]."
+says "Replica 3 is not connected to replicas [0, 1, 2]."
 between del 3 0 1 2
 says
 
 echo "the network falls into two halves"
 between add 0 2 3
 between add 1 2 3
-says "Nothing can be written." "Replica 0 does not reach replicas [2, 3]."
+says "The cluster has no quorum and cannot accept writes." "Replica 0 is not connected to replicas [2, 3]."
 between del 0 2 3
 between del 1 2 3
 says
 
 echo "this machine has a wrong clock"
 with=(env LD_PRELOAD="$dir/ahead.so")
-says "This machine has a wrong clock."
+says "This machine has a skewed clock."
 echo "a replica has one"
 stop 3
 start 3
 with=()
-says "Replica 3 has a wrong clock."
+says "Replica 3 has a skewed clock."
 stop 3
 
 echo "another cluster's replica has its address"
 "$pbft" init --dir "$dir/other" "${addresses[@]}" >/dev/null
 in=other start 3
-says "Replica 3 does not answer." "the process there has another key than cluster.json says"
+says "Replica 3 is unreachable." "the process there has a key that does not match cluster.json"
 stop 3
 echo "another program has it"
 in=other start 3 --listen 0.0.0.0:7001 --admin 10.77.3.2:7000
-says "Replica 3 does not answer." "or another program listens there"
+says "Replica 3 is unreachable." "or another program listens there"
 stop 3
 echo "its folder has the key of another replica"
 cp -p "$dir/c/replica-3/key.pem" "$dir/key.pem"
 cp -p "$dir/other/replica-3/key.pem" "$dir/c/replica-3/key.pem"
 start 3
 wait "${running[3]}" || :
-says "The folder of replica 3 cannot be checked." "this is not the private key of replica 3"
+says "The data directory of replica 3 cannot be checked." "this is not the private key of replica 3"
 cp -p "$dir/key.pem" "$dir/c/replica-3/key.pem"
 
 echo "a disk is full"
@@ -145,14 +145,14 @@ cp -a "$dir/c/replica-3" "$dir/whole"
 mount -t tmpfs -o "size=$(($(du -sm "$dir/whole" | cut -f1) + 20))m,mode=700" tmpfs "$dir/c/replica-3"
 cp -a "$dir/whole/." "$dir/c/replica-3"
 start 3
-says "can lose 1 more of its replicas" "Replica 3 will halt when its disk is full."
+says "can lose 1 more of its replicas" "Replica 3 is low on disk space and will halt if the disk fills up."
 head -c 1G /dev/zero >"$dir/c/replica-3/somebody-elses" 2>/dev/null || :
 wait "${running[3]}" || :
 grep -o "replica 3 halted[^:]*" "$dir/replica-3.log" | tail -n 1 || :
-says "Replica 3 does not answer." "Replica 3 will halt when its disk is full."
+says "Replica 3 is unreachable." "Replica 3 is low on disk space and will halt if the disk fills up."
 rm "$dir/c/replica-3/somebody-elses"
 start 3
-says "can lose 1 more of its replicas" "Replica 3 will halt when its disk is full."
+says "can lose 1 more of its replicas" "Replica 3 is low on disk space and will halt if the disk fills up."
 stop 3
 cp -a "$dir/c/replica-3" "$dir/moved"
 umount "$dir/c/replica-3"

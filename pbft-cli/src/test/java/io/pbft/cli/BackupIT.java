@@ -113,7 +113,7 @@ class BackupIT {
         new ClusterFolder(other).create(new ClusterFolder.Plan("127.0.0.1", List.of(1, 2, 3, 4), 1));
         assertThat(CommandRun.of("verify", "--config", other.resolve("cluster.json"), backup())
                         .out())
-                .contains("cannot be used: it is of cluster");
+                .contains("cannot be used: it belongs to cluster");
 
         byte[] whole = Files.readAllBytes(backup());
         Path damaged = temp.resolve("damaged");

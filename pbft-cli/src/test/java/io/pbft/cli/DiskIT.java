@@ -198,7 +198,8 @@ class DiskIT {
             assertThat(found.get("promisesLost").asBoolean()).isFalse();
             assertThat(found.get("damages").get(0).asText()).contains(data.toString());
             cluster.start(3);
-            assertThat(cluster.process(3).err()).contains("is damaged", "It is put aside, and fetched from the others");
+            assertThat(cluster.process(3).err()).contains("is damaged", "Quarantining the state and"
+                    + " fetching it from peers");
             cluster.awaitCaughtUp(3, 0);
 
             // With a second replica down, every quorum includes the repaired replica.
@@ -245,7 +246,7 @@ class DiskIT {
             // Simulate a new disk that contains only the key.
             delete(folder.resolve("state"));
             Files.delete(folder.resolve("journal.mark"));
-            assertThat(cluster.refused(3).err()).contains("nothing says that replica 3 never ran", "--rejoin");
+            assertThat(cluster.refused(3).err()).contains("replica 3 is not marked as new", "--rejoin");
 
             cluster.startRejoining(3);
             cluster.awaitStatus(3, status -> status.get("state").asText().equals("NORMAL"));
@@ -289,13 +290,14 @@ class DiskIT {
         assertThat(text.out()).contains("DAMAGE", "replica starts only with --rejoin");
 
         CommandRun one = CommandRun.of("doctor", "--dir", cluster.dir);
-        assertThat(one.out()).contains("Replicas [1] have lost promises", "--id 1 --rejoin");
+        assertThat(one.out()).contains("Replicas [1] have lost journal entries", "--id 1 --rejoin");
         cluster.stop(2);
         delete(cluster.folder(2).resolve("journal"));
         CommandRun more = CommandRun.of("doctor", "--dir", cluster.dir);
         assertThat(more.out())
                 .contains(
-                        "More replicas have lost their promises than may be faulty", "Start none of them with --rejoin")
+                        "More replicas have lost their journals than the cluster"
+                                + " tolerates", "Start none of them with --rejoin")
                 .doesNotContain("--id 1 --rejoin");
     }
 }

@@ -158,7 +158,7 @@ class FullDiskIT {
         Files.delete(filler);
         remount(folder, "size=200m,ro");
         assertThat(cluster.refused(ID).err())
-                .contains(folder.toString(), "Read-only file system", "the folder must be writable")
+                .contains(folder.toString(), "Read-only file system", "the directory is writable")
                 .doesNotContain("defect");
 
         remount(folder, "rw");

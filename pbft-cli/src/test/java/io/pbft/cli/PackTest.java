@@ -77,7 +77,7 @@ class PackTest {
         assertThat(newDisk.replica(2).resolve("never-started")).doesNotExist();
         CommandRun start = CommandRun.of("replica", "--dir", newDisk.path(), "--pack", file);
         assertThat(start.exit()).isEqualTo(2);
-        assertThat(start.err()).contains("nothing says that replica 2 never ran", "--rejoin");
+        assertThat(start.err()).contains("replica 2 is not marked as new", "--rejoin");
         Files.delete(file);
         assertThat(CommandRun.of("replica", "--dir", newDisk.path(), "--id", 2, "--pack", file)
                         .err())

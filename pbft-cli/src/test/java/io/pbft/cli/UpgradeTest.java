@@ -222,7 +222,7 @@ class UpgradeTest {
         ReplicaServer forgotten = start(other, 3, ServerOptions.DEFAULT.withOnHalt(halt::complete));
         assertThat(halt.get(30, TimeUnit.SECONDS))
                 .hasMessageContaining("there the cluster has administrators, here it has none")
-                .hasMessageContaining("pbft upgrade activate was not given on all machines");
+                .hasMessageContaining("pbft upgrade activate was not run on all machines");
         forgotten.close();
         assertThat(run("client", "add", "--dir", dir)).isEqualTo("3");
 

@@ -44,9 +44,9 @@ class DoctorCommandTest {
         assertThat(run.out())
                 .contains(
                         "It is unknown whether the cluster serves",
-                        "Replica 1 does not answer. [REPLICA_UNREACHABLE]",
+                        "Replica 1 is unreachable. [REPLICA_UNREACHABLE]",
                         "pbft replica --dir " + dir + " --id 1")
-                .doesNotContain("Replica 0", "folder of replica 1");
+                .doesNotContain("Replica 0", "data directory of replica 1");
     }
 
     @Test
@@ -66,6 +66,6 @@ class DoctorCommandTest {
                 StandardCopyOption.REPLACE_EXISTING,
                 StandardCopyOption.COPY_ATTRIBUTES);
         assertThat(CommandRun.of("doctor", "--dir", dir).out())
-                .contains("The folder of replica 1 cannot be checked.", "not the private key of replica 1");
+                .contains("The data directory of replica 1 cannot be checked.", "not the private key of replica 1");
     }
 }

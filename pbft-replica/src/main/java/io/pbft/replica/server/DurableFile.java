@@ -36,7 +36,7 @@ public final class DurableFile {
         } catch (IOException e) {
             throw new StorageFailure(
                     file + " cannot be " + what + ": " + e
-                            + "; the folder must be writable and its disk must have room",
+                            + "; check that the directory is writable and the disk has free space",
                     e);
         } finally {
             if (interrupted) {

@@ -104,8 +104,8 @@ public final class KeptEras {
         } catch (IOException | MalformedMessage e) {
             throw new StorageFailure(
                     file + " cannot be read: " + e.getMessage()
-                            + "; copy it from the folder of another replica, or delete it: it is there for replicas"
-                            + " that were away",
+                            + "; copy it from another replica's data directory, or delete it. It is"
+                            + " only served to nodes that missed this era change",
                     e);
         }
     }

@@ -94,7 +94,8 @@ public final class NewCluster {
     public ClusterConfig in(Path directory) {
         Path file = directory.resolve("cluster.json");
         if (Files.exists(file)) {
-            throw new ConfigException(file.toString(), "", "there is a cluster already; name another directory");
+            throw new ConfigException(file.toString(), "", "a cluster already exists here; choose a"
+                    + " different directory");
         }
         SecureRandom random = new SecureRandom();
         List<Bytes> keys = new ArrayList<>();
@@ -117,7 +118,7 @@ public final class NewCluster {
             config.write(file);
         } catch (IOException e) {
             throw new ConfigException(
-                    directory.toString(), "", "cannot make a cluster here: " + e + "; name an empty directory");
+                    directory.toString(), "", "cannot create a cluster here: " + e + "; choose an empty directory");
         }
         return config;
     }

@@ -237,8 +237,9 @@ public record ReplicaFolder(Path path) {
                     path.toString(),
                     "",
                     Files.exists(path)
-                            ? "expected a replica's folder, found a file"
-                            : "no such folder; make it with: pbft init, or copy it from where that was run");
+                            ? "expected a replica's data directory, found a file"
+                            : "no such directory; create it with pbft init, or copy it from the machine"
+                                    + " where pbft init was run");
         }
     }
 
@@ -247,7 +248,7 @@ public record ReplicaFolder(Path path) {
         try {
             return Files.createDirectories(folder);
         } catch (IOException e) {
-            throw new ConfigException(folder.toString(), "", "cannot make this folder: " + e);
+            throw new ConfigException(folder.toString(), "", "cannot create this directory: " + e);
         }
     }
 }

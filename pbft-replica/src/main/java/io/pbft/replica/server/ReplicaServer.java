@@ -135,7 +135,7 @@ public final class ReplicaServer implements AutoCloseable {
             stop();
             throw new StorageFailure(
                     "cannot write " + folder.admin() + ": " + e
-                            + "; the folder must be writable and its disk must have room",
+                            + "; check that the directory is writable and the disk has free space",
                     e);
         } catch (RuntimeException | Error e) {
             stop();
@@ -167,7 +167,7 @@ public final class ReplicaServer implements AutoCloseable {
             }
         } catch (RuntimeException | Error cause) {
             LOG.error(
-                    "replica {} cannot go on in era {}: {}. Start it again once that is mended",
+                    "replica {} cannot start era {}: {}. Fix the cause and restart it",
                     id,
                     next.era().number(),
                     String.valueOf(cause.getMessage()),
@@ -203,7 +203,7 @@ public final class ReplicaServer implements AutoCloseable {
             EraServer after = open(next, stays ? options.withListen(listening) : options, crossing);
             after.recentEvents().inherit(before.recentEvents());
             LOG.info(
-                    "replica {} goes on in era {} with the replicas {}",
+                    "replica {} entered era {} with replicas {}",
                     id,
                     next.era().number(),
                     next.era().members().ids());

@@ -46,7 +46,7 @@ public record ServerOptions(
                     "verifierThreads: expected 0 to " + VERIFIER_THREADS_MAX + ", found " + verifierThreads);
         }
         if (scrub.isNegative()) {
-            throw new IllegalArgumentException("scrub: expected no negative time, found " + scrub);
+            throw new IllegalArgumentException("scrub: expected a non-negative duration, found " + scrub);
         }
     }
 

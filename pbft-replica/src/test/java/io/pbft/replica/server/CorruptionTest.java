@@ -562,7 +562,7 @@ class CorruptionTest {
         Files.createDirectories(trial);
         assertThatThrownBy(() -> start(false))
                 .isInstanceOf(StorageFailure.class)
-                .hasMessageContaining("never ran")
+                .hasMessageContaining("is not marked as new")
                 .hasMessageContaining("--rejoin");
         new ReplicaFolder(trial).markNew();
         StartupRecovery.Start first = start(false);
@@ -635,7 +635,7 @@ class CorruptionTest {
             running.start(ID);
             assertThat(running.halts.get(ID).get(60, TimeUnit.SECONDS))
                     .isInstanceOf(StorageFailure.class)
-                    .hasMessageContaining("which it does not know")
+                    .hasMessageContaining("which is not in the journal")
                     .hasMessageContaining("--rejoin");
         }
     }

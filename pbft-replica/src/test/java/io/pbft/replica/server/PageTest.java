@@ -113,8 +113,8 @@ class PageTest {
         seen.set(2, working(2, "<i>text</i> stays text"));
         seen.add(ProbeResult.none(3, "host3:7000", "there is no connection with it"));
         assertThat(look(seen, cluster))
-                .contains("The cluster serves, and cannot lose another replica.")
-                .contains("Replica 3 does not answer.")
+                .contains("The cluster is available and cannot lose another replica.")
+                .contains("Replica 3 is unreachable.")
                 .contains("class=\"warn\"><b>Degraded: </b>", "<code>REPLICA_UNREACHABLE</code>")
                 .contains("1,234,567", "1,099.5 GB", "<b id=\"latency\">25</b>", "&lt;b&gt;event&lt;/b&gt; stays text")
                 .contains("&lt;i&gt;text&lt;/i&gt; stays text");

@@ -342,7 +342,7 @@ class ReplicaServerTest {
         Files.delete(key);
         ReplicaFolder.of(directory, 1).setStarted();
         Files.delete(key.getParent());
-        refused(config, 1, ConfigException.class, "no such folder");
+        refused(config, 1, ConfigException.class, "no such directory");
         Files.writeString(key.getParent(), "");
         refused(config, 1, ConfigException.class, "found a file");
 

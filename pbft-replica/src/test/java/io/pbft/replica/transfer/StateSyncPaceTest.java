@@ -105,7 +105,7 @@ class StateSyncPaceTest extends StateSyncBench {
         double share = (double) (report.bytesExpected() - report.bytesReceived()) / report.bytesReceived();
         assertThat((double) report.secondsLeft())
                 .isCloseTo(1 + share * ticks * TICK_MILLIS / 1_000, Offset.offset(0.51));
-        assertThat(report.timeInWords()).isEqualTo(", some " + report.secondsLeft() + " s left");
+        assertThat(report.timeInWords()).isEqualTo(", about " + report.secondsLeft() + " s left");
     }
 
     /** The store may have to write other things first, and its first pieces tell nothing of the others. */

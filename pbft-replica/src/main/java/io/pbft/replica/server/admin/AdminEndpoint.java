@@ -114,7 +114,7 @@ public final class AdminEndpoint implements AutoCloseable {
                     "--admin",
                     "",
                     "cannot listen on " + Addresses.format(address) + ": " + e.getMessage()
-                            + "; it must be an address of this machine, and a port that nobody else has");
+                            + "; use an address of this machine and a free port");
         }
     }
 
@@ -198,7 +198,7 @@ public final class AdminEndpoint implements AutoCloseable {
         try {
             Files.deleteIfExists(file);
         } catch (IOException e) {
-            LOG.warn("cannot remove {}: {}; it names a port that nobody listens on any more", file, e.toString());
+            LOG.warn("cannot remove {}: {}; the port in that file is now stale", file, e.toString());
         }
     }
 

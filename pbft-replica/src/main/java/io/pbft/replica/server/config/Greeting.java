@@ -182,8 +182,8 @@ public final class Greeting {
         KeptService service = service();
         if (service.isOtherThan(own.service())) {
             return Optional.of(RUNS + service + ", this replica " + own.service()
-                    + ": two clusters have got the same addresses and keys, or a machine the wrong program. Stop the"
-                    + " replicas that are wrong");
+                    + ": either two clusters share addresses and keys, or a machine runs the wrong"
+                    + " program. Stop the misconfigured replicas");
         }
         Optional<ExecutionParameters> there = terms();
         Optional<ExecutionParameters> here = own.terms();
@@ -193,7 +193,7 @@ public final class Greeting {
         String prepared = values.get(PREPARED);
         String preparedHere = own.values.get(PREPARED);
         if (prepared != null && preparedHere != null && !prepared.equals(preparedHere)) {
-            return conflict("the cluster is to have other clients or administrators there than here");
+            return conflict("the two replicas were prepared with different clients or administrators");
         }
         if (prepared != null || preparedHere != null) {
             // A prepared replica behaves like any other until activation, and then follows the replicated state.
@@ -203,11 +203,11 @@ public final class Greeting {
         String ours = own.values.get(FOUNDERS);
         if ((theirs == null) != (ours == null)) {
             return conflict((theirs == null ? "here" : "there") + " the cluster has administrators, "
-                    + (theirs == null ? "there" : "here") + " it has none: pbft upgrade activate was not given on all"
+                    + (theirs == null ? "there" : "here") + " it has none: pbft upgrade activate was not run on all"
                     + " machines");
         }
         if (theirs != null && !theirs.equals(ours)) {
-            return conflict("the cluster began with other clients or administrators there than here");
+            return conflict("the two replicas have different initial clients or administrators");
         }
         // Parameters that apply from 0 match any starting point, because a replica that lost its disk reports 0.
         boolean sameStart = there.get().after() == here.get().after()
@@ -220,7 +220,7 @@ public final class Greeting {
                 + TermsFile.line(here.get()) + " here"
                 + (sameStart && there.get().clients() != here.get().clients()
                         ? ""
-                        : ": pbft params set was not given on all machines"));
+                        : ": pbft params set was not run on all machines"));
     }
 
     /**
@@ -243,9 +243,9 @@ public final class Greeting {
     }
 
     private static Optional<String> conflict(String reason) {
-        return Optional.of(reason + ". Stop the replicas of the machine that is wrong, and copy from another one:"
-                + " cluster.json, and into each replica's folder the files terms and, if there is one,"
-                + " cluster.first.json");
+        return Optional.of(reason + ". Stop the replicas on the misconfigured machine. From a correct"
+                + " machine, copy cluster.json, and copy the files terms and cluster.first.json (if it"
+                + " exists) into each data directory");
     }
 
     /** Returns whether all differences concern the service instead of {@code cluster.json}. */
@@ -295,7 +295,7 @@ public final class Greeting {
         }
         int same = clientsAsIn(own);
         if (same < 0) {
-            differences.add("some clients have another key there than here");
+            differences.add("some clients have a different key there");
         } else if (clients() != own.clients()) {
             differences.add("it knows " + clients() + " clients, this replica " + own.clients());
         }

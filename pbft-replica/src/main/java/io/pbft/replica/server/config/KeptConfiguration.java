@@ -36,8 +36,8 @@ public final class KeptConfiguration {
     private static final String CONFIGURATION = "cluster configuration";
 
     private static final String CHANGED_BY_HAND =
-            "they were changed by hand, and nobody reads them here: they change while the cluster runs, with"
-                    + " pbft client and pbft key. It began with the ";
+            "they were edited by hand, which has no effect. Change them on the running cluster with"
+                    + " pbft client and pbft key. The cluster started with the ";
 
     private static final String NO_REJOIN = "Do not start it with --rejoin for this";
 
@@ -127,7 +127,7 @@ public final class KeptConfiguration {
             throw changed(
                     "clusterId",
                     "found " + cluster.clusterId() + ", and this replica belongs to cluster " + before.clusterId()
-                            + "; take the folder and the configuration from the same cluster");
+                            + "; use a data directory and a configuration from the same cluster");
         }
     }
 
@@ -136,7 +136,8 @@ public final class KeptConfiguration {
             throw changed(
                     "replicas",
                     "found " + cluster.replicas().size() + " of them, and this replica has run as one of "
-                            + before.replicas().size() + ": its promises count only among these. " + putBack());
+                            + before.replicas().size() + ": its votes are valid only for that"
+                            + " membership. " + putBack());
         }
         for (ReplicaInfo replica : cluster.replicas()) {
             ReplicaInfo known = before.replica(replica.id()).orElse(replica);
@@ -145,7 +146,7 @@ public final class KeptConfiguration {
                         "replicas[" + replica.id() + "].publicKey",
                         "found " + replica.publicKey() + ", and this replica knows replica " + replica.id() + " by "
                                 + known.publicKey()
-                                + ": what it has in its journal is signed with that key, and would count for nothing. "
+                                + ": its journal contains signatures by that key, which would become invalid. "
                                 + putBack() + " " + NO_REJOIN);
             }
         }
@@ -173,17 +174,17 @@ public final class KeptConfiguration {
             throw changed(
                     "administrators",
                     "they were added, and this replica has run in a cluster without any. Stop all replicas, and then,"
-                            + " on each machine: pbft upgrade activate --dir D. Or take the field out of cluster.json"
-                            + " again. " + NO_REJOIN);
+                            + " on each machine: pbft upgrade activate --dir D. Alternatively, remove"
+                            + " the field from cluster.json. " + NO_REJOIN);
         }
         throw changed(
                 "administrators",
-                (found == 0 ? "they were taken out" : "found \"needed\": " + found)
-                        + ", and this replica's cluster was made with \"needed\": " + known
-                        + ", which cannot change. Put back what stood there: " + kept + " has it. " + NO_REJOIN
+                (found == 0 ? "they were removed" : "found \"needed\": " + found)
+                        + ", and this replica's cluster was created with \"needed\": " + known
+                        + ", which cannot change. Restore the previous value from " + kept + ". " + NO_REJOIN
                         + (folder.isNew()
-                                ? ". If no replica of this cluster has ever run, delete that file in the folders of all"
-                                        + " replicas instead"
+                                ? ". If no replica of this cluster has ever run, delete that file in"
+                                        + " all data directories instead"
                                 : ""));
     }
 
@@ -197,17 +198,17 @@ public final class KeptConfiguration {
             throw new ConfigException(
                     folder.firstCluster().toString(),
                     "clusterId",
-                    "found " + first.clusterId() + ", and cluster.json is of cluster " + cluster.clusterId()
-                            + ". Put the file there that the folders of the other replicas have");
+                    "found " + first.clusterId() + ", but cluster.json belongs to cluster " + cluster.clusterId()
+                            + ". Copy this file from another replica's data directory");
         }
         Optional<String> edited = editedByHand(first);
         if (edited.isPresent() && folder.isNew()) {
             throw changed(
                     edited.get(),
                     CHANGED_BY_HAND + text(first)
-                            + ". Put back what stood there. Or, if no replica of this cluster has ever run, delete that"
-                            + " file in the folders of all replicas: the cluster then begins with what"
-                            + " cluster.json says");
+                            + ". Restore the previous value. Alternatively, if no replica of this"
+                            + " cluster has ever run, delete that file in all data directories, so that"
+                            + " the cluster starts from cluster.json");
         }
         ignored = edited.map(field -> field + ": " + CHANGED_BY_HAND + text(first));
     }
@@ -237,8 +238,9 @@ public final class KeptConfiguration {
                 && terms.get(terms.size() - 1).clients() == 0) {
             throw changed(
                     "administrators",
-                    "they are missing, and " + folder.terms() + " says that there are some: pbft upgrade activate was"
-                            + " cut short. Give it again, or take cluster.json from a machine where it was given");
+                    "they are missing, and " + folder.terms() + " requires them, so pbft upgrade"
+                            + " activate was interrupted. Run it again, or copy cluster.json from a"
+                            + " machine where it completed");
         }
     }
 
@@ -255,10 +257,9 @@ public final class KeptConfiguration {
         if (now != found) {
             throw changed(
                     "parameters." + name,
-                    "found " + found + ", and this replica executes under " + now
-                            + ": operations that were answered could have other results when it executes them again."
-                            + " Put " + now
-                            + " back. To change it: pbft params set --dir D "
+                    "found " + found + ", but this replica runs with " + now
+                            + ": re-executing acknowledged operations could produce different results."
+                            + " Restore the value " + now + ". To change it, run: pbft params set --dir D "
                             + name + "=" + found);
         }
     }
@@ -268,15 +269,15 @@ public final class KeptConfiguration {
         if (before != found) {
             throw changed(
                     "parameters." + name,
-                    "found " + found + ", and what this replica promised counts under " + before + ". " + putBack());
+                    "found " + found + ", but this replica's votes are valid only with " + before + ". " + putBack());
         }
     }
 
     private String putBack() {
-        return "Put back what stood there: " + place + " has it."
+        return "Restore the previous value from " + place + "."
                 + (cluster.administrators().exist()
-                        ? " Replicas, their keys and these parameters change while the cluster runs: pbft member, pbft"
-                                + " key, pbft params"
+                        ? " To change replicas, their keys or these parameters on the running cluster,"
+                                + " use pbft member, pbft key or pbft params"
                         : "");
     }
 
@@ -303,7 +304,8 @@ public final class KeptConfiguration {
                 .orElseThrow(() -> changed(
                         "administrators",
                         "this replica has run in a cluster without any, and " + folder.terms()
-                                + " does not say when they begin. Stop it, and then: pbft upgrade activate --dir D"));
+                                + " does not record when they become active. Stop the replica, then"
+                                + " run: pbft upgrade activate --dir D"));
     }
 
     /** Returns the service that the replica runs. */

@@ -62,8 +62,8 @@ public record KeptService(SortedMap<String, List<Integer>> services) {
                     folder.service().toString(),
                     "",
                     "this replica ran the service \"" + before.name() + "\", and \"" + name()
-                            + "\" cannot use its state. Start it with the program that it ran with. If only the name"
-                            + " has changed, stop all replicas and delete this file in each folder");
+                            + "\" cannot use its state. Start it with the original service. If only the name"
+                            + " has changed, stop all replicas and delete this file in each data directory");
         }
         if (!equals(before)) {
             DurableFile.write(folder.service(), (text() + "\n").getBytes(StandardCharsets.UTF_8));
@@ -111,7 +111,7 @@ public record KeptService(SortedMap<String, List<Integer>> services) {
             return parse(Files.readString(folder.service()));
         } catch (IOException | NumberFormatException e) {
             throw new StorageFailure(
-                    folder.service() + " cannot be read: " + e + "; delete it, and the next start writes it anew", e);
+                    folder.service() + " cannot be read: " + e + "; delete it, and the next start recreates it", e);
         }
     }
 

@@ -81,10 +81,12 @@ public final class PeerConfigTracker {
         next.values().removeIf(List::isEmpty);
         differences = Collections.unmodifiableMap(next);
         if (Greeting.isOfPrograms(now) && !now.equals(before)) {
-            LOG.warn("replica {}: replica {} has another program: {}", self, replica, String.join("; ", now));
+            LOG.warn("replica {}: replica {} runs a different service"
+                    + " build: {}", self, replica, String.join("; ", now));
         } else if (!now.isEmpty() && !now.equals(before)) {
             LOG.warn(
-                    "replica {}: replica {} runs with another cluster.json: {}. The file must be the same everywhere",
+                    "replica {}: replica {} runs with a different cluster.json: {}. The file must be"
+                            + " the same everywhere",
                     self,
                     replica,
                     String.join("; ", now));
@@ -112,7 +114,7 @@ public final class PeerConfigTracker {
             }
         }
         return others.size() > cluster.quorum().faulty()
-                ? Optional.of("replicas " + others + " are configured otherwise than this one: " + reason)
+                ? Optional.of("replicas " + others + " are configured differently from this one: " + reason)
                 : Optional.empty();
     }
 

@@ -69,7 +69,7 @@ public final class ProtocolUpgradeWatcher implements AutoCloseable {
                 next.accept(prepared);
             }
         } catch (ConfigException | StorageFailure e) {
-            LOG.warn("a replica cannot be prepared for administrators: {}", e.getMessage());
+            LOG.warn("cannot prepare the replica for the protocol upgrade: {}", e.getMessage());
             thread.shutdown();
         }
     }

@@ -150,8 +150,8 @@ public final class TermsChange {
             boolean moves = same && last.after() > 0 && last.after() != from;
             if (moves && !each.canMove(from)) {
                 throw new IllegalArgumentException(each.folder().path() + " has these values after " + last.after()
-                        + ", and may have executed up to " + each.reached() + ", so they cannot hold after " + from
-                        + " instead; give " + last.after() + " to all");
+                        + ", and may have executed up to " + each.reached() + ", so they cannot apply after " + from
+                        + " instead; use " + last.after() + " on all machines");
             }
             if (!same || moves) {
                 changing.add(each);

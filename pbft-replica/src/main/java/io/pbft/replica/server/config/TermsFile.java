@@ -38,13 +38,13 @@ public final class TermsFile {
                 terms.add(parse(line));
             }
             if (terms.isEmpty() || terms.get(0).after() != 0) {
-                throw new IllegalArgumentException("it does not begin with what holds after 0");
+                throw new IllegalArgumentException("its first line does not start with after=0");
             }
             return List.copyOf(terms);
         } catch (IOException | IllegalArgumentException e) {
             throw new StorageFailure(
                     file + " cannot be read: " + e.getMessage()
-                            + "; it is the same on all replicas: copy it from the folder of another one",
+                            + "; it is the same on all replicas, so copy it from another replica's data directory",
                     e);
         }
     }

@@ -148,7 +148,7 @@ public final class BackupFile {
     public static Head readHead(DataInputStream in) throws IOException {
         try {
             if (!Arrays.equals(in.readNBytes(MAGIC.length), MAGIC)) {
-                throw new NotWhole("it is no backup");
+                throw new NotWhole("it is not a backup");
             }
             int version = in.readUnsignedByte();
             if (version != VERSION_PLAIN && version != VERSION_WITH_HISTORY) {
@@ -160,7 +160,7 @@ public final class BackupFile {
                     version == VERSION_WITH_HISTORY ? readHistory(in) : EraProofChain.Answer.NONE;
             return new Head(cluster, checkpoint, in.readLong(), history);
         } catch (MalformedMessage | ConfigException | EOFException e) {
-            throw new NotWhole("its beginning is damaged: " + e.getMessage());
+            throw new NotWhole("its header is damaged: " + e.getMessage());
         }
     }
 
@@ -176,7 +176,7 @@ public final class BackupFile {
     private static byte[] content(DataInputStream in) throws IOException {
         int size = in.readInt();
         if (size < 0 || size > HEAD_BYTES_MAX) {
-            throw new NotWhole("its beginning is damaged");
+            throw new NotWhole("its header is damaged");
         }
         byte[] content = in.readNBytes(size);
         if (content.length < size) {
@@ -193,7 +193,7 @@ public final class BackupFile {
     public static void requireCertified(Head head, ClusterConfig cluster) {
         requireSameCluster(head, cluster);
         new Verifier(cluster, new Ed25519(), 0).verify(head.checkpoint()).ifPresent(why -> {
-            throw new NotWhole("its certificate does not hold: " + why.reason() + ", " + why.detail());
+            throw new NotWhole("its certificate is invalid: " + why.reason() + ", " + why.detail());
         });
     }
 
@@ -204,7 +204,8 @@ public final class BackupFile {
      */
     public static void requireSameCluster(Head head, ClusterConfig cluster) {
         if (!head.cluster().clusterId().equals(cluster.clusterId())) {
-            throw new NotWhole("it is of cluster " + head.cluster().clusterId() + ", not of " + cluster.clusterId());
+            throw new NotWhole("it belongs to cluster " + head.cluster().clusterId()
+                    + ", not to " + cluster.clusterId());
         }
     }
 
@@ -225,7 +226,7 @@ public final class BackupFile {
         Counting read = new Counting(new Reading(in), progress, sink);
         require(head, read);
         if (in.read() >= 0) {
-            throw new NotWhole("something follows its end");
+            throw new NotWhole("it has data after its end marker");
         }
         return read.passed();
     }
@@ -248,7 +249,7 @@ public final class BackupFile {
             throw new NotWhole("it has " + entries.entries + " of " + head.entries() + " entries");
         }
         if (!root.equals(head.checkpoint().state())) {
-            throw new NotWhole("its entries are not those that the replicas signed for");
+            throw new NotWhole("its entries do not match the state that the replicas signed");
         }
     }
 
@@ -317,7 +318,7 @@ public final class BackupFile {
                 try {
                     known = in.readUnsignedByte();
                 } catch (EOFException e) {
-                    throw new NotWhole("its end is missing: it was cut short, or not finished");
+                    throw new NotWhole("its end is missing: the file is truncated or the backup did not finish");
                 } catch (IOException e) {
                     throw new UncheckedIOException(e);
                 }
@@ -344,7 +345,7 @@ public final class BackupFile {
                 }
                 return new StateEntry(next == SYSTEM, key, bytes(size));
             } catch (EOFException e) {
-                throw new NotWhole("its end is missing: it was cut short, or not finished");
+                throw new NotWhole("its end is missing: the file is truncated or the backup did not finish");
             } catch (IOException e) {
                 throw new UncheckedIOException(e);
             }

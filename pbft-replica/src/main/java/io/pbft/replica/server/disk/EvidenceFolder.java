@@ -45,7 +45,7 @@ public final class EvidenceFolder {
     public void keep(Signed<?> first, Signed<?> second) {
         if (!Equivocation.conflicts(first.statement(), second.statement())) {
             LOG.error(
-                    "{} was accused of what is no conflict: {} and {}",
+                    "ignored an accusation against {}, because the statements do not conflict: {} and {}",
                     first.statement().signer(),
                     first,
                     second);
@@ -71,7 +71,7 @@ public final class EvidenceFolder {
                     first.type(),
                     file);
         } catch (IOException | RuntimeException e) {
-            LOG.error("the proof {} against {} could not be kept in {}", name, accused, folder, e);
+            LOG.error("cannot store the proof {} against {} in {}", name, accused, folder, e);
         }
     }
 

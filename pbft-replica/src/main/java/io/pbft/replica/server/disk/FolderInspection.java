@@ -83,7 +83,7 @@ public record FolderInspection(
         boolean neverStarted = folder.isNew();
         boolean gone = !neverStarted && !SegmentJournal.wasBegun(folder.path());
         if (gone) {
-            damages.add(folder.path() + ": there is no journal, and nothing says that the replica never ran");
+            damages.add(folder.path() + ": there is no journal, and the replica is not marked as new");
         }
         return new FolderInspection(
                 reader.view,

@@ -193,8 +193,9 @@ public final class OwnVotes {
     private static StorageFailure lost(String what) {
         return StorageFailure.damaged(
                 Part.JOURNAL,
-                "the journal lacks promises of this replica: the others have " + what
-                        + ", which it does not know. An old copy of its folder was put back, or another process"
-                        + " runs with its key. Stop that one, and start this replica once with --rejoin");
+                "the journal is missing votes of this replica: its peers have " + what
+                        + ", which is not in the journal. Either an old copy of its data directory was"
+                        + " restored, or another process uses its key. Stop any such process, then"
+                        + " start this replica once with --rejoin");
     }
 }

@@ -57,12 +57,13 @@ public final class StartupRecovery {
         if (!storage.wasBegun(folder) && !folder.isNew() && !rejoinMark.isSet()) {
             throw StorageFailure.damaged(
                     Part.JOURNAL,
-                    "there is no journal in " + folder.path() + ", and nothing says that replica " + id
-                            + " never ran: it may have forgotten what it promised. If its disk was lost, and the"
-                            + " others work, start it once with --rejoin. A new cluster is made with: pbft init");
+                    "there is no journal in " + folder.path() + ", and replica " + id
+                            + " is not marked as new, so it may have lost its votes. If its disk was"
+                            + " lost and its peers are healthy, start it once with --rejoin. To create"
+                            + " a new cluster, run: pbft init");
         }
         if (folder.isStateDamaged()) {
-            LOG.warn("replica {}: its state was found damaged; it is put aside and fetched from the others", id);
+            LOG.warn("replica {}: its state is corrupt; quarantining it and fetching the state from peers", id);
             storage.putAside(folder, Part.STATE);
             folder.setStateDamaged(false);
         }
@@ -96,7 +97,7 @@ public final class StartupRecovery {
     private void repair(StorageFailure damage) {
         if (damage.isDamageOf(Part.STATE) && putAside.add(Part.STATE)) {
             LOG.warn(
-                    "replica {}: {}. It is put aside, and fetched from the others",
+                    "replica {}: {}. Quarantining the state and fetching it from peers",
                     id,
                     String.valueOf(damage.getMessage()));
             storage.putAside(folder, Part.STATE);
@@ -104,10 +105,10 @@ public final class StartupRecovery {
                 && (rejoinMark.isSet() || folder.isNew())
                 && putAside.add(Part.JOURNAL)) {
             LOG.warn(
-                    "replica {}: {}. It is put aside, as the replica {}",
+                    "replica {}: {}. Quarantining the journal, because the replica {}",
                     id,
                     String.valueOf(damage.getMessage()),
-                    rejoinMark.isSet() ? "rejoins" : "never came so far as to promise anything");
+                    rejoinMark.isSet() ? "is rejoining" : "has never voted");
             boolean rejoins = rejoinMark.isSet();
             storage.putAside(folder, Part.JOURNAL);
             if (rejoins) {

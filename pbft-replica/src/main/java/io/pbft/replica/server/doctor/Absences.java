@@ -40,18 +40,18 @@ final class Absences {
         if (seen.silent()) {
             add(
                     Kind.STATUS_UNAVAILABLE.about(seen.id()),
-                    "Asked at " + seen.address() + ": " + seen.problem() + ".",
-                    "If it runs version 0.1.0, upgrade it; otherwise try again, and look at its load.");
+                    "Probed at " + seen.address() + ": " + seen.problem() + ".",
+                    "If it runs version 0.1.0, upgrade it; otherwise check its load and retry.");
         } else if (seen.news() == null) {
             add(
                     Kind.REPLICA_UNREACHABLE.about(seen.id()),
-                    "Asked at " + seen.address() + ": " + seen.problem() + ".",
+                    "Probed at " + seen.address() + ": " + seen.problem() + ".",
                     comeBack(seen));
         } else if (Diagnosis.status(seen).halted() != null) {
             add(
                     Kind.REPLICA_HALTED.about(seen.id()),
-                    "It says: " + Diagnosis.status(seen).halted(),
-                    "Correct what it names, then start it again as usual.");
+                    "Reported cause: " + Diagnosis.status(seen).halted(),
+                    "Fix the cause and restart the replica normally.");
         }
     }
 
@@ -59,22 +59,23 @@ final class Absences {
     private static String comeBack(ProbeResult seen) {
         return switch (seen.problem()) {
             case ProbeResult.HELD_UP ->
-                "See on its machine who listens there (ss -ltnp) and what blocks it: kill -CONT PID resumes a paused"
-                        + " process; otherwise give it memory and processor time.";
+                "On its machine, find the process on that port (ss -ltnp). If it is paused, resume it"
+                        + " with kill -CONT PID. Otherwise give it more memory or CPU.";
             case ProbeResult.NO_MACHINE ->
-                "Start its machine, or let connections to " + seen.address()
-                        + " through; the replica itself may be well.";
+                "Start its machine, or allow connections to " + seen.address()
+                        + " in the firewall. The replica itself may be healthy.";
             case ProbeResult.NO_SUCH_HOST -> "Correct the name in DNS, or in /etc/hosts of this machine.";
             case ProbeResult.OTHER_KEY, ProbeResult.NO_REPLICA ->
-                "If another program has " + seen.address()
-                        + ", stop that one: replica " + seen.id()
-                        + " cannot listen there. If it is the replica, it has the"
-                        + " folder or the cluster.json of another cluster: copy the right ones there, and restart it.";
+                "If another program uses " + seen.address()
+                        + ", stop it, because replica " + seen.id()
+                        + " cannot listen there. If the process is the replica, it uses the data"
+                        + " directory or cluster.json of a different cluster. Install the correct files"
+                        + " and restart it.";
             case ProbeResult.STRANGER ->
                 "Check with pbft config that this client is not revoked and has its current key. Otherwise compare"
                         + " cluster.json with the one on the replica's machine, and restart it if that was wrong.";
             default ->
-                "Look at its machine and at the last lines of its log; start it with: pbft replica --dir D --id "
+                "Check its machine and the end of its log, then start it with: pbft replica --dir D --id "
                         + seen.id();
         };
     }
@@ -103,13 +104,13 @@ final class Absences {
             broken.values().removeIf(Set::isEmpty);
             add(
                     Kind.PEERS_UNREACHABLE.about(worst, unreached),
-                    "All of them answer here, and it has no connection with those.",
-                    "From its machine these must be open, and its own from theirs: "
+                    "All of these replicas are reachable from here, but the connections between them are down.",
+                    "Allow connections in both directions between its machine and: "
                             + working.stream()
                                     .filter(seen -> unreached.contains(seen.id()))
                                     .map(ProbeResult::address)
                                     .collect(Collectors.joining(", "))
-                            + ". Where one listens only for its own machine, start it with --listen 0.0.0.0.");
+                            + ". If a replica listens only on loopback, start it with --listen 0.0.0.0.");
         }
     }
 }

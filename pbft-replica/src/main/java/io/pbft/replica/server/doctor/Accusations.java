@@ -86,13 +86,13 @@ final class Accusations {
             if (Greeting.isOfPrograms(what)) {
                 add(
                         Kind.SERVICE_MISMATCH.about(other),
-                        "The others say: " + String.join("; ", what) + ".",
-                        "Install the same program on all machines, one after the other.");
+                        "Its peers report: " + String.join("; ", what) + ".",
+                        "Install the same build on all machines, one at a time.");
             } else {
                 add(
                         Kind.CONFIG_MISMATCH.about(other),
-                        "The others say: " + String.join("; ", what) + ".",
-                        "Stop it, copy cluster.json from one of the others, and start it again.");
+                        "Its peers report: " + String.join("; ", what) + ".",
+                        "Stop it, copy cluster.json from a peer, and restart it.");
             }
         });
     }
@@ -122,17 +122,18 @@ final class Accusations {
         }
         provenBy.forEach((liar, holders) -> add(
                 Kind.EQUIVOCATION.about(liar),
-                "Replicas " + holders + " hold the proof, in the folder evidence.",
-                "pbft verify --config D/cluster.json D/replica-" + holders.get(0) + "/evidence/FILE checks it. Where it"
-                        + " holds, treat that machine as broken into: pbft member replace. Then move the proof away."));
+                "Replicas " + holders + " have the proof in their evidence directories.",
+                "Check the proof with: pbft verify --config D/cluster.json D/replica-" + holders.get(0)
+                        + "/evidence/FILE. If it is valid, treat the machine as compromised and run"
+                        + " pbft member replace. Then move the proof out of the directory."));
         refusedBy.forEach((liar, refusing) -> {
             if (refusing.size() >= quorum.weak() && !provenBy.containsKey(liar)) {
                 add(
                         Kind.INVALID_MESSAGES.about(liar),
-                        "Replicas " + refusing + " refused messages of it since they started: "
+                        "Replicas " + refusing + " have rejected its messages since they started: "
                                 + String.join(", ", reasons.getOrDefault(liar, Set.of())) + ".",
-                        "Start it again with the version and the cluster.json that the others have. Where it goes on,"
-                                + " its memory fails, or its machine is broken into: replace it.");
+                        "Restart it with the same version and cluster.json as its peers. If the problem"
+                                + " persists, its memory is faulty or its machine is compromised, so replace it.");
             }
         });
     }
@@ -149,9 +150,9 @@ final class Accusations {
             if (naming.size() >= quorum.weak()) {
                 add(
                         Kind.SLOW_PRIMARY.about(slow),
-                        "Replicas " + naming + " waited for its proposals while they had nothing else to do.",
-                        "Look at the load of its machine, its disk and its network. Where all are well, it may have"
-                                + " held proposals back on purpose.");
+                        "Replicas " + naming + " were idle while they waited for its proposals.",
+                        "Check its CPU, disk and network load. If these are normal, it may have delayed"
+                                + " proposals deliberately.");
             }
         });
     }
@@ -161,11 +162,11 @@ final class Accusations {
         refusedOfClients(
                 Rejection.BAD_SIGNATURE.name(),
                 Kind.CLIENT_BAD_SIGNATURES,
-                "They hear this client ten times a second at most while it goes on.");
+                "They block the client for 100 ms after each one.");
         refusedOfClients(
                 Counters.CONTRADICTION,
                 Kind.CLIENT_EQUIVOCATION,
-                "Each takes forty of its messages a second at most while it goes on.");
+                "While this continues, each replica limits the client to 40 messages per second.");
     }
 
     private void refusedOfClients(String reason, Kind kind, String meanwhile) {
@@ -183,20 +184,21 @@ final class Accusations {
             if (refusing.size() >= quorum.weak()) {
                 add(
                         kind.about(client),
-                        "Replicas " + refusing + " have refused some since they started. " + meanwhile,
+                        "Replicas " + refusing + " have rejected such requests since they started. " + meanwhile,
                         lookFor(client));
             }
         });
     }
 
     private static String lookFor(String client) {
-        return "Look for the program that uses the key in client-" + client
-                + ". Where you do not know it: pbft client revoke --dir D " + client;
+        return "Find the program that uses the key in client-" + client
+                + ". If you do not recognize it, run: pbft client revoke --dir D " + client;
     }
 
     private void burdens() {
-        burden(AbuseReport::greedy, Kind.CLIENT_THROTTLED, "stopped reading from it, so that others have their turns");
-        burden(AbuseReport::deaf, Kind.CLIENT_NOT_READING, "had much to send of which it took nothing for seconds");
+        burden(AbuseReport::greedy, Kind.CLIENT_THROTTLED, "paused reading from it to protect other clients");
+        burden(AbuseReport::deaf, Kind.CLIENT_NOT_READING, "had a backlog of replies that it did not"
+                + " read for several seconds");
     }
 
     private void burden(Function<AbuseReport, List<Integer>> clients, Kind kind, String what) {
@@ -210,7 +212,7 @@ final class Accusations {
             if (naming.size() >= quorum.weak()) {
                 add(
                         kind.about(client),
-                        "Within the last minute replicas " + naming + " " + what + ".",
+                        "In the last minute, replicas " + naming + " " + what + ".",
                         lookFor(client.toString()));
             }
         });
@@ -225,14 +227,15 @@ final class Accusations {
             add(
                     Kind.HANDSHAKE_SLOTS_EXHAUSTED.about(
                             crowded.stream().map(ProbeResult::id).toList()),
-                    "Within the last minute newcomers were turned away while others finished no handshake: "
+                    "In the last minute, new connections were rejected because unfinished TLS"
+                            + " handshakes occupied the slots: "
                             + crowded.stream()
-                                    .map(seen -> "replica " + seen.id() + " names "
+                                    .map(seen -> "replica " + seen.id() + " reports "
                                             + String.join(", ", nuisances(seen).strangers()))
                                     .collect(Collectors.joining("; "))
                             + ".",
-                    "Have a firewall admit only the machines of replicas and clients. Where these are yours, look at"
-                            + " their keys and their load.");
+                    "Configure a firewall to allow only replicas and clients. If these addresses are"
+                            + " yours, check their keys and load.");
         }
     }
 

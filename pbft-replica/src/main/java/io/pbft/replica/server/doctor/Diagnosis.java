@@ -73,7 +73,7 @@ public final class Diagnosis {
     public static String headline(ClusterConfig cluster, List<ProbeResult> all) {
         Quorum quorum = cluster.quorum();
         if (isUnheard(quorum, all)) {
-            return "It is unknown whether the cluster serves: no replica spoke in time.";
+            return "It is unknown whether the cluster is available: no replica responded in time.";
         }
         long voting = all.stream().filter(Diagnosis::votes).count();
         long silent = all.stream().filter(ProbeResult::silent).count();
@@ -83,20 +83,21 @@ public final class Diagnosis {
                         .anyMatch(concern -> concern.kind() == Concern.Kind.STATE_DIFFERS))
                 .count();
         if (differing >= quorum.weak()) {
-            return "The cluster will soon answer nobody: its replicas have different states.";
+            return "The cluster will soon be unavailable: its replicas have different states.";
         }
         if (voting >= quorum.quorum()) {
             long spare = voting - quorum.quorum();
-            return "The cluster serves, and "
+            return "The cluster is available and "
                     + (spare == 0 ? "cannot lose another replica." : "can lose " + spare + " more of its replicas.");
         }
         if (voting + silent >= quorum.quorum()) {
-            return "It is unknown whether the cluster serves: " + silent + " of " + quorum.replicas()
+            return "It is unknown whether the cluster is available: " + silent + " of " + quorum.replicas()
                     + " replicas are connected, but do not report their status.";
         }
-        return "The cluster does not serve: "
+        return "The cluster is unavailable: "
                 + all.stream().filter(Diagnosis::isUp).count() + " of " + quorum.replicas()
-                + " replicas could vote, and it takes " + quorum.quorum() + " that reach each other.";
+                + " replicas are able to vote, and a quorum needs " + quorum.quorum() + " that are"
+                + " connected to each other.";
     }
 
     /** If a quorum times out together, the probing machine is more likely overloaded than the replicas paused. */
@@ -116,8 +117,8 @@ public final class Diagnosis {
                 false,
                 Kind.PROBES_TIMED_OUT.about(),
                 "The machines of " + all.stream().filter(Diagnosis::isHeldUp).count()
-                        + " replicas take connections, and none was finished in time.",
-                "Ask again, or from another machine; look at the load of this one: uptime");
+                        + " replicas accept connections, but no handshake completed in time.",
+                "Retry, possibly from another machine. Check the load on this machine with: uptime");
         findings.addAll(Absences.of(all.stream().filter(seen -> !isHeldUp(seen)).toList()));
     }
 
@@ -160,15 +161,16 @@ public final class Diagnosis {
                     true,
                     Kind.NO_QUORUM.about(),
                     cut
-                            ? up + " replicas work, but "
-                                    + (leaderless ? "no primary leads them." : "they do not reach each other.")
-                            : "It takes " + quorum.quorum() + " of " + quorum.replicas() + " replicas that vote; of "
-                                    + without(Diagnosis::isUp) + " none does.",
+                            ? up + " replicas are running, but "
+                                    + (leaderless ? "they have no primary." : "they cannot reach each other.")
+                            : "A quorum needs " + quorum.quorum() + " of " + quorum.replicas()
+                                    + " replicas. Unavailable: "
+                                    + without(Diagnosis::isUp) + ".",
                     leaderless
-                            ? "Wait some seconds. Where it lasts, the network between them loses what they send."
+                            ? "Wait a few seconds. If this persists, the network between them is losing messages."
                             : cut
-                                    ? "Repair the network between them: see below."
-                                    : bringBack(up) + " Nothing that was answered is lost.");
+                                    ? "Repair the network between them; see the findings below."
+                                    : bringBack(up) + " No acknowledged operation is lost.");
         } else if (voting == quorum.quorum() && silent == 0 && voting < quorum.replicas()) {
             add(
                     false,
@@ -189,7 +191,7 @@ public final class Diagnosis {
         boolean off = all.stream().allMatch(seen -> seen.problem().equals(ProbeResult.NOBODY_LISTENS));
         return off && all.stream().allMatch(seen -> seen.address().startsWith("127."))
                 ? "Start all of them with: pbft up --dir D."
-                : "Bring back " + (quorum.quorum() - up) + " of them; see below what is wrong with each.";
+                : "Bring back " + (quorum.quorum() - up) + " of them; the findings below explain each failure.";
     }
 
     static boolean isRemoved(ProbeResult seen) {
@@ -216,24 +218,25 @@ public final class Diagnosis {
                     Kind.STATE_PARTS_LOST.about(seen.id()),
                     status.transfer().entriesMissing() + " of "
                             + status.transfer().entries() + " entries of checkpoint "
-                            + status.transfer().seq() + " were missing when this was found; its log names them.",
-                    "Delete nothing. Put another copy of a replica's state folder beside that of this one,"
-                            + " as state.aside-9, and start it again.");
+                            + status.transfer().seq() + " are missing. Its log lists them.",
+                    "Do not delete anything. Place another copy of any replica's state directory in"
+                            + " this replica's data directory as state.aside-9, and restart the replica.");
         } else if (status.transfer() != null) {
             add(
                     false,
                     Kind.STATE_TRANSFER.about(seen.id()),
                     status.transfer().bytesReceived() / 1_000_000 + " of about "
                             + status.transfer().bytesExpected() / 1_000_000 + " MB of checkpoint "
-                            + status.transfer().seq() + " are there"
+                            + status.transfer().seq() + " have arrived"
                             + status.transfer().timeInWords() + ".",
-                    "Nothing; restart no other replica until it is ready.");
+                    "Wait. Do not restart another replica until this one is ready.");
         } else if (status.state().equals("REJOINING")) {
             add(
                     false,
                     Kind.REJOINING.about(seen.id()),
-                    "It was started with --rejoin and waits for a later checkpoint.",
-                    "Nothing; it takes some seconds while the others work. Restart no other replica meanwhile.");
+                    "It was started with --rejoin and is waiting for a later checkpoint.",
+                    "Wait; this takes a few seconds if its peers are healthy. Do not restart another"
+                            + " replica in the meantime.");
         }
         disk(seen, status);
     }
@@ -245,9 +248,9 @@ public final class Diagnosis {
                 : Optional.of(new Finding(
                         false,
                         Kind.DISK_SPACE_LOW.about(id),
-                        freeBytes / 1_000_000 + " MB are free where its folder lies.",
-                        "Make room there; never delete anything in its folder but what ends in .aside, and"
-                                + " that only while all replicas vote."));
+                        freeBytes / 1_000_000 + " MB are free on the file system of its data directory.",
+                        "Free up disk space. In the data directory, delete only entries that end in"
+                                + " .aside, and only while all replicas are voting."));
     }
 
     private void disk(ProbeResult seen, ReplicaStatus status) {
@@ -256,14 +259,15 @@ public final class Diagnosis {
             add(
                     false,
                     Kind.DISK_FAILING.about(seen.id()),
-                    status.disk().damaged() + " records of the state were damaged, "
+                    status.disk().damaged() + " state records were corrupt, "
                             + status.disk().repaired()
                             + " were repaired"
                             + status.disk().journal().stream()
                                     .map(damage -> "; " + damage)
                                     .collect(Collectors.joining())
                             + ".",
-                    "Replace the disk: one replica at a time, with its key.pem and --rejoin on the new one.");
+                    "Replace the disk, one replica at a time. Copy key.pem to the new disk and start"
+                            + " the replica with --rejoin.");
         }
     }
 
@@ -281,13 +285,13 @@ public final class Diagnosis {
                     false,
                     (alone ? Kind.ISOLATED_VIEW_CHANGE : Kind.VIEW_CHANGE).about(seen.id(), status.view()),
                     alone
-                            ? "The others stay in their view: to them the primary works."
-                            : "Replica " + members.primary(status.view()) + " is to lead that view.",
+                            ? "Its peers remain in their view, because they have no problem with the primary."
+                            : "Replica " + members.primary(status.view()) + " is the primary of that view.",
                     alone
-                            ? "Find out why it lost the primary: connections, or pauses of its machine. It comes back"
-                                    + " by itself with the next view."
-                            : "Wait some seconds; where it lasts, look at replica " + members.primary(status.view())
-                                    + " and at the network between them.");
+                            ? "Check its connection to the primary and whether its machine pauses. It"
+                                    + " recovers automatically at the next view change."
+                            : "Wait a few seconds. If this persists, check replica " + members.primary(status.view())
+                                    + " and the network.");
         }
     }
 
@@ -312,8 +316,8 @@ public final class Diagnosis {
                                 .map(each -> "replica " + each.getKey() + " " + each.getValue()
                                         + (each.getValue() == 1 ? " time" : " times"))
                                 .collect(Collectors.joining(", "))
-                        + ". Clients wait each time.",
-                "Look at the load, the pauses and the connections of these machines. Where all of them are slow, raise"
+                        + ". Every view change delays clients.",
+                "Check these machines for high load, pauses and connection problems. If all of them are slow, raise"
                         + " requestTimeoutMillis in cluster.json.");
     }
 
@@ -331,9 +335,9 @@ public final class Diagnosis {
                         false,
                         Kind.CLOCK_SKEW.about(seen.id()),
                         "It is " + Math.abs(ahead) / 1_000.0 + " s " + (ahead > 0 ? "ahead of" : "behind")
-                                + " the others' clocks. With more than " + quorum.faulty()
-                                + " such clocks, operations may see a wrong time.",
-                        "Synchronise the clock of its machine: timedatectl set-ntp true");
+                                + " its peers' clocks. With more than " + quorum.faulty()
+                                + " such clocks, operations may see an incorrect time.",
+                        "Synchronize the clock of its machine: timedatectl set-ntp true");
             }
         }
         long here = middle.map(ProbeResult::clockAheadMillis).orElse(0L);
@@ -343,7 +347,7 @@ public final class Diagnosis {
                     Kind.LOCAL_CLOCK_SKEW.about(),
                     "It is " + Math.abs(here) / 1_000.0 + " s " + (here < 0 ? "ahead of" : "behind")
                             + " the replicas'.",
-                    "Synchronise it, since clients here may be refused: timedatectl set-ntp true");
+                    "Synchronize it, because clients on this machine may be rejected: timedatectl set-ntp true");
         }
     }
 
@@ -358,8 +362,8 @@ public final class Diagnosis {
                 add(
                         false,
                         Kind.REPLICA_LAGGING.about(seen.id()),
-                        "It has executed up to " + status.lastExecuted() + ", another one up to " + furthest + ".",
-                        "Look at the load of its machine, its disk and its network; restart no other one meanwhile.");
+                        "It has executed up to " + status.lastExecuted() + ", and a peer up to " + furthest + ".",
+                        "Check its CPU, disk and network load. Do not restart another replica in the meantime.");
             }
         }
         String versions = working.stream()
@@ -370,8 +374,8 @@ public final class Diagnosis {
             add(
                     false,
                     Kind.VERSION_MISMATCH.about(),
-                    "They say: " + versions + ".",
-                    "Finish the upgrade: one replica at a time, each until it is ready.");
+                    "Reported versions: " + versions + ".",
+                    "Finish the upgrade one replica at a time, and wait for each to become ready.");
         }
     }
 
@@ -405,9 +409,9 @@ public final class Diagnosis {
                     Kind.STATES_DIFFER.about(),
                     "At checkpoint " + checkpoint + ": "
                             + same.values().stream()
-                                    .map(replicas -> "replicas " + replicas + " have one state")
+                                    .map(replicas -> "replicas " + replicas + " share one state")
                                     .collect(Collectors.joining(", "))
-                            + "; it takes " + quorum.quorum() + " that have the same.",
+                            + "; a checkpoint needs " + quorum.quorum() + " replicas with the same state.",
                     "Either the state machine is not deterministic, or the replicas ran different builds of it. If the"
                             + " builds are the same, look for clocks, random numbers, mutable fields and iteration"
                             + " over hash tables, for example with SimulatedCluster. Then restart the replicas one at a"
@@ -426,8 +430,9 @@ public final class Diagnosis {
                 .forEach(replica -> add(
                         false,
                         Kind.LEARNER_NOT_READY.about(replica),
-                        "It was added, and has not said that it has the state.",
+                        "It was added as a learner and has not yet reported that it is ready.",
                         "Start it on its machine: pbft replica --dir D --id " + replica
-                                + ". If it runs, wait. If it is not to come: pbft member remove --dir D " + replica));
+                                + ". If it is already running, wait. To cancel the addition, run: pbft"
+                                + " member remove --dir D " + replica));
     }
 }

@@ -20,8 +20,8 @@ public final class ListenAddress {
             return known;
         }
         LOG.info(
-                "replica {} listens on every address of this machine: its own name {} means {} here, where no other"
-                        + " machine would find it. --listen chooses another one",
+                "replica {} listens on all interfaces, because its host name {} resolves to the"
+                        + " loopback address {}. Use --listen to override this",
                 id,
                 host,
                 known.getAddress().getHostAddress());

@@ -37,7 +37,7 @@ public final class ReplicaIdentity {
                 Files.move(folder.nextKey(), folder.key(), StandardCopyOption.REPLACE_EXISTING);
             } catch (IOException e) {
                 throw new ConfigException(
-                        folder.key().toString(), "", "the replica's next key cannot take its place: " + e);
+                        folder.key().toString(), "", "cannot replace the key with the replica's next key: " + e);
             }
         }
         return ownKey(cluster, id, folder);
@@ -77,8 +77,8 @@ public final class ReplicaIdentity {
                     folder.key().toString(),
                     "",
                     "this is not the private key of replica " + id
-                            + ": its public key is not the one in the cluster's configuration; take the folder and the"
-                            + " configuration from the same cluster");
+                            + ": its public key is not the one in the cluster's configuration; use a"
+                            + " data directory and a configuration from the same cluster");
         }
         return privateKey;
     }

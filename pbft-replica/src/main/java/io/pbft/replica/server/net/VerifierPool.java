@@ -123,7 +123,7 @@ public final class VerifierPool implements AutoCloseable {
             if (admission.isShutOut(from)) {
                 passOver(from);
             } else {
-                refuse(from, Counters.NO_ROOM, "it sends faster than it is served");
+                refuse(from, Counters.NO_ROOM, "the sender has too many pending messages");
             }
             return;
         }
@@ -165,7 +165,8 @@ public final class VerifierPool implements AutoCloseable {
             // Messages from a different era are normal, because replicas do not switch at the same moment.
             LOG.atLevel(reason.equals(Rejection.OTHER_ERA.name()) ? Level.DEBUG : Level.WARN)
                     .log(
-                            "a message of {} was refused: {} ({}); the next ones of this kind are only counted",
+                            "rejected a message from {}: {} ({}); further rejections of this kind are"
+                                    + " counted but not logged",
                             from,
                             reason,
                             detail);
@@ -173,12 +174,12 @@ public final class VerifierPool implements AutoCloseable {
     }
 
     private void passOver(NodeId from) {
-        refuse(from, Counters.SHUT_OUT, "it was caught with what no correct node sends");
+        refuse(from, Counters.SHUT_OUT, "the sender is temporarily blocked for misbehavior");
     }
 
     /** Penalizes a client that signed two different requests with the same number. */
     public void contradicts(NodeId client) {
-        refuse(client, Counters.CONTRADICTION, "it signed two requests for one number");
+        refuse(client, Counters.CONTRADICTION, "it signed two different requests with the same number");
         admission.shutOutAndWatch(client);
     }
 
@@ -236,7 +237,7 @@ public final class VerifierPool implements AutoCloseable {
         } catch (RuntimeException e) {
             // This is a local bug, but a peer can trigger it. Halting would let that peer stop the replica.
             refuse(from, Counters.NOT_VERIFIABLE, e.toString());
-            LOG.error("the verifier failed on a message of {}", from, e);
+            LOG.error("the verifier failed on a message from {}", from, e);
         }
         return null;
     }

@@ -423,7 +423,7 @@ public final class EraServer implements AutoCloseable {
         ReplicaReport report = loop.report();
         if (learns) {
             LOG.info(
-                    "replica {} is to join, on {}: it copies the state of the replicas {}, and votes once it has it",
+                    "replica {} is joining on {}: it fetches the state from replicas {} and then starts voting",
                     id,
                     transport.listenAddress(),
                     cluster.era().members().ids());
@@ -597,7 +597,7 @@ public final class EraServer implements AutoCloseable {
             try {
                 next.close();
             } catch (Exception e) {
-                LOG.warn("replica {}: {} did not close", id, next.getClass().getSimpleName(), e);
+                LOG.warn("replica {}: failed to close {}", id, next.getClass().getSimpleName(), e);
             }
         }
     }

@@ -143,8 +143,8 @@ public final class ClusterWatch implements AutoCloseable {
                 String host = address.substring(0, address.lastIndexOf(':'));
                 if (!InetAddress.getByName(host).isLoopbackAddress()) {
                     return Optional.of("it listens at " + listening.getAddress().getHostAddress()
-                            + ", which no other machine reaches, and another replica is at " + address
-                            + ": start it with --listen 0.0.0.0, unless something passes connections on to it");
+                            + ", which other machines cannot reach, but a peer is at " + address
+                            + ": start it with --listen 0.0.0.0, unless a proxy forwards connections to it");
                 }
             } catch (UnknownHostException e) {
                 LOG.warn("the host name in {} cannot be resolved here: {}", address, e.getMessage());
@@ -178,7 +178,7 @@ public final class ClusterWatch implements AutoCloseable {
             }
             log.look(status, sightings(), nanoClock.getAsLong());
         } catch (RuntimeException e) {
-            LOG.error("replica {}: cannot watch the other replicas", self, e);
+            LOG.error("replica {}: cannot poll the status of its peers", self, e);
         }
     }
 
@@ -206,7 +206,7 @@ public final class ClusterWatch implements AutoCloseable {
         try {
             EraProofChain.answer(known, links, successions).ifPresent(answer -> to.answer(Lane.BULK, answer));
         } catch (StorageFailure e) {
-            LOG.warn("replica {}: cannot show {} how the cluster has changed: {}", self, to.peer(), e.getMessage());
+            LOG.warn("replica {}: cannot send the era transition proofs to {}: {}", self, to.peer(), e.getMessage());
         }
     }
 
@@ -237,7 +237,7 @@ public final class ClusterWatch implements AutoCloseable {
         try {
             var unused = thread.schedule(task, nanos, TimeUnit.NANOSECONDS);
         } catch (RejectedExecutionException e) {
-            LOG.debug("replica {}: no answer any more, it is being closed", self);
+            LOG.debug("replica {}: dropped a status task during shutdown", self);
         }
     }
 

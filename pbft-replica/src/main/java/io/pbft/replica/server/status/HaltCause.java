@@ -28,7 +28,7 @@ public final class HaltCause {
         } else {
             LOG.error(
                     "replica {} halted because of an internal error: {};"
-                            + " keep its folder and its log for a report, then start it again",
+                            + " keep its data directory and log for a bug report, then restart it",
                     replica,
                     cause.toString(),
                     cause);

@@ -21,25 +21,26 @@ public record ProbeResult(
         long roundTripMillis) {
     /** The host accepts the TCP connection, but the process does not respond. */
     public static final String HELD_UP =
-            "its machine takes the connection, and nobody speaks: the replica is paused, or starved of"
-                    + " processor time or memory, or another program listens there";
+            "the connection is accepted but gets no response: the replica is paused, or starved of CPU"
+                    + " or memory, or another program listens there";
 
     /** The host neither accepts nor refuses the connection. */
     public static final String NO_MACHINE =
-            "no answer at all: its machine is down, or a firewall or the network is between";
+            "the connection timed out: the machine is down, or a firewall or network failure blocks it";
 
-    public static final String NOBODY_LISTENS = "nobody listens there: the replica does not run, or listens elsewhere";
+    public static final String NOBODY_LISTENS = "connection refused: the replica is not running, or"
+            + " listens on a different address";
 
     public static final String NO_SUCH_HOST = "the host name cannot be resolved here";
 
     /** A replica with a different key listens on the address. */
     public static final String OTHER_KEY =
-            "the process there has another key than cluster.json says: it runs with the cluster.json, or the"
-                    + " key, of another cluster";
+            "the process there has a key that does not match cluster.json: it uses the cluster.json or"
+                    + " the key of a different cluster";
 
     /** The process on the address does not complete the handshake. */
     public static final String NO_REPLICA =
-            "the process there breaks off the handshake: it is no replica, or has another cluster.json";
+            "the process there aborts the TLS handshake: it is not a replica, or has a different cluster.json";
 
     /** The replica rejects the probing client's key. */
     public static final String STRANGER =

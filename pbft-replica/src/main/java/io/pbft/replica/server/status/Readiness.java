@@ -40,28 +40,28 @@ public final class Readiness {
                     + " other replicas that it needs";
         }
         if (own.transfer() != null) {
-            return "it fetches the state of checkpoint " + own.transfer().seq();
+            return "it is fetching the state of checkpoint " + own.transfer().seq();
         }
         if (own.state().equals("JOINING")) {
-            return "it is to join: it copies the state, and votes once it has it";
+            return "it is joining and cannot vote until it has fetched the state";
         }
         if (own.state().equals("REJOINING")) {
-            return "it rejoins and does not vote yet";
+            return "it is rejoining and does not vote yet";
         }
         if (own.state().equals("VIEW_CHANGE")) {
-            return "it waits for view " + own.view() + " to begin";
+            return "it is waiting for view " + own.view() + " to start";
         }
         if (others.size() < quorum.weak()) {
-            return patient ? "it does not know yet how far the others are" : "";
+            return patient ? "it has not yet received the status of its peers" : "";
         }
         long view = reached(quorum, others, ReplicaStatus::view);
         if (own.view() < view) {
-            return "it is in view " + own.view() + ", and others in view " + view;
+            return "it is in view " + own.view() + ", and its peers are in view " + view;
         }
         long executed = reached(quorum, others, ReplicaStatus::lastExecuted);
         return own.lastExecuted() >= executed
                 ? ""
-                : "it has executed up to " + own.lastExecuted() + ", and others up to " + executed;
+                : "it has executed up to " + own.lastExecuted() + ", and its peers up to " + executed;
     }
 
     /** Returns the highest value that f + 1 peers have reached, because one of them is correct. */

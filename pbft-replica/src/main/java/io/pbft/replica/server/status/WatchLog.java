@@ -80,8 +80,8 @@ final class WatchLog {
                     0,
                     now,
                     "finds the clock of replica " + other.id() + " " + Math.abs(ahead) + " ms "
-                            + (ahead > 0 ? "ahead of" : "behind") + " its own; " + clockSkewMillis + " are allowed",
-                    "finds the clock of replica " + other.id() + " right again");
+                            + (ahead > 0 ? "ahead of" : "behind") + " its own; " + clockSkewMillis + " ms are allowed",
+                    "finds the clock of replica " + other.id() + " within the limit again");
         }
     }
 

@@ -134,7 +134,7 @@ class KeptConfigurationTest {
                 "administrators",
                 "added",
                 "pbft upgrade activate",
-                "take the field out",
+                "remove the field",
                 "Do not start it with --rejoin");
         new KeptConfiguration(folder, CONFIG);
 
@@ -143,12 +143,12 @@ class KeptConfigurationTest {
         refused(
                 CONFIG,
                 "administrators",
-                "taken out",
+                "were removed",
                 folder.firstCluster().toString(),
                 "Do not start it with --rejoin");
-        refused(administered(CONFIG, 2), "administrators", "found \"needed\": 2", "made with \"needed\": 1");
+        refused(administered(CONFIG, 2), "administrators", "found \"needed\": 2", "created with \"needed\": 1");
         Files.delete(folder.firstCluster());
-        refused(CONFIG, "administrators", "taken out", folder.lastCluster().toString());
+        refused(CONFIG, "administrators", "were removed", folder.lastCluster().toString());
         new KeptConfiguration(folder, administered(CONFIG, 1));
     }
 
@@ -192,7 +192,7 @@ class KeptConfigurationTest {
         ClusterConfig other = new ClusterConfig(
                 Digest.ZERO, made.replicas(), made.clients(), made.parameters(), made.administrators());
         folder.keepFirstCluster(other);
-        refused(made, folder.firstCluster().toString(), "clusterId", "the other replicas have");
+        refused(made, folder.firstCluster().toString(), "clusterId", "another replica's data directory");
     }
 
     @Test
@@ -202,9 +202,9 @@ class KeptConfigurationTest {
         ClusterConfig next = administered(CONFIG, 1);
         refused(next, "pbft upgrade activate");
         long after = new TermsChange(CONFIG, List.of(folder)).apply(next, 0);
-        refused(CONFIG, "administrators", "cut short", "Give it again");
+        refused(CONFIG, "administrators", "was interrupted", "Run it again");
         folder.keepFirstCluster(next);
-        refused(CONFIG, "administrators", "taken out");
+        refused(CONFIG, "administrators", "were removed");
         KeptConfiguration kept = new KeptConfiguration(folder, next);
         assertThat(kept.founders()).isEqualTo(GenesisRegistry.of(next).after(after));
         assertThat(after).isPositive();
@@ -222,7 +222,7 @@ class KeptConfigurationTest {
         new KeptConfiguration(folder, CONFIG);
         Files.writeString(folder.terms(), "after=0 clients=2\n");
         assertThatThrownBy(() -> new KeptConfiguration(folder, CONFIG))
-                .hasMessageContainingAll(folder.terms().toString(), "copy it from the folder of another one");
+                .hasMessageContainingAll(folder.terms().toString(), "copy it from another replica's data directory");
     }
 
     private PeerConfigTracker neighbours(ClusterConfig now) {
@@ -292,7 +292,7 @@ class KeptConfigurationTest {
         assertThat(neighbours.conflict()).as("one may be lying").isEmpty();
         assertThat(neighbours.differences().get(1))
                 .singleElement(InstanceOfAssertFactories.STRING)
-                .contains("sessionWindow=8192", "pbft params set was not given on all machines", "the files terms");
+                .contains("sessionWindow=8192", "pbft params set was not run on all machines", "the files terms");
         neighbours.heard(2, greetingOf(CONFIG));
         assertThat(neighbours.conflict()).isEmpty();
         neighbours.heard(3, Greeting.of(CONFIG, changed).encode());
@@ -337,7 +337,7 @@ class KeptConfigurationTest {
         assertThat(conflict(here, here)).isEmpty();
         GenesisRegistry others = GenesisRegistry.of(administered(config(4, 3, 0, ProtocolParameters.DEFAULT), 1));
         assertThat(conflict(Greeting.of(made, terms, others), here))
-                .hasValueSatisfying(why -> assertThat(why).contains("began with other clients", "cluster.first.json"));
+                .hasValueSatisfying(why -> assertThat(why).contains("different initial clients", "cluster.first.json"));
         Greeting versionOne = Greeting.of(CONFIG, ExecutionParameters.of(0, 2, ProtocolParameters.DEFAULT));
         assertThat(conflict(versionOne, here))
                 .hasValueSatisfying(why -> assertThat(why).contains("here the cluster has administrators"));

@@ -132,7 +132,7 @@ class TermsChangeTest {
         for (long other : new long[] {500, 2_000}) {
             assertThatThrownBy(() -> change(folders, other))
                     .isInstanceOf(IllegalArgumentException.class)
-                    .hasMessageContaining("give 640 to all");
+                    .hasMessageContaining("use 640 on all machines");
         }
         assertThat(after()).as("of none").containsOnly(640L);
     }

@@ -78,20 +78,20 @@ class DiagnosisTest {
     void aHealthyClusterHasNoFinding() {
         assertThat(said()).isEmpty();
         assertThat(Diagnosis.headline(cluster, seen))
-                .isEqualTo("The cluster serves, and can lose 1 more of its replicas.");
+                .isEqualTo("The cluster is available and can lose 1 more of its replicas.");
     }
 
     @Test
     void oneAwayIsABlockSoonAndTwoAreOneNow() {
         seen.set(3, ProbeResult.none(3, "host3", ProbeResult.NOBODY_LISTENS));
         assertThat(said())
-                .containsExactly("The loss of one more replica would stop the cluster.", "Replica 3 does not answer.");
+                .containsExactly("The loss of one more replica would stop the cluster.", "Replica 3 is unreachable.");
         seen.set(2, ProbeResult.none(2, "host2", ProbeResult.HELD_UP));
         seen.set(0, sighting(status(0, Readiness.NO_QUORUM, 3, List.of(1), SOUND, null, null), 0, 1L << 40));
         seen.set(1, sighting(status(1, Readiness.NO_QUORUM, 3, List.of(0), SOUND, null, null), 0, 1L << 40));
         List<Finding> findings = Diagnosis.of(cluster, seen);
         assertThat(findings.get(0).blocks()).isTrue();
-        assertThat(findings.get(0).how()).isEqualTo("It takes 3 of 4 replicas that vote; of 2, 3 none does.");
+        assertThat(findings.get(0).how()).isEqualTo("A quorum needs 3 of 4 replicas. Unavailable: 2, 3.");
         assertThat(findings.get(0).todo()).startsWith("Bring back 1 of them");
         assertThat(findings).hasSize(3).anyMatch(finding -> finding.todo().contains("kill -CONT"));
     }
@@ -102,8 +102,8 @@ class DiagnosisTest {
         seen.set(3, ProbeResult.none(3, "host3", ProbeResult.NOBODY_LISTENS));
         assertThat(said())
                 .containsExactly(
-                        "No replica spoke in time, and this machine may be the slow one.",
-                        "Replica 3 does not answer.");
+                        "All probes timed out, possibly because this machine is overloaded.",
+                        "Replica 3 is unreachable.");
         assertThat(Diagnosis.headline(cluster, seen)).startsWith("It is unknown");
     }
 
@@ -120,22 +120,22 @@ class DiagnosisTest {
         seen.replaceAll(one -> ProbeResult.none(one.id(), "127.0.0.1:700" + one.id(), ProbeResult.OTHER_KEY));
         List<Finding> findings = Diagnosis.of(cluster, seen);
         assertThat(findings.get(0).todo()).startsWith("Bring back 3 of them");
-        assertThat(findings.get(2).todo()).startsWith("If another program has 127.0.0.1:7001, stop that one");
+        assertThat(findings.get(2).todo()).startsWith("If another program uses 127.0.0.1:7001, stop it");
     }
 
     @Test
     void allWorkAndNobodyLeads() {
         seen.replaceAll(one -> sighting(one.id(), "VIEW_CHANGE", 4, 0));
         Finding first = Diagnosis.of(cluster, seen).get(0);
-        assertThat(first.what()).isEqualTo("Nothing can be written.");
-        assertThat(first.how()).isEqualTo("4 replicas work, but no primary leads them.");
-        assertThat(first.todo()).startsWith("Wait some seconds.");
+        assertThat(first.what()).isEqualTo("The cluster has no quorum and cannot accept writes.");
+        assertThat(first.how()).isEqualTo("4 replicas are running, but they have no primary.");
+        assertThat(first.todo()).startsWith("Wait a few seconds.");
     }
 
     @Test
     void replicasThatDoNotReachEachOther() {
         seen.set(0, sighting(status(0, Readiness.NO_QUORUM, 3, List.of(1), SOUND, null, null), 0, 1L << 40));
-        assertThat(said()).contains("Replica 0 does not reach replicas [2, 3].");
+        assertThat(said()).contains("Replica 0 is not connected to replicas [2, 3].");
     }
 
     @Test
@@ -143,12 +143,12 @@ class DiagnosisTest {
         seen.replaceAll(one ->
                 sighting(status(one.id(), "VIEW_CHANGE", 4, List.of(one.id() ^ 1), SOUND, null, null), 0, 1L << 40));
         List<Finding> findings = Diagnosis.of(cluster, seen);
-        assertThat(findings.get(0).how()).isEqualTo("4 replicas work, but they do not reach each other.");
+        assertThat(findings.get(0).how()).isEqualTo("4 replicas are running, but they cannot reach each other.");
         assertThat(said())
                 .containsExactly(
-                        "Nothing can be written.",
-                        "Replica 0 does not reach replicas [2, 3].",
-                        "Replica 1 does not reach replicas [2, 3].");
+                        "The cluster has no quorum and cannot accept writes.",
+                        "Replica 0 is not connected to replicas [2, 3].",
+                        "Replica 1 is not connected to replicas [2, 3].");
     }
 
     @Test
@@ -161,15 +161,15 @@ class DiagnosisTest {
     @Test
     void clocksAreHeldAgainstTheOneInTheMiddle() {
         seen.set(2, sighting(2, "NORMAL", 3, -60_000));
-        assertThat(said()).containsExactly("Replica 2 has a wrong clock.");
+        assertThat(said()).containsExactly("Replica 2 has a skewed clock.");
         seen.replaceAll(one -> sighting(one.id(), "NORMAL", 3, 60_000));
-        assertThat(said()).containsExactly("This machine has a wrong clock.");
+        assertThat(said()).containsExactly("This machine has a skewed clock.");
     }
 
     @Test
     void oneThatIsAloneInALaterView() {
         seen.set(1, sighting(1, "VIEW_CHANGE", 4, 0));
-        assertThat(said()).contains("Replica 1 waits alone for view 4 and does not vote.");
+        assertThat(said()).contains("Replica 1 is waiting for view 4 without its peers and cannot vote.");
         assertThat(Diagnosis.of(cluster, seen).get(0).how()).isEqualTo("Not voting now: 1.");
     }
 
@@ -177,14 +177,14 @@ class DiagnosisTest {
     void diskAndTransferAndHalt() {
         List<Integer> others = List.of(0, 1, 2);
         seen.set(3, sighting(status(3, "NORMAL", 3, others, SOUND, null, null), 0, 1_000));
-        assertThat(said()).containsExactly("Replica 3 will halt when its disk is full.");
+        assertThat(said()).containsExactly("Replica 3 is low on disk space and will halt if the disk fills up.");
         DiskStatus damaged = new DiskStatus(1, 2, 1, List.of());
         seen.set(3, sighting(status(3, "NORMAL", 3, others, damaged, null, null), 0, 1L << 40));
-        assertThat(said()).containsExactly("Replica 3 has a disk that damages data.");
+        assertThat(said()).containsExactly("Replica 3 has a disk that corrupts data.");
         seen.set(3, sighting(status(3, "HALTED", 3, others, SOUND, null, "no space left"), 0, 1L << 40));
         assertThat(said()).contains("Replica 3 has halted.");
         seen.set(3, sighting(status(3, "REJOINING", 3, others, SOUND, null, null), 0, 1L << 40));
-        assertThat(said()).contains("Replica 3 lost what it had promised, and does not vote yet.");
+        assertThat(said()).contains("Replica 3 is rejoining after the loss of its journal and cannot vote yet.");
     }
 
     @Test
@@ -218,7 +218,7 @@ class DiagnosisTest {
                     List.of());
             return sighting(status, 0, 1L << 40);
         });
-        assertThat(said()).containsExactly("Replica 2 runs with another cluster.json.");
+        assertThat(said()).containsExactly("Replica 2 runs with a different cluster.json.");
     }
 
     private static ProbeResult with(int id, Map<String, Long> events, List<Concern> concerns) {
@@ -260,9 +260,9 @@ class DiagnosisTest {
         List<Finding> findings = Diagnosis.of(cluster, seen);
         assertThat(findings).hasSize(1);
         assertThat(findings.get(0).what()).startsWith("The replicas have different states");
-        assertThat(Diagnosis.headline(cluster, seen)).startsWith("The cluster will soon answer nobody");
+        assertThat(Diagnosis.headline(cluster, seen)).startsWith("The cluster will soon be unavailable");
         assertThat(findings.get(0).how())
-                .contains("At checkpoint 256", "replicas [0, 1] have one state", "replicas [2, 3] have one state");
+                .contains("At checkpoint 256", "replicas [0, 1] share one state", "replicas [2, 3] share one state");
         assertThat(findings.get(0).todo()).contains("not deterministic", "different builds");
     }
 
@@ -271,7 +271,7 @@ class DiagnosisTest {
         seen.set(1, with(1, Map.of("CHECKPOINT_DIVERGED", 1L), List.of()));
         assertThat(said()).isEmpty();
         seen.set(1, with(1, Map.of("CHECKPOINT_DIVERGED", 4L), List.of()));
-        assertThat(said()).containsExactly("Replica 1 comes to another state than the others, again and again.");
+        assertThat(said()).containsExactly("Replica 1 repeatedly diverges from the state of its peers.");
     }
 
     @Test
@@ -281,6 +281,6 @@ class DiagnosisTest {
         assertThat(said()).isEmpty();
 
         seen.set(1, with(1, Map.of(), List.of(slow)));
-        assertThat(said()).containsExactly("Replica 2 was replaced as the primary, since it was slow.");
+        assertThat(said()).containsExactly("Replica 2 was replaced as the primary because it was slow.");
     }
 }

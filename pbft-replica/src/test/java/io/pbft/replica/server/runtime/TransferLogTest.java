@@ -26,7 +26,7 @@ class TransferLogTest {
         assertThat(TransferLog.line(REPORT, 20_000_000, TimeUnit.SECONDS.toNanos(3)))
                 .isEqualTo(
                         "state transfer to checkpoint 384 is fetching: 50.0 MB of about 200.0 MB received, 10.0 MB/s,"
-                                + " 750000 of 1000000 entries missing, some 15 s left;"
+                                + " 750000 of 1000000 entries missing, about 15 s left;"
                                 + " sources: replica 0 (asked, 40.0 MB), replica 1 (lacks it, 10.0 MB),"
                                 + " replica 2 (banned, 0.0 MB)");
     }

@@ -39,7 +39,7 @@ class ReadinessTest {
         assertThat(Readiness.missing(quorum, status("NORMAL", 1, 10), others, true))
                 .contains("connected to 1 of the 2");
         assertThat(Readiness.missing(quorum, status("NORMAL", 3, 9), others, true))
-                .contains("up to 9", "others up to 10");
+                .contains("up to 9", "its peers up to 10");
         assertThat(Readiness.missing(quorum, status("VIEW_CHANGE", 3, 10), others, true))
                 .contains("view 2");
         assertThat(Readiness.missing(quorum, status("REJOINING", 3, 10), others, true))
@@ -70,7 +70,7 @@ class ReadinessTest {
                 null,
                 null);
         assertThat(Readiness.missing(quorum, behind, others(10, 10, 10), true))
-                .isEqualTo("it is in view 1, and others in view 2");
+                .isEqualTo("it is in view 1, and its peers are in view 2");
     }
 
     /** On a busy machine the first connections may take longer than anybody is waited for. */
@@ -90,7 +90,7 @@ class ReadinessTest {
             own[0] = status("NORMAL", 3, 64);
             watch.tick();
             seconds[0] = 63;
-            assertThat(watch.news().notReady()).contains("how far the others are");
+            assertThat(watch.news().notReady()).contains("the status of its peers");
             seconds[0] = 66;
             assertThat(watch.news().ready()).isTrue();
         }
@@ -105,7 +105,7 @@ class ReadinessTest {
     @Test
     void buildsThatSayNothingAreWaitedForNotForEver() {
         assertThat(Readiness.missing(quorum, status("NORMAL", 3, 10), List.of(), true))
-                .contains("how far the others are");
+                .contains("the status of its peers");
         assertThat(Readiness.missing(quorum, status("NORMAL", 3, 10), List.of(), false))
                 .isEmpty();
     }

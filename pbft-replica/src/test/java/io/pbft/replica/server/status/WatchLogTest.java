@@ -36,7 +36,7 @@ class WatchLogTest {
                 .hasSize(2)
                 .last()
                 .asString()
-                .isEqualTo("INFO replica 0 finds the clock of replica 2 right again");
+                .isEqualTo("INFO replica 0 finds the clock of replica 2 within the limit again");
     }
 
     @Test
