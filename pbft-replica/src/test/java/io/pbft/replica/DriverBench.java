@@ -26,7 +26,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.function.Function;
 
-/** A driver with everything around it faked, and a cluster of four with two clients to speak in. */
+/** A driver with fake dependencies, in a cluster of four replicas and two clients. */
 public final class DriverBench {
     public static final Digest CLUSTER = Digest.of(Bytes.utf8("a cluster of tests"));
     public static final Config CONFIG = new Config(0, new Quorum(4), 2, ProtocolParameters.DEFAULT);
@@ -39,7 +39,7 @@ public final class DriverBench {
             ProtocolParameters.DEFAULT,
             Optional.of(NodeId.replica(0)));
     public static final Verifier VERIFIER = verifier(SCHEME);
-    /** What an earlier process had reserved. */
+    /** The reservation left by an earlier process. */
     public static final Reservation FOUND = new Reservation(0, 0);
 
     public static final Input TICK = new Input.Tick(1_000);
@@ -51,19 +51,19 @@ public final class DriverBench {
     public final List<Signed<?>> accused = new ArrayList<>();
     public final List<Throwable> halts = new ArrayList<>();
 
-    /** "SEQ STAGE", and "SEQ answered: OPERATIONS". */
+    /** Entries of the form "SEQ STAGE" or "SEQ answered: OPERATIONS". */
     public final List<String> stages = new ArrayList<>();
 
     public final ScriptedCore core;
     public final ReplicaDriver driver;
 
-    /** What left, in order; a broadcast has no receiver. */
+    /** A sent message. The recipient of a broadcast is "all". */
     public record Sent(String to, Message message) {}
 
     /** A state machine that does nothing. */
     public static final StateMachine IDLE = machine((operation, state) -> Bytes.EMPTY);
 
-    /** How a test writes a state machine. */
+    /** The apply method of a test state machine. */
     public interface Apply {
         Bytes apply(Operation operation, io.pbft.checkpoint.State state);
     }
@@ -171,7 +171,7 @@ public final class DriverBench {
                 List.of(signed(new Request(client, 1L << 20, number, number, -1, List.of(Bytes.utf8(operation))))));
     }
 
-    /** A verifier of this cluster's messages by another scheme. */
+    /** Returns a verifier for this cluster that uses the given signature scheme. */
     public static Verifier verifier(SignatureScheme scheme) {
         return new Verifier(CONTEXT, scheme, 1_000);
     }

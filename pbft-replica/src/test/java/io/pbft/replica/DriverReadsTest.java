@@ -21,10 +21,10 @@ import java.util.stream.IntStream;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 
-/** What a driver answers outside of the order, and when. */
+/** Tests unordered reads and their rate limit. */
 class DriverReadsTest {
     @Test
-    void aQueryReadsTheStateAndCannotChangeIt() {
+    void queryReadsTheStateButCannotModifyIt() {
         StateMachine cheating = new StateMachine() {
             @Override
             public Bytes apply(Operation operation, State state) {
@@ -65,9 +65,9 @@ class DriverReadsTest {
                 .toList();
     }
 
-    /** Otherwise the replica would do nothing else for seconds, and the primary be replaced for it. */
+    /** Without the limit, reads could occupy a replica for seconds and cause a view change. */
     @Test
-    void whatOneClientReadsBetweenTwoTicksIsBoundedAndTheRestWaits() {
+    void readsBeyondTheTickBudgetAreQueued() {
         Bytes key = Bytes.utf8("k");
         int bytes = 200_000;
         int reads = 30;
@@ -88,7 +88,7 @@ class DriverReadsTest {
         bench.driver.handle(TICK);
         bench.driver.handle(TICK);
         assertThat(readReplies(bench))
-                .as("in their order, each with what its state was")
+                .as("replies in request order")
                 .extracting(ReadReply::nonce)
                 .containsExactlyElementsOf(LongStream.range(0, reads).boxed().toList());
         assertThat(readReplies(bench).get(perTick).seq()).isEqualTo(4);
@@ -97,7 +97,7 @@ class DriverReadsTest {
     }
 
     @Test
-    void clientsThatHaveSomethingOrderedLeaveLessToThoseThatRead() {
+    void activeWritersReduceTheReadShare() {
         List<Effect> reads = new ArrayList<>();
         for (int nonce = 0; nonce < 30; nonce++) {
             reads.add(new Effect.Query(1, nonce, 4, 400, true, Bytes.utf8("k")));
@@ -115,7 +115,7 @@ class DriverReadsTest {
         assertThat(readReplies(bench)).hasSize((int) (ReadRoom.BYTES_MAX / 10 / 100_000) + 1);
     }
 
-    /** How many of 60 reads are answered that began before {@code then}, most of which have to wait. */
+    /** Submits 60 reads, most of which are queued, then emits {@code then}, and returns the number of replies. */
     private static int answered(Consumer<DriverBench> meanwhile, Effect... then) {
         Bytes key = Bytes.utf8("k");
         List<Effect> effects = new ArrayList<>();
@@ -133,9 +133,9 @@ class DriverReadsTest {
         return readReplies(bench).size();
     }
 
-    /** Which of two states is there the store alone knows; whoever lost its key is told nothing more; and see eras.md. */
+    /** During a state transfer only the store knows which state is current, and a revoked client may not read. */
     @Test
-    void noReadWaitsUntilItWouldNotBeAnsweredAnyMore() {
+    void queuedReadsAreDroppedOnStateTransferOrRevocation() {
         int atOnce = 11;
         CheckpointCertificate stable = new CheckpointCertificate(128, Digest.ZERO, List.of());
         assertThat(answered(bench -> {})).isEqualTo(60);

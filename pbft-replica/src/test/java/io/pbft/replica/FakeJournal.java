@@ -10,7 +10,7 @@ import java.util.List;
 import java.util.TreeMap;
 import java.util.function.Supplier;
 
-/** A journal whose disk works when the test says so. */
+/** A journal whose writes complete only when the test syncs it. */
 public final class FakeJournal implements Journal {
     private static final Comparator<JournalEntry> PLACE = Comparator.comparing(JournalEntry::kind)
             .thenComparingLong(JournalEntry::seq)
@@ -41,7 +41,7 @@ public final class FakeJournal implements Journal {
         return waiting.size();
     }
 
-    /** Writes what waits, and what comes to wait by it, and reports it durable. */
+    /** Completes all pending writes, including those that their callbacks add. */
     void sync() {
         while (!waiting.isEmpty()) {
             syncOne();

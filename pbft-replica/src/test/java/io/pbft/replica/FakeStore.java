@@ -16,7 +16,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Consumer;
 
-/** A store in memory without a tree: its root is the digest of its entries and of the checkpoint's number. */
+/** An in-memory store without a tree. Its root is the digest of its entries and the checkpoint's sequence number. */
 public final class FakeStore implements StateStore {
     public final MapState state = new MapState();
     final TreeMap<Bytes, Bytes> system = new TreeMap<>();
@@ -27,7 +27,7 @@ public final class FakeStore implements StateStore {
     private long seq;
     private Digest root = Digest.ZERO;
 
-    /** A state that can be made to fail as a disk does. */
+    /** A state that can simulate a disk failure. */
     public static final class MapState implements State {
         public final TreeMap<Bytes, Bytes> entries = new TreeMap<>();
         RuntimeException failure;

@@ -9,7 +9,7 @@ class OperationTest {
     private static final Bytes BATCH = Bytes.wrap(new byte[1000]);
 
     @Test
-    void whoeverKeepsThePayloadKeepsNoBatchWithIt() {
+    void payloadIsCopiedOutOfItsBatch() {
         Bytes part = BATCH.view(100, 200);
         Operation operation = Operation.of(part);
         assertThat(operation.payload()).isEqualTo(part).isNotSameAs(part);
@@ -17,7 +17,7 @@ class OperationTest {
     }
 
     @Test
-    void aPayloadOfItsOwnIsNotCopied() {
+    void standalonePayloadIsNotCopied() {
         assertThat(Operation.of(BATCH).payload()).isSameAs(BATCH);
     }
 }

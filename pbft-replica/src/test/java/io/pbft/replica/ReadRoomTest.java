@@ -13,7 +13,7 @@ import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
 
 class ReadRoomTest {
-    /** As long as a client waits for a fast read before it has it ordered: a quarter of the request timeout. */
+    /** A client orders a read after waiting for a quarter of the request timeout. */
     private static final int PATIENCE_TICKS =
             ProtocolParameters.DEFAULT.requestTimeoutMillis() / 4 / ProtocolParameters.DEFAULT.tickMillis();
 
@@ -24,10 +24,10 @@ class ReadRoomTest {
 
     private final ReadRoom room = new ReadRoom(ProtocolParameters.DEFAULT, ReadRoom.BYTES_MAX);
 
-    /** By client: bytes that it read in time. */
+    /** The bytes that each client received in time. */
     private final Map<Integer, Long> read = new HashMap<>();
 
-    /** A read that its client waits for, and when it asked. */
+    /** A pending read and the tick in which it was sent. */
     private record Asked(int client, int tick) {}
 
     private final TreeMap<Long, Asked> inFlight = new TreeMap<>();
@@ -55,9 +55,9 @@ class ReadRoomTest {
     }
 
     /**
-     * Clients from 0 on keep reads in flight, and give up what is late; others have something ordered every few ticks.
+     * Simulates readers with IDs from 0 that keep reads in flight and abandon late ones, plus periodic writers.
      *
-     * @return the most that was read between two ticks
+     * @return the maximum bytes read in one tick
      */
     private long run(int readers, int outstanding, int writers, int everyTicks) {
         long most = 0;
@@ -89,21 +89,21 @@ class ReadRoomTest {
     }
 
     @Test
-    void oneAloneHasAllOfIt() {
+    void singleClientGetsTheWholeBudget() {
         run(1, 20, 0, 1);
         assertThat(readBy(0)).isBetween(ROOM * 9 / 10, ROOM + 2L * LARGE);
     }
 
-    /** A greedy client's attempts are answered while it waits for them: not those that it has given up. */
+    /** The budget must not be spent on reads that the client has already abandoned. */
     @Test
-    void whoAsksForFarTooMuchIsAnsweredInTime() {
+    void overloadingClientGetsOnlyTimelyReplies() {
         run(1, 1_024, 0, 1);
         assertThat(inVain).isZero();
         assertThat(readBy(0)).isGreaterThan(ROOM * 8 / 10);
     }
 
     @Test
-    void soIsAFrontEndThatReadsForMany() {
+    void clientWithManySmallReadsGetsOnlyTimelyReplies() {
         resultBytes = 4_096;
         run(1, 1_024, 9, 1);
         assertThat(inVain).isZero();
@@ -111,19 +111,19 @@ class ReadRoomTest {
     }
 
     @Test
-    void clientsThatOnlyWriteHaveTheirPartsToo() {
+    void writersCountTowardsTheShares() {
         run(1, 20, 9, 1);
         assertThat(readBy(0)).isBetween(ROOM / 10 * 8 / 10, ROOM / 10 * 12 / 10);
     }
 
     @Test
-    void whoWritesNowAndThenTakesHardlyAnything() {
+    void occasionalWritersBarelyReduceTheShare() {
         run(1, 20, 32, 100);
         assertThat(readBy(0)).isGreaterThan(ROOM / 2);
     }
 
     @Test
-    void readersHaveEqualPartsAndAllTogetherNoMoreThanTheRoom() {
+    void readersGetEqualSharesWithinTheTotalBudget() {
         long most = run(40, 4, 0, 1);
         assertThat(most).isLessThanOrEqualTo(2 * ReadRoom.BYTES_MAX);
         for (int client = 0; client < 40; client++) {
@@ -132,21 +132,21 @@ class ReadRoomTest {
     }
 
     @Test
-    void aClientThatReadsLittleNeverWaitsForOneThatReadsMuch() {
+    void lightReaderIsNotDelayedByAHeavyReader() {
         resultBytes = 4_096;
         for (int tick = 0; tick < 100; tick++) {
             for (int i = 0; i < 1_000; i++) {
                 ask(1, tick, KEY);
             }
             ask(2, tick, KEY);
-            // Nobody knew of it in the first one.
+            // In the first tick, client 2 is not yet counted as active.
             assertThat(readBy(2)).as("in tick %s", tick).isEqualTo(tick == 0 ? 0 : (tick + 1L) * resultBytes);
             room.tick(this::answer);
         }
     }
 
     @Test
-    void whatWaitsIsBoundedForEachClientAndForAll() {
+    void queuesAreBoundedPerClientAndInTotal() {
         Bytes operation = Bytes.wrap(new byte[Limits.OPERATION_BYTES_MAX]);
         for (int client = 0; client < 200; client++) {
             for (int i = 0; i < 100; i++) {
@@ -160,12 +160,12 @@ class ReadRoomTest {
         for (int tick = 0; tick < PATIENCE_TICKS / 2; tick++) {
             room.tick(this::answer);
         }
-        assertThat(inVain).as("those that waited").isBetween(100, (int)
+        assertThat(inVain).as("queued reads").isBetween(100, (int)
                 (ReadRoom.ALL_WAITING_BYTES_MAX / operation.size()));
     }
 
     @Test
-    void nothingIsAnsweredAfterItWasDropped() {
+    void droppedReadsGetNoReply() {
         for (int i = 0; i < 100; i++) {
             ask(1, 0, KEY);
         }
@@ -176,7 +176,7 @@ class ReadRoomTest {
     }
 
     @Test
-    void aReadWaitsForOneTickHoweverLongTicksAre() {
+    void queuedReadSurvivesAtLeastOneTick() {
         ProtocolParameters coarse = ProtocolParameters.builder()
                 .tickMillis(50)
                 .requestTimeoutMillis(300)
@@ -193,12 +193,12 @@ class ReadRoomTest {
     }
 
     @Test
-    void aFloodIsHeldAgainstItsClientAloneAndForgotten() {
+    void floodPenaltyAppliesOnlyToItsClientAndDecays() {
         for (int i = 0; i < 10_000; i++) {
             ask(1, 0, KEY);
         }
         ask(2, 0, KEY);
-        assertThat(room.inVain(1)).as("what found no room to wait").isBetween(360, 370);
+        assertThat(room.inVain(1)).as("reads dropped from the full queue").isBetween(360, 370);
         assertThat(room.inVain(2)).isZero();
         for (int tick = 0; tick < PATIENCE_TICKS; tick++) {
             room.tick(this::answer);
@@ -207,13 +207,13 @@ class ReadRoomTest {
     }
 
     @Test
-    void readsThatWaitedTooLongAreHeldAgainstItToo() {
+    void expiredReadsAddToThePenalty() {
         run(1, 4_000, 30, 1);
         assertThat(room.inVain(0)).isGreaterThan(256);
     }
 
     @Test
-    void whatACorrectClientAsksInVainDoesNotAddUp() {
+    void penaltyOfACorrectClientDoesNotAccumulate() {
         run(1, 1_024, 30, 1);
         assertThat(room.inVain(0)).isLessThanOrEqualTo(1_024 / ReadRoom.READS_PER_REQUEST);
     }

@@ -61,12 +61,12 @@ class RecoveryTest {
     }
 
     @Test
-    void anEmptyDiskIsNothing() {
+    void emptyJournalRecoversNothing() {
         assertThat(recover(new DriverBench(input -> List.of()))).isEqualTo(Recovered.nothing());
     }
 
     @Test
-    void whatWasPromisedIsFoundAgain() {
+    void journaledPromisesAreRecovered() {
         Proposal proposal = new Proposal(signed(new PrePrepare(1, 7, D, 1)), BATCH);
         Prepare prepare = new Prepare(1, 7, D, 0);
         PreparedCertificate certificate = new PreparedCertificate(
@@ -91,7 +91,7 @@ class RecoveryTest {
     }
 
     @Test
-    void whatLiesBehindTheStableCheckpointIsLeftOut() {
+    void entriesBelowTheStableCheckpointAreSkipped() {
         DriverBench bench = DriverBench.emitting(
                 DriverBench.IDLE,
                 new Effect.TakeSnapshot(128, Map.of()),
@@ -118,7 +118,7 @@ class RecoveryTest {
     }
 
     @Test
-    void everyKindOfDamageStopsTheStartAndNamesItsPlace() {
+    void corruptEntryFailsRecoveryAndIsIdentified() {
         Signed<Prepare> good = signed(new Prepare(1, 7, D, 0));
         Signed<Prepare> forged = new Signed<>(good.statement(), Signature.copyOf(new byte[Signature.SIZE], 0, 64));
         refused(entry(Kind.PREPARE, 7, 1, forged), "PREPARE at sequence number 7, view 1: it does not verify: BAD_SIG");
@@ -139,7 +139,7 @@ class RecoveryTest {
     }
 
     @Test
-    void aStateBeforeTheStableCheckpointIsToldAsItIs() {
+    void stateOlderThanTheStableCheckpointIsAccepted() {
         DriverBench bench = new DriverBench(input -> List.of());
         bench.journal.put(List.of(PromiseSealer.stable(checkpoint(128, D))));
         Recovered found = recover(bench);

@@ -9,7 +9,7 @@ import io.pbft.crypto.Bytes;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** A service that counts, and from version 2 on counts in tens. */
+/** Uses a counter service that counts in ones in version 1 and in tens in version 2. */
 class ReleasesTest {
     private static final Bytes COUNT = Bytes.utf8("count");
 
@@ -53,20 +53,20 @@ class ReleasesTest {
     }
 
     @Test
-    void aNewVersionIsInstalledFirstAndComesIntoForceLater() {
+    void installedVersionRunsOnlyAfterActivation() {
         assertThat(count(first())).isEqualTo("1");
-        assertThat(count(both())).as("an upgraded machine among others").isEqualTo("2");
+        assertThat(count(both())).as("new build before activation").isEqualTo("2");
         assertThat(activate(both(), "counter", 1, 2)).isEqualTo(2);
         assertThat(store.state.entries.get(COUNT)).isEqualTo(Bytes.utf8("20"));
         assertThat(count(both())).isEqualTo("30");
-        assertThat(activate(both(), "counter", 0, 0)).as("a question").isEqualTo(2);
+        assertThat(activate(both(), "counter", 0, 0)).as("version query").isEqualTo(2);
         assertThat(both().query(Operation.of(Bytes.EMPTY), state).toUtf8())
-                .as("what the machine sees")
+                .as("entries visible to the state machine")
                 .isEqualTo(List.of(new StateView.Entry(COUNT, Bytes.utf8("30"))).toString());
     }
 
     @Test
-    void whoLacksTheVersionInForceHalts() {
+    void buildWithoutTheActiveVersionHalts() {
         count(both());
         assertThatThrownBy(() -> activate(first(), "counter", 1, 2))
                 .isInstanceOf(Releases.MissingReleaseError.class)
@@ -78,7 +78,7 @@ class ReleasesTest {
     }
 
     @Test
-    void anOldCommandDoesNothing() {
+    void staleOrMisdirectedActivationIsRejected() {
         count(both());
         activate(both(), "counter", 1, 2);
         assertThatThrownBy(() -> activate(both(), "counter", 1, 2)).hasMessageContaining("version 2 is in force");
@@ -86,7 +86,7 @@ class ReleasesTest {
     }
 
     @Test
-    void whatCannotBeAReleaseIsRefused() {
+    void invalidNamesAndVersionsAreRejected() {
         assertThatThrownBy(() -> Releases.of("", 1, new Counter(1))).hasMessageContaining("name");
         assertThatThrownBy(() -> Releases.of("counter", 0, new Counter(1))).hasMessageContaining("begin with 1");
         assertThatThrownBy(() -> first().with(3, new Counter(1), state -> {})).hasMessageContaining("comes 2, not 3");

@@ -66,7 +66,7 @@ class ReplicaDriverTest {
     }
 
     @Test
-    void aPromiseLeavesAndComesBackOnlyOnceItIsDurable() {
+    void promiseIsSentAndFedBackOnlyWhenDurable() {
         DriverBench bench = DriverBench.emitting(DriverBench.IDLE, propose(1));
         bench.driver.handle(TICK);
 
@@ -90,7 +90,7 @@ class ReplicaDriverTest {
     }
 
     @Test
-    void aVoteInARangeThatIsReservedDoesNotWaitForTheDisk() {
+    void reservedVoteDoesNotWaitForTheDisk() {
         List<Effect> wanted = new ArrayList<>();
         DriverBench bench = new DriverBench(
                 input -> {
@@ -121,9 +121,9 @@ class ReplicaDriverTest {
         assertThat(bench.journal.durable.values()).extracting(JournalEntry::seq).doesNotContain(3L);
     }
 
-    /** A process that ended in order leaves nothing reserved but what it found. */
+    /** A graceful shutdown leaves only the reservation that was found at startup. */
     @Test
-    void whoEndsInOrderKnowsAllItsVotes() {
+    void gracefulShutdownReleasesTheReservation() {
         DriverBench bench = DriverBench.emitting(DriverBench.IDLE, propose(1));
         bench.driver.rest();
         bench.journal.sync();
@@ -138,7 +138,7 @@ class ReplicaDriverTest {
     }
 
     @Test
-    void promisesKeepTheirOrderWhileOtherMessagesDoNotWaitForThem() {
+    void promisesStayOrderedAndDoNotDelayOtherMessages() {
         Status status = new Status(0, false, 0, 0, false);
         DriverBench bench =
                 DriverBench.emitting(DriverBench.IDLE, propose(1), vouch(5), new Effect.Broadcast(status), propose(2));
@@ -203,7 +203,7 @@ class ReplicaDriverTest {
     }
 
     @Test
-    void enteringAViewIsDurableBeforeTheVotesInItAndSendsNothing() {
+    void newViewIsJournaledBeforeItsVotesAndNotResent() {
         Signed<NewView> newView = signed(new NewView(1, List.of(), List.of(), 1));
         DriverBench bench =
                 DriverBench.emitting(DriverBench.IDLE, new Effect.Bind(new Promise.EnterView(newView)), vouch(128));
@@ -219,7 +219,7 @@ class ReplicaDriverTest {
     }
 
     @Test
-    void eachStageOfABatchIsToldWhenItBegins() {
+    void listenerIsNotifiedOfEachStage() {
         Prepare prepare = new Prepare(0, 7, BATCH.digest(), 0);
         Proposal proposal = new Proposal(signed(new PrePrepare(0, 7, BATCH.digest(), 1)), BATCH);
         PreparedCertificate certificate = new PreparedCertificate(proposal.prePrepare(), List.of(signed(prepare)));
@@ -236,13 +236,13 @@ class ReplicaDriverTest {
         bench.driver.handle(TICK);
         assertThat(bench.stages).containsExactly("7 JOURNAL", "6 EXECUTE", "6 REPLY", "6 answered: 2");
         bench.stages.clear();
-        // The first two were not in a range that is reserved yet.
+        // The first two votes waited for the journal, because no reservation covered them yet.
         bench.journal.sync();
         assertThat(bench.stages).containsExactly("6 PREPARE", "7 PREPARE", "7 COMMIT");
     }
 
     @Test
-    void executionsRunInOrderAndTheCoreLearnsThemAfterTheStepThatAskedForThem() {
+    void batchesExecuteInOrderAndResultsFollowTheCurrentStep() {
         List<String> ran = new ArrayList<>();
         DriverBench bench = DriverBench.emitting(
                 machine((operation, state) -> {
@@ -265,7 +265,7 @@ class ReplicaDriverTest {
     }
 
     @Test
-    void aLongChainOfCausesDoesNotRecurse() {
+    void longChainOfEffectsDoesNotRecurse() {
         AtomicInteger left = new AtomicInteger(100_000);
         DriverBench bench = new DriverBench(
                 input -> left.getAndDecrement() > 0 ? List.of(execute(left.get(), "again")) : List.of());
@@ -275,7 +275,7 @@ class ReplicaDriverTest {
     }
 
     @Test
-    void aFailingOperationLeavesNothingBehindAndTheOthersGoOn() {
+    void failedOperationIsRolledBackAndTheBatchContinues() {
         Bytes kept = Bytes.utf8("kept");
         Bytes made = Bytes.utf8("made");
         DriverBench bench = DriverBench.emitting(
@@ -303,7 +303,7 @@ class ReplicaDriverTest {
     }
 
     @Test
-    void anOperationWhoseResultFindsNoRoomLeavesNoTrace() {
+    void operationOverTheResultBudgetIsRolledBack() {
         Effect.Execute roomy = execute(1, "a", "b", "c");
         ResultBudget room = new ResultBudget(100, 100, 100, 0, new TreeMap<>(Map.of(1, 20L)));
         DriverBench bench = DriverBench.emitting(
@@ -320,7 +320,7 @@ class ReplicaDriverTest {
     }
 
     @Test
-    void whatIsUndoneHasEmittedNothing() {
+    void rolledBackOperationEmitsNoEvents() {
         Effect.Execute roomy = execute(1, "fine", "fail", "full");
         ResultBudget room = new ResultBudget(100, 100, 100, 0, new TreeMap<>(Map.of(1, 20L)));
         DriverBench bench = DriverBench.emitting(
@@ -347,9 +347,9 @@ class ReplicaDriverTest {
         assertThat(results.get(2).events()).isEmpty();
     }
 
-    /** However much an application makes of a short request: what replicas hold of it is bounded, and the same on all. */
+    /** The limit bounds memory regardless of how much an application emits for a short request. */
     @Test
-    void whatABatchEmitsIsBounded() {
+    void eventBytesPerBatchAreLimited() {
         int fits = Limits.EMITTED_BYTES_MAX / (Limits.VALUE_BYTES_MAX + Limits.EMITTED_EVENT_BYTES);
         DriverBench bench = DriverBench.emitting(
                 machine((operation, state) -> {
@@ -367,7 +367,7 @@ class ReplicaDriverTest {
     }
 
     @Test
-    void anEventHasItsLimitsToo() {
+    void oversizedEventIsRejected() {
         DriverBench bench = DriverBench.emitting(
                 machine((operation, state) -> {
                     boolean key = operation.payload().equals(Bytes.utf8("key"));
@@ -417,7 +417,7 @@ class ReplicaDriverTest {
     }
 
     @Test
-    void whatThePlatformWordsDifferentlyFromVersionToVersionIsNotPartOfAResult() {
+    void failureTextOmitsJdkExceptionMessages() {
         assertThat(FailureText.describe(new NullPointerException("Cannot invoke because \"<local4>\" is null")))
                 .isEqualTo("java.lang.NullPointerException");
         assertThat(FailureText.describe(new NumberFormatException("For input string: \"x\" under radix 16")))
@@ -429,7 +429,7 @@ class ReplicaDriverTest {
     }
 
     @Test
-    void anErrorOfTheStateMachineHalts() {
+    void stateMachineErrorHaltsTheDriver() {
         DriverBench bench = DriverBench.emitting(
                 machine((operation, state) -> {
                     throw new StackOverflowError();
@@ -443,7 +443,7 @@ class ReplicaDriverTest {
     }
 
     @Test
-    void aStateMachineCannotMakeAResultOutOfABrokenDisk() {
+    void storageFailureHaltsEvenIfTheStateMachineCatchesIt() {
         DriverBench bench = DriverBench.emitting(
                 machine((operation, state) -> {
                     try {
@@ -460,7 +460,7 @@ class ReplicaDriverTest {
     }
 
     @Test
-    void nothingLeavesAndNothingIsTakenOnceHalted() {
+    void haltedDriverIgnoresInputAndSendsNothing() {
         DriverBench bench = DriverBench.emitting(DriverBench.IDLE, propose(1), propose(2));
         bench.driver.handle(TICK);
         bench.journal.syncOne();
@@ -478,7 +478,7 @@ class ReplicaDriverTest {
     }
 
     @Test
-    void aBrokenInvariantOfTheCoreHalts() {
+    void coreInvariantViolationHaltsTheDriver() {
         DriverBench bench = new DriverBench(input -> {
             throw new IllegalStateException("two batches at one sequence number");
         });
@@ -532,7 +532,7 @@ class ReplicaDriverTest {
     }
 
     @Test
-    void aClientsLargeShareTravelsInSeveralMessages() {
+    void largeRepliesAreSplitIntoSeveralMessages() {
         Bytes large = Bytes.wrap(new byte[Limits.RESULT_BYTES_MAX]);
         List<Effect.UnsignedReply> answers = new ArrayList<>();
         for (int i = 0; i < 9; i++) {
@@ -549,7 +549,7 @@ class ReplicaDriverTest {
     }
 
     @Test
-    void aProofIsKeptAndNothingIsTruncatedForIt() {
+    void keepProofJournalsTheCertificateWithoutTruncating() {
         CheckpointCertificate stable = new CheckpointCertificate(128, Digest.ZERO, List.of());
         DriverBench bench = DriverBench.emitting(DriverBench.IDLE, new Effect.KeepProof(stable));
         bench.driver.handle(TICK);
@@ -563,7 +563,7 @@ class ReplicaDriverTest {
     }
 
     @Test
-    void checkpointsNotesAndAccusationsFindTheirWay() {
+    void checkpointNoteAndAccusationEffectsAreDispatched() {
         CheckpointCertificate stable = new CheckpointCertificate(128, Digest.ZERO, List.of());
         Effect.Note note = new Effect.Note(CoreEvent.CHECKPOINT_STABLE, 0, 128, "");
         Signed<?> first = signed(new Prepare(0, 1, Digest.ZERO, 2));

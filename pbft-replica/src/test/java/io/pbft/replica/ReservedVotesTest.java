@@ -14,7 +14,7 @@ class ReservedVotesTest {
     }
 
     @Test
-    void aReservationCoversNothingBeforeItIsDurable() {
+    void reservationAppliesOnlyWhenDurable() {
         ReservedVotes votes = new ReservedVotes(Reservation.NONE);
         Reservation asked = votes.with(vote(2, 10)).orElseThrow();
         assertThat(asked).isEqualTo(new Reservation(2, 10 + ReservedVotes.AHEAD));
@@ -27,11 +27,11 @@ class ReservedVotesTest {
     }
 
     /**
-     * A faulty primary proposes far ahead, and a replica's vote there is lost in a crash. What it reserves afterwards, for a
-     * lower number, must not make the next process after another crash forget that.
+     * A faulty primary proposes far ahead, and a crash loses the replica's vote there. A later reservation for a lower
+     * sequence number must still cover that vote, in case of a second crash.
      */
     @Test
-    void whatAnEarlierProcessReservedHoldsOnInItsView() {
+    void earlierReservationIsPreservedInItsView() {
         ReservedVotes votes = new ReservedVotes(new Reservation(0, 92));
         assertThat(votes.with(vote(0, 1))).contains(new Reservation(0, 92));
         assertThat(votes.with(vote(0, 80))).contains(new Reservation(0, 80 + ReservedVotes.AHEAD));
@@ -41,7 +41,7 @@ class ReservedVotesTest {
     }
 
     @Test
-    void whoReservedNothingLeavesWhatThereWas() {
+    void shutdownWithoutVotesLeavesTheReservationUnchanged() {
         assertThat(new ReservedVotes(new Reservation(0, 92)).atRest()).isEmpty();
     }
 }

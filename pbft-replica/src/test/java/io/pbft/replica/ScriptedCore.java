@@ -13,13 +13,13 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.function.Function;
 
-/** A core that does what the test tells it, and remembers what it learned. */
+/** A core that emits scripted effects and records its inputs. */
 public final class ScriptedCore implements Core {
     public final List<Input> inputs = new ArrayList<>();
-    /** By client: what it says in {@link #waitingOf}. */
+    /** The results of {@link #waitingOf}, by client. */
     public final Map<Integer, Integer> waiting = new HashMap<>();
 
-    /** What it says in {@link #mayRead}. */
+    /** The result of {@link #mayRead}. */
     public Optional<Rights> mayRead = Optional.of(Rights.ALL);
 
     private final Function<Input, List<Effect>> script;
@@ -64,7 +64,7 @@ public final class ScriptedCore implements Core {
         return waiting.getOrDefault(client, 0);
     }
 
-    /** The inputs of one kind, in order. */
+    /** Returns the inputs of one type, in order. */
     public <T extends Input> List<T> learned(Class<T> kind) {
         return inputs.stream().filter(kind::isInstance).map(kind::cast).toList();
     }

@@ -20,7 +20,6 @@ import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
-/** Which votes a driver says need not be looked at any more. */
 class SpentVotesTest {
     private static final Digest DIGEST = Digest.of(Bytes.utf8("batch"));
     private static final Digest OTHER = Digest.of(Bytes.utf8("another"));
@@ -75,16 +74,16 @@ class SpentVotesTest {
         assertThat(spent(commit(1, 4, DIGEST))).isFalse();
     }
 
-    /** Its signer says two things, or was told another thing by the primary: the core wants to know. */
+    /** The core needs such a vote, because it may show that its signer or the primary equivocated. */
     @Test
-    void aVoteForAnotherDigestIsNeverSpent() {
+    void voteForADifferentDigestIsNeverSpent() {
         prepared(1, 5);
         executed(5);
         assertThat(spent(prepare(1, 5, OTHER))).isFalse();
         assertThat(spent(commit(1, 5, OTHER))).isFalse();
     }
 
-    /** What an earlier view prepared must prepare and commit again in the next one, executed or not. */
+    /** A batch must be prepared and committed again in a new view, even if it was executed. */
     @Test
     void votesOfALaterViewAreNeeded() {
         prepared(1, 5);
@@ -107,7 +106,7 @@ class SpentVotesTest {
     }
 
     @Test
-    void nothingButVotesIsSpent() {
+    void prePrepareIsNeverSpent() {
         prepared(1, 5);
         executed(5);
         Statement prePrepare = new PrePrepare(1, 5, DIGEST, 1);

@@ -77,7 +77,7 @@ class KvStateMachineTest {
     }
 
     @Test
-    void eachChangeAndNothingElseIsAnEvent() {
+    void onlyChangesEmitEvents() {
         apply(new KvOperation.Put(A, Bytes.EMPTY));
         apply(new KvOperation.CompareAndSet(A, Optional.of(ONE), TWO));
         apply(new KvOperation.CompareAndSet(A, Optional.of(Bytes.EMPTY), TWO));
@@ -98,7 +98,7 @@ class KvStateMachineTest {
     }
 
     @Test
-    void compareAndSetTellsAMissingKeyFromAnEmptyValue() {
+    void compareAndSetDistinguishesAMissingKeyFromAnEmptyValue() {
         assertThat(apply(new KvOperation.CompareAndSet(A, Optional.of(Bytes.EMPTY), ONE)))
                 .isEqualTo(new KvResult.Swapped(false));
         assertThat(apply(new KvOperation.CompareAndSet(A, Optional.empty(), ONE)))
@@ -111,7 +111,7 @@ class KvStateMachineTest {
     }
 
     @Test
-    void incrementsAreDecimalTextThatPutAndGetShare() {
+    void incrementUsesDecimalTextValues() {
         assertThat(apply(new KvOperation.Increment(A, 5))).isEqualTo(new KvResult.Incremented(5));
         assertThat(apply(new KvOperation.Increment(A, -12))).isEqualTo(new KvResult.Incremented(-7));
         assertThat(state.entries).containsEntry(A, Bytes.utf8("-7"));
@@ -120,7 +120,7 @@ class KvStateMachineTest {
     }
 
     @Test
-    void whatIsNoNumberAndWhatLeavesTheRangeFails() {
+    void incrementFailsOnNonNumericValuesAndOverflow() {
         for (String value : List.of("", "-", "+1", "1-", " 1", "x", "\u0663", "99999999999999999999", "9".repeat(30))) {
             state.put(A, Bytes.utf8(value));
             assertThatThrownBy(() -> apply(new KvOperation.Increment(A, 1)))
@@ -158,7 +158,7 @@ class KvStateMachineTest {
     }
 
     @Test
-    void aScanWhoseLimitIsExactlyWhatThereIsSaysThatThereIsNoMore() {
+    void scanThatEndsExactlyAtItsLimitReportsNoMoreEntries() {
         state.put(A, ONE);
         assertThat(query(new KvOperation.Scan(Bytes.EMPTY, Optional.empty(), 1)))
                 .isEqualTo(new KvResult.Entries(List.of(new KvResult.Entry(A, ONE)), false));
@@ -185,7 +185,7 @@ class KvStateMachineTest {
     }
 
     @Test
-    void aReadCannotWriteAndGarbageIsRefused() {
+    void writeQueriesAndMalformedOperationsAreRejected() {
         assertThatThrownBy(() -> query(new KvOperation.Put(A, ONE))).hasMessageContaining("must be ordered");
         assertThatThrownBy(() -> machine.apply(operation(Bytes.utf8("?")), state))
                 .isInstanceOf(MalformedMessage.class);

@@ -10,7 +10,7 @@ import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 
-/** A connection of client 0, with what was answered over it. */
+/** A connection of client 0 that records its responses. */
 public final class AskingClient implements Inbound {
     private final BlockingQueue<Bytes> answers = new LinkedBlockingQueue<>();
 

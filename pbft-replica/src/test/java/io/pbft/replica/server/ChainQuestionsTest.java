@@ -18,7 +18,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A client that was away for so long that one answer has no room for all that it missed. */
+/** Tests requests for the proof chain, which a client that was offline for a long time must repeat. */
 class ChainQuestionsTest {
     private static Succession succession(ClusterConfig cluster, int number) {
         Registration next = new Registration(
@@ -44,14 +44,14 @@ class ChainQuestionsTest {
                 cluster,
                 (to, lane, frame) -> true,
                 () -> {
-                    throw new IllegalStateException("nobody asks for the status");
+                    throw new IllegalStateException("unexpected status request");
                 },
                 folder,
                 () -> 0);
     }
 
     @Test
-    void theNextQuestionComesAtOnceAndIsAnswered(@TempDir Path folder) throws Exception {
+    void immediateFollowUpRequestGetsAResponse(@TempDir Path folder) throws Exception {
         ClusterConfig cluster =
                 NewCluster.at(List.of("a:1", "b:2", "c:3", "d:4")).in(folder);
         Succession second = succession(cluster, 2);
@@ -66,9 +66,9 @@ class ChainQuestionsTest {
         }
     }
 
-    /** They lose their connections together where a replica starts again, and ask at the same time. */
+    /** Such processes reconnect and send their requests simultaneously after a replica restarts. */
     @Test
-    void processesWithOneKeyAreAllAnswered(@TempDir Path folder) throws Exception {
+    void processesThatShareAKeyAllGetAResponse(@TempDir Path folder) throws Exception {
         ClusterConfig cluster =
                 NewCluster.at(List.of("a:1", "b:2", "c:3", "d:4")).in(folder);
         List<AskingClient> processes =

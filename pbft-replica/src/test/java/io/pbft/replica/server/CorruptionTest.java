@@ -43,9 +43,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The folder of a replica that ran in a real cluster is damaged in every way that one can think of, hundreds of times.
- * It either starts with all that it promised, and with a state that is right, or empty, or says itself that it is wrong
- * where it is read; or it refuses, and says what to do.
+ * Corrupts the data directory of a replica from a real cluster in hundreds of ways. In each case, the replica must
+ * either fail to start with a remedy in its message, or start with all its promises. If it starts, its state must be
+ * correct, empty, or report the corruption when it is read.
  */
 @Timeout(240)
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
@@ -53,7 +53,7 @@ class CorruptionTest {
     private static final Logger LOG = LoggerFactory.getLogger(CorruptionTest.class);
     private static final int ID = 3;
 
-    /** Of each kind, for each file. */
+    /** The number of cases per file and kind of corruption. */
     private static final int CASES = 60;
 
     private static final int PAGE_BYTES = 4096;
@@ -71,7 +71,7 @@ class CorruptionTest {
     private List<StateView.Entry> state;
 
     private int tried;
-    /** Started with all promises, the ones below with an empty state too, to be fetched from the others. */
+    /** The cases that started with all promises. {@link #fetched} counts those of them that had an empty state. */
     private int healed;
 
     private int fetched;
@@ -81,13 +81,13 @@ class CorruptionTest {
     private int fetchedInAll;
     private int refusedInAll;
 
-    /** What may happen to a file. */
+    /** A way to corrupt a file. */
     private interface Damage {
         void apply(Path file, Random random) throws IOException;
     }
 
     @BeforeAll
-    void aFolderThatWasInUse() throws Exception {
+    void createUsedDataDirectory() throws Exception {
         whole = directory.resolve("whole");
         older = directory.resolve("older");
         trial = directory.resolve("trial/replica-" + ID);
@@ -134,13 +134,13 @@ class CorruptionTest {
     }
 
     @AfterAll
-    void tellOfAll() {
+    void logTotals() {
         tell("in all", triedInAll, healedInAll, fetchedInAll, refusedInAll);
         assertThat(healedInAll + refusedInAll).isEqualTo(triedInAll);
     }
 
     @BeforeEach
-    void countAnew() {
+    void resetCounts() {
         tried = 0;
         healed = 0;
         fetched = 0;
@@ -190,7 +190,7 @@ class CorruptionTest {
         }
     }
 
-    /** The files of the folder that hold anything, but for the key. */
+    /** Returns the data files, excluding the key and the lock. */
     private List<Path> files() throws IOException {
         try (Stream<Path> files = Files.walk(whole)) {
             return files.filter(Files::isRegularFile)
@@ -201,7 +201,7 @@ class CorruptionTest {
         }
     }
 
-    /** Starts from what was damaged: the promises are all there and the state does not lie, or it says what to do. */
+    /** Starts from the corrupted directory and checks for one of the allowed outcomes. */
     private void check(String what) {
         tried++;
         StartupRecovery.Start start;
@@ -256,7 +256,7 @@ class CorruptionTest {
     }
 
     @Test
-    void anyByteFlips() throws IOException {
+    void flippedBitsAreHandledSafely() throws IOException {
         forEachFile("flip", CASES, (file, random) -> {
             try (FileChannel channel = FileChannel.open(file, StandardOpenOption.READ, StandardOpenOption.WRITE)) {
                 long offset = interesting(channel, random);
@@ -270,7 +270,7 @@ class CorruptionTest {
         assertThat(healed).isPositive();
     }
 
-    /** Most files end with zeros that nobody reads: half of the cases hit what is not zero. */
+    /** Most files end with unused zeros, so half of the cases target a nonzero byte. */
     private static long interesting(FileChannel channel, Random random) throws IOException {
         boolean anywhere = random.nextBoolean();
         for (int i = 0; i < 1_000; i++) {
@@ -285,7 +285,7 @@ class CorruptionTest {
     }
 
     @Test
-    void anyFileIsCut() throws IOException {
+    void truncatedFilesAreHandledSafely() throws IOException {
         forEachFile("cut", CASES / 3, (file, random) -> {
             try (FileChannel channel = FileChannel.open(file, StandardOpenOption.WRITE)) {
                 channel.truncate(
@@ -295,7 +295,7 @@ class CorruptionTest {
     }
 
     @Test
-    void anyPageIsZeros() throws IOException {
+    void zeroedPagesAreHandledSafely() throws IOException {
         forEachFile("zeros", CASES / 2, (file, random) -> {
             try (FileChannel channel = FileChannel.open(file, StandardOpenOption.READ, StandardOpenOption.WRITE)) {
                 long page = interesting(channel, random) / PAGE_BYTES * PAGE_BYTES;
@@ -305,7 +305,7 @@ class CorruptionTest {
     }
 
     @Test
-    void garbageFollows() throws IOException {
+    void trailingGarbageIsTolerated() throws IOException {
         forEachFile("garbage", 5, (file, random) -> {
             byte[] garbage = new byte[random.nextInt(3 * PAGE_BYTES)];
             random.nextBytes(garbage);
@@ -315,7 +315,7 @@ class CorruptionTest {
     }
 
     @Test
-    void anyFileOrFolderIsGone() throws IOException {
+    void missingFilesAndDirectoriesAreHandledSafely() throws IOException {
         forEachFile("gone", 1, (file, random) -> Files.delete(file));
         for (String folder : List.of("journal", "state")) {
             copy(whole, trial);
@@ -329,7 +329,7 @@ class CorruptionTest {
     }
 
     @Test
-    void anyTwoFilesChangePlaces() throws IOException {
+    void swappedFilesAreHandledSafely() throws IOException {
         List<Path> files = files();
         for (int i = 0; i < files.size(); i++) {
             for (int j = 0; j < i; j++) {
@@ -344,9 +344,9 @@ class CorruptionTest {
         assertThat(tried).isGreaterThan(2);
     }
 
-    /** An older copy of the journal is refused; one of the state is a state that is behind. */
+    /** An older journal is rejected, whereas an older state merely lags. */
     @Test
-    void anOlderCopyIsPutBack() throws IOException {
+    void olderJournalIsRejectedAndOlderStateIsAccepted() throws IOException {
         copy(whole, trial);
         copy(older.resolve("journal"), trial.resolve("journal"));
         assertThatThrownBy(() -> start(false))
@@ -362,9 +362,9 @@ class CorruptionTest {
         behind.disk().close();
     }
 
-    /** Whatever happened to the journal, told to rejoin it starts, and knows that it may not vote. */
+    /** With the rejoin option, the replica starts after any journal corruption and does not vote. */
     @Test
-    void whoIsToldToRejoinStartsWithWhateverIsThere() throws IOException {
+    void rejoinStartsAfterAnyJournalCorruption() throws IOException {
         List<Damage> damages = new ArrayList<>();
         damages.add((folder, random) -> delete(folder.resolve("journal")));
         damages.add((folder, random) -> Files.delete(segment(folder)));
@@ -393,12 +393,12 @@ class CorruptionTest {
         }
     }
 
-    /** What a start finds after the one before was killed. */
+    /** Checks the next start after a killed one. */
     private interface Afterwards {
         void check(String cut) throws IOException;
     }
 
-    /** Begins with the folder that {@code made} leaves, and kills a start before each of its steps in turn. */
+    /** Prepares the directory with {@code made}, and kills the startup before each of its steps in turn. */
     private void cutEverywhere(Damage made, boolean rejoin, Afterwards afterwards) throws IOException {
         int steps = 0;
         boolean cut = true;
@@ -421,7 +421,7 @@ class CorruptionTest {
         return zeroed(file, 3 * PAGE_BYTES, 9 * PAGE_BYTES);
     }
 
-    /** All but LMDB's two pages of its own: which of the others are in use depends on when transactions ended. */
+    /** Zeroes everything except LMDB's two meta pages, because the set of pages in use depends on timing. */
     private static byte[] zeroedState(Path data) throws IOException {
         return zeroed(data, 2 * PAGE_BYTES, Math.toIntExact(Files.size(data)));
     }
@@ -433,9 +433,9 @@ class CorruptionTest {
         return bytes;
     }
 
-    /** It rejoins, or knows nothing of that yet and refuses; and what was put aside is not lost. */
+    /** The next start either rejoins or demands --rejoin, and the quarantined journal is preserved. */
     @Test
-    void aRejoinThatIsCutAnywhereIsARejoin() throws IOException {
+    void interruptedRejoinRemainsARejoin() throws IOException {
         byte[] damaged = zeroed(Files.copy(segment(whole), directory.resolve("damaged")));
         cutEverywhere((folder, random) -> zeroed(segment(folder)), true, cut -> {
             StartupRecovery.Start start;
@@ -455,7 +455,7 @@ class CorruptionTest {
     }
 
     @Test
-    void aStartThatIsCutAnywhereWhileItPutsADamagedStateAsideIsDoneAgain() throws IOException {
+    void interruptedStateQuarantineIsResumed() throws IOException {
         Path copy = directory.resolve("damaged.mdb");
         byte[] damaged = zeroedState(Files.copy(whole.resolve("state/data.mdb"), copy));
         List<Damage> damages =
@@ -475,7 +475,7 @@ class CorruptionTest {
     }
 
     @Test
-    void aFirstStartThatIsCutAnywhereIsBegunAnew() throws IOException {
+    void firstStartKilledAtAnyStepCanBeRepeated() throws IOException {
         Damage anew = (folder, random) -> {
             delete(folder);
             Files.createDirectories(folder);
@@ -490,9 +490,9 @@ class CorruptionTest {
         });
     }
 
-    /** As long as it may not vote, no single file that is lost makes it vote. */
+    /** Losing any single file must not allow a rejoining replica to vote. */
     @Test
-    void whoRejoinsDoesSoWithoutAnyOneOfItsFiles() throws IOException {
+    void rejoinSurvivesTheLossOfAnySingleFile() throws IOException {
         copy(whole, trial);
         delete(trial.resolve("journal"));
         start(true).disk().close();
@@ -519,9 +519,9 @@ class CorruptionTest {
         start.disk().close();
     }
 
-    /** A disk that does not give back what is there answers with an error; a folder does so, too, when it is read. */
+    /** A directory in place of a file simulates a disk that returns read errors. */
     @Test
-    void whatCannotBeReadIsDamaged() throws IOException {
+    void unreadableFileCountsAsCorrupt() throws IOException {
         copy(whole, trial);
         unreadable(trial.resolve("state/data.mdb"));
         StartupRecovery.Start start = start(false);
@@ -555,9 +555,9 @@ class CorruptionTest {
         }
     }
 
-    /** The first start uses up what says that there never was one. */
+    /** The first start removes the never-started marker. */
     @Test
-    void aFolderIsNewOnce() throws IOException {
+    void emptyDirectoryIsAcceptedOnlyOnTheFirstStart() throws IOException {
         delete(trial);
         Files.createDirectories(trial);
         assertThatThrownBy(() -> start(false))
@@ -574,9 +574,9 @@ class CorruptionTest {
         assertThatThrownBy(() -> start(false)).isInstanceOf(StorageFailure.class);
     }
 
-    /** Killed at any point of its first start: it has promised nothing yet. */
+    /** A replica that is killed during its first start has no promises yet. */
     @Test
-    void aFirstStartThatWasCutShortIsBegunAnew() throws IOException {
+    void firstStartRecoversFromPartiallyCreatedFiles() throws IOException {
         List<Damage> cuts = List.of(
                 (folder, random) -> Files.createDirectory(folder.resolve("journal")),
                 (folder, random) -> Files.write(segmentOne(folder), new byte[0]),
@@ -604,7 +604,7 @@ class CorruptionTest {
     }
 
     @Test
-    void aStateThatWasFoundDamagedIsPutAsideAtTheNextStart() throws IOException {
+    void stateMarkedAsCorruptIsQuarantinedAtTheNextStart() throws IOException {
         copy(whole, trial);
         new ReplicaFolder(trial).setStateDamaged(true);
         StartupRecovery.Start start = start(false);
@@ -616,11 +616,10 @@ class CorruptionTest {
     }
 
     /**
-     * Nothing in the folder tells, but the others hold its votes: with one of them away, no certificate is without its
-     * own.
+     * Only the peers' certificates reveal the rollback. With one peer stopped, they all contain this replica's vote.
      */
     @Test
-    void anOlderCopyOfTheWholeFolderIsNoticedByWhatTheOthersHold() throws Exception {
+    void restoredOldDirectoryIsDetectedFromPeerCertificates() throws Exception {
         Path place = directory.resolve("rollback");
         Path copy = directory.resolve("rollback-copy");
         try (TestCluster running = new TestCluster(place, true)) {

@@ -32,12 +32,11 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * The system's files, through paths that count what is made, renamed and deleted, and let that happen so many times
- * only: then the process has died as far as the folder can tell. What is written into files that are open, and what
- * LMDB does, is not counted.
+ * Wraps the default file system and simulates a crash after a given number of creations, renames and deletions. Writes
+ * to open files and LMDB's native calls are not counted.
  */
 final class CutFileSystem extends FileSystem {
-    /** Instead of the step after the last one. */
+    /** Thrown instead of performing the first step beyond the limit. */
     static final class Cut extends RuntimeException {
         private static final long serialVersionUID = 1L;
     }
@@ -52,7 +51,7 @@ final class CutFileSystem extends FileSystem {
         this.stepsMax = stepsMax;
     }
 
-    /** A path of the system's, as one of this file system. */
+    /** Wraps a path of the default file system. */
     Path path(Path path) {
         return (Path) Proxy.newProxyInstance(
                 Path.class.getClassLoader(), new Class<?>[] {Path.class}, (proxy, method, arguments) -> {
@@ -66,7 +65,7 @@ final class CutFileSystem extends FileSystem {
                                         .map(CutFileSystem::plainOf)
                                         .toArray();
                         Object result = method.invoke(path, plain);
-                        // A name to compare with those of others, which are the system's.
+                        // Real paths are compared with those of the default file system, so leave them unwrapped.
                         boolean real = method.getName().equals("toRealPath");
                         return result instanceof Path found && !real ? path(found) : result;
                     } catch (InvocationTargetException e) {
@@ -75,7 +74,7 @@ final class CutFileSystem extends FileSystem {
                 });
     }
 
-    /** The last step that was let through, and its number. */
+    /** Describes the last step that was performed. */
     String done() {
         return steps + ": " + done;
     }

@@ -24,13 +24,13 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Two of four ran another version of the application for a while: none has a quorum for its state, and the log fills up. */
+/** Two of four replicas run a different application version, so no state has a quorum and the log fills up. */
 @Timeout(180)
 class DivergedStatesTest {
     @TempDir
     Path directory;
 
-    /** Answers as the right one does, and keeps something else besides. */
+    /** Returns the same results as the correct version, but writes an extra key. */
     private static final class OtherVersion implements StateMachine {
         private final KvStateMachine right = new KvStateMachine();
 
@@ -77,10 +77,13 @@ class DivergedStatesTest {
         return cluster.servers.values().stream().map(ReplicaServer::status).allMatch(wanted);
     }
 
-    /** They go back to the last stable checkpoint; or, where they lost that too, they fetch what the other two vouch for. */
+    /**
+     * The two roll back to the last stable checkpoint or, if they lost their state, fetch the one that their peers
+     * signed.
+     */
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
-    void allRunTheSameVersionAgainAndTheServiceGoesOn(boolean withoutState) throws Exception {
+    void clusterRecoversWhenAllReplicasRunTheSameVersion(boolean withoutState) throws Exception {
         try (TestCluster cluster = new TestCluster(directory, true)) {
             for (int i = 0; i < 10; i++) {
                 put(cluster, i);

@@ -14,12 +14,12 @@ class DurableFileTest {
     Path folder;
 
     @AfterEach
-    void forgetTheInterruption() {
+    void clearInterruptFlag() {
         Thread.interrupted();
     }
 
     @Test
-    void anInterruptedThreadWritesToTheEndAndStaysInterrupted() throws IOException {
+    void interruptedThreadCompletesTheWriteAndStaysInterrupted() throws IOException {
         Path file = folder.resolve("below/mark");
         Thread.currentThread().interrupt();
         DurableFile.make(file);

@@ -28,13 +28,13 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What a replica knows of the era that it is in, whatever cluster.json it is started with. */
+/** Tests that the stored era takes precedence over cluster.json. */
 class KeptErasTest {
     private static final long BORDER = 320;
 
     private final ClusterConfig first = cluster(1);
 
-    /** Replica 3 leaves, and 4 comes. */
+    /** Replaces replica 3 with replica 4. */
     private final Plan plan = new Plan(1, replicas(0, 1, 2, 4), ProtocolParameters.DEFAULT, 2, 1_000);
 
     private final Link link = link(plan);
@@ -66,7 +66,7 @@ class KeptErasTest {
                 new Administrators(1, List.of(TestCluster.publicKey(NodeId.client(9)))));
     }
 
-    /** How it is signed the folder does not care about. */
+    /** The signatures are dummies, because the data directory does not verify them. */
     private static Link link(Plan plan) {
         Digest state = Digest.of(Bytes.utf8("state"));
         Signature signature = Signature.copyOf(new byte[Signature.SIZE], 0, Signature.SIZE);
@@ -90,9 +90,9 @@ class KeptErasTest {
         assertThat(eras.linksBehind(0, 1)).containsExactly(link);
         assertThat(eras.linksBehind(1, 1)).isEmpty();
         assertThat(eras.linksBehind(Long.MIN_VALUE, 1))
-                .as("no era has such a number")
+                .as("invalid era number")
                 .isEmpty();
-        // The file is older, but knows the clients.
+        // The file has an older era, but it supplies the clients.
         ClusterConfig newest = eras.newest(cluster(3));
         assertThat(newest.era()).isEqualTo(next.era());
         assertThat(newest.replicas()).isEqualTo(next.replicas());
@@ -101,7 +101,7 @@ class KeptErasTest {
     }
 
     @Test
-    void whatAnEraBeganWithChangesInNoFile() {
+    void parametersOfAnEraCannotBeEditedInTheFile() {
         new KeptConfiguration(folder, first);
         ClusterConfig next = first.next(link);
         new KeptEras(folder).keep(link, next);

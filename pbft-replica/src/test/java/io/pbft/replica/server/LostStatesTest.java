@@ -19,7 +19,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Every replica finds its state damaged, each at another place: together they still have all of it. */
+/** Every replica has a corrupt state, but the corruption differs, so together they still have all entries. */
 @Timeout(180)
 class LostStatesTest {
     private static final int PAGE_BYTES = 4096;
@@ -40,7 +40,7 @@ class LostStatesTest {
         return ReplicaFolder.of(directory, id).state().resolve("data.mdb");
     }
 
-    /** A quarter of the values, another one for each replica, and of two replicas one of the first pages. */
+    /** Corrupts a different quarter of the values on each replica, and a meta page on two of them. */
     private void damage(int id) throws IOException {
         for (int i = id; i < KEYS; i += TestCluster.REPLICAS) {
             flip(id, i);
@@ -52,7 +52,7 @@ class LostStatesTest {
         }
     }
 
-    /** Damages a value wherever the file has it. */
+    /** Corrupts every copy of a value in the file. */
     private void flip(int id, int i) throws IOException {
         byte[] bytes = Files.readAllBytes(data(id));
         byte[] wanted = value(i).toByteArray();
@@ -91,7 +91,7 @@ class LostStatesTest {
     }
 
     @Test
-    void whatIsLeftOfAllStatesBringsTheServiceBack() throws Exception {
+    void clusterRecoversFromTheRemainsOfAllStates() throws Exception {
         try (TestCluster cluster = new TestCluster(directory, true)) {
             fillAndStop(cluster);
             for (int id = 0; id < TestCluster.REPLICAS; id++) {
@@ -111,9 +111,9 @@ class LostStatesTest {
         return ReplicaFolder.of(directory, id).path().resolve(name).resolve("data.mdb");
     }
 
-    /** One value is wrong in all copies: nothing takes its place, and nothing is executed, until another copy is found. */
+    /** One value is corrupt on all replicas. Nothing executes until the operator supplies an intact copy. */
     @Test
-    void whatIsInNoCopyIsNamedAndComesBackWithAnotherOne() throws Exception {
+    void entryLostEverywhereIsReportedAndRecoveredFromAnExtraCopy() throws Exception {
         try (TestCluster cluster = new TestCluster(directory, true)) {
             fillAndStop(cluster);
             Path found = Files.copy(data(1), directory.resolve("found.mdb"));

@@ -28,7 +28,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The page of the admin address in a browser: Chromium, where it is on the PATH. */
+/** Renders the status page in Chromium. Skipped if Chromium is not on the PATH. */
 class PageTest {
     @TempDir
     private Path folder;
@@ -41,7 +41,7 @@ class PageTest {
                 .findFirst();
     }
 
-    /** What the page has become some seconds after it was opened. */
+    /** Returns the DOM a few seconds after the page was opened. */
     private String look(List<ProbeResult> seen, ClusterConfig cluster) throws IOException, InterruptedException {
         Optional<Path> browser = chromium();
         assumeTrue(browser.isPresent(), "there is no chromium on the PATH: the page was not tried");
@@ -105,7 +105,7 @@ class PageTest {
 
     @Test
     @Timeout(120)
-    void whatIsWrongStandsThereInPlainWords() throws IOException, InterruptedException {
+    void pageShowsFindingsAndEscapesText() throws IOException, InterruptedException {
         ClusterConfig cluster =
                 NewCluster.at(List.of("a:1", "b:2", "c:3", "d:4")).in(folder.resolve("cluster"));
         List<ProbeResult> seen = new ArrayList<>(

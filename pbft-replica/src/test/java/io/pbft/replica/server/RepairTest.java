@@ -25,7 +25,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
-/** The disk of a running replica damages what it holds: it is found and put back, and nobody notices. */
+/** Tests the detection and repair of state corruption on a running replica. */
 @Timeout(120)
 class RepairTest {
     private static final int ID = 3;
@@ -46,7 +46,7 @@ class RepairTest {
         return ReplicaFolder.of(directory, ID).state().resolve("data.mdb");
     }
 
-    /** Damages a value wherever the file has it. */
+    /** Corrupts every copy of a value in the file. */
     private int flip(int i) throws IOException {
         byte[] bytes = Files.readAllBytes(data());
         byte[] wanted = value(i).toUtf8().getBytes(StandardCharsets.UTF_8);
@@ -62,9 +62,9 @@ class RepairTest {
         return flipped;
     }
 
-    /** Damages what halts a replica, and has it come by that. */
+    /** Causes corruption that halts a replica, and makes the replica encounter it. */
     enum Damage {
-        /** One of the state's own: it stands nowhere else. */
+        /** A large value, which is stored only once. */
         LARGE_VALUE {
             @Override
             void strike(RepairTest test, TestCluster cluster) throws Exception {
@@ -72,7 +72,7 @@ class RepairTest {
                 cluster.run(new KvOperation.Get(key(1)).encode());
             }
         },
-        /** An entry with a small value and the leaf that holds it too: a scan finds neither. */
+        /** A small value and its copy in the tree's leaf, so that a scan finds neither. */
         BOTH_COPIES {
             @Override
             void strike(RepairTest test, TestCluster cluster) throws Exception {
@@ -80,7 +80,7 @@ class RepairTest {
                 cluster.run(new KvOperation.Scan(Bytes.utf8("key "), Optional.empty(), KEYS).encode());
             }
         },
-        /** Leaves of the tree, on the way of a checkpoint. */
+        /** Tree leaves that the next checkpoint must read. */
         NODE {
             @Override
             void strike(RepairTest test, TestCluster cluster) throws Exception {
@@ -92,7 +92,7 @@ class RepairTest {
                 }
             }
         },
-        /** The number of every page but the first two: the look through the disk finds it. */
+        /** The page number of every page except the first two, which the scrub detects. */
         PAGE {
             @Override
             void strike(RepairTest test, TestCluster cluster) throws Exception {
@@ -107,10 +107,10 @@ class RepairTest {
         abstract void strike(RepairTest test, TestCluster cluster) throws Exception;
     }
 
-    /** It halts and says what to do; and that is all there is to do. */
+    /** The replica halts with a remedy in its message, and that remedy is sufficient. */
     @ParameterizedTest
     @EnumSource
-    void whatCannotBePutBackIsHealedByTheNextStart(Damage damage) throws Exception {
+    void corruptionThatHaltsTheReplicaIsRepairedByARestart(Damage damage) throws Exception {
         Duration scrub = damage == Damage.PAGE ? Duration.ofMillis(50) : Duration.ZERO;
         try (TestCluster cluster = new TestCluster(directory, true, scrub)) {
             for (int i = 0; i < KEYS; i++) {
@@ -127,7 +127,7 @@ class RepairTest {
             cluster.stop(ID);
             cluster.start(ID);
             cluster.stop(1);
-            // Three are left: nothing is executed without it.
+            // Only three replicas remain, so every operation needs the repaired one.
             for (int i = 0; i < KEYS; i++) {
                 assertThat(KvResult.decode(cluster.run(new KvOperation.Get(key(i)).encode())))
                         .isEqualTo(new KvResult.Value(Optional.of(value(i))));
@@ -153,7 +153,7 @@ class RepairTest {
     }
 
     @Test
-    void whatTheDiskDamagesIsPutBackFromTheOthersRecordByRecord() throws Exception {
+    void corruptRecordsAreRepairedOnlineFromPeers() throws Exception {
         try (TestCluster cluster = new TestCluster(directory, true, Duration.ofMillis(50))) {
             for (int i = 0; i < KEYS; i++) {
                 cluster.run(new KvOperation.Put(key(i), value(i)).encode());
@@ -163,7 +163,7 @@ class RepairTest {
             await(cluster, status -> status.disk().scrubs() > scrubbed + 1);
             assertThat(cluster.servers.get(ID).status().disk().damaged()).isZero();
 
-            // Large ones stand for themselves; small ones in the leaves of the tree too.
+            // Large values are stored once, and small ones also in the leaves of the tree.
             for (int i = 0; i < 8; i++) {
                 assertThat(flip(i)).isPositive();
             }

@@ -48,7 +48,7 @@ class ReplicaServerTest {
     @TempDir
     private Path directory;
 
-    /** More than a rejoining replica has to wait for, even on a slow machine. */
+    /** Enough operations for a rejoin to complete, even on a slow machine. */
     private static final int OPERATIONS_MAX = 20_000;
 
     private static KvResult run(TestCluster cluster, KvOperation operation) throws InterruptedException {
@@ -64,7 +64,7 @@ class ReplicaServerTest {
     }
 
     @Test
-    void fourServersOrderAndAnswerAndSayHowTheyAre() throws Exception {
+    void clusterExecutesOperationsAndReportsItsStatus() throws Exception {
         try (TestCluster cluster = new TestCluster(directory)) {
             for (long i = 1; i <= 20; i++) {
                 assertThat(run(cluster, new KvOperation.Increment(KEY, 1))).isEqualTo(new KvResult.Incremented(i));
@@ -97,7 +97,7 @@ class ReplicaServerTest {
     }
 
     @Test
-    void aReplicaIsReadyOnlyWithAQuorumToTalkTo() throws Exception {
+    void replicaIsReadyOnlyIfConnectedToAQuorum() throws Exception {
         try (TestCluster cluster = new TestCluster(directory)) {
             run(cluster, new KvOperation.Put(KEY, Bytes.utf8("1")));
             awaitReady(cluster, 0);
@@ -113,7 +113,7 @@ class ReplicaServerTest {
             assertThat(picture.replicas()).hasSize(TestCluster.REPLICAS);
             cluster.stop(2);
             cluster.stop(3);
-            // Both connections end with their processes' sockets; the news of it takes its way.
+            // Replica 0 notices the closed connections asynchronously.
             while (cluster.servers.get(0).status().connectedReplicas().size() > 1) {
                 Thread.onSpinWait();
             }
@@ -126,14 +126,14 @@ class ReplicaServerTest {
         }
     }
 
-    /** @param verifierThreads 0: one thread for all, as on a small machine */
+    /** With 0 verifier threads, the replica runs on a single thread. */
     @ParameterizedTest
     @ValueSource(ints = {0, 2})
-    void aServerSaysWhereTheTimeOfAnOperationWent(int verifierThreads) throws Exception {
+    void metricsReportPerStageLatency(int verifierThreads) throws Exception {
         try (TestCluster cluster = new TestCluster(directory, true, Duration.ZERO, verifierThreads)) {
             double queued = 0;
             for (int id = 0; id < TestCluster.REPLICAS; id++) {
-                // One that is not connected yet only hears what the others decided, and measures nothing.
+                // A replica that is not connected yet learns decisions without voting and records no stages.
                 while (stages(cluster, id, "count").get(Stage.REPLY) < 1) {
                     run(cluster, new KvOperation.Put(KEY, Bytes.utf8("1")));
                 }
@@ -163,16 +163,16 @@ class ReplicaServerTest {
         return values;
     }
 
-    /** @param verifierThreads 0: one thread for all, as on a small machine */
+    /** With 0 verifier threads, the replica runs on a single thread. */
     @ParameterizedTest
     @ValueSource(ints = {0, 2})
-    void aServerComesBackWithWhatItHadPromised(int verifierThreads) throws Exception {
+    void restartedServersRecoverFromTheirJournals(int verifierThreads) throws Exception {
         try (TestCluster cluster = new TestCluster(directory, true, Duration.ZERO, verifierThreads)) {
             run(cluster, new KvOperation.Put(KEY, Bytes.utf8("before")));
             for (int id = 0; id < TestCluster.REPLICAS; id++) {
                 cluster.stop(id);
             }
-            // What was executed after the last checkpoint went with the process, and comes back from the journal.
+            // Operations after the last checkpoint are replayed from the journal.
             for (int id = 0; id < TestCluster.REPLICAS; id++) {
                 cluster.start(id);
             }
@@ -182,7 +182,7 @@ class ReplicaServerTest {
     }
 
     @Test
-    void aServerWhoseDiskFailsHaltsAndTheOthersGoOn() throws Exception {
+    void diskFailureHaltsOneServerAndTheClusterContinues() throws Exception {
         try (TestCluster cluster = new TestCluster(directory)) {
             run(cluster, new KvOperation.Put(KEY, Bytes.utf8("1")));
             cluster.disks.get(3).broken = true;
@@ -198,9 +198,9 @@ class ReplicaServerTest {
         }
     }
 
-    /** Its folder says that it is to join, and it is a member: who copied that there had one from before it ever voted. */
+    /** A member whose directory is marked as joining was restored from a copy that predates its votes. */
     @Test
-    void aCopyOfANewReplicasFolderDoesNotVoteAsIfItWereNew() throws Exception {
+    void staleCopyOfALearnerDirectoryForcesARejoin() throws Exception {
         try (TestCluster cluster = new TestCluster(directory)) {
             run(cluster, new KvOperation.Increment(KEY, 1));
             ReplicaFolder folder = ReplicaFolder.of(directory, 3);
@@ -219,13 +219,13 @@ class ReplicaServerTest {
             folder.setReady();
             cluster.start(3);
             assertThat(cluster.servers.get(3).status().state())
-                    .as("it was ready, and is a member since")
+                    .as("a learner that was ready joins normally")
                     .isNotEqualTo("REJOINING");
         }
     }
 
     @Test
-    void whoDiesWhileItRejoinsRejoinsAgainUntilItMayVote() throws Exception {
+    void rejoinContinuesAcrossRestarts() throws Exception {
         try (TestCluster cluster = new TestCluster(directory)) {
             run(cluster, new KvOperation.Increment(KEY, 1));
             cluster.stop(3);
@@ -233,7 +233,7 @@ class ReplicaServerTest {
             cluster.start(3, true);
             assertThat(cluster.servers.get(3).status().state()).isEqualTo("REJOINING");
             cluster.stop(3);
-            // As whatever keeps it running starts it: it must not take its new journal for all that it ever promised.
+            // A service manager restarts it without the rejoin option. It must not treat its new journal as complete.
             cluster.start(3);
             assertThat(cluster.servers.get(3).status().state()).isEqualTo("REJOINING");
             Path mark = ReplicaFolder.of(directory, 3).rejoining();
@@ -248,24 +248,24 @@ class ReplicaServerTest {
         }
     }
 
-    /** @param verifierThreads 0: one thread for all, as on a small machine */
+    /** With 0 verifier threads, the replica runs on a single thread. */
     @ParameterizedTest
     @ValueSource(ints = {0, 2})
-    void aPrimaryThatIsStoppedLeavesItsViewFirst(int verifierThreads) throws Exception {
+    void primaryHandsOverOnGracefulShutdown(int verifierThreads) throws Exception {
         try (TestCluster cluster = new TestCluster(directory, false, Duration.ZERO, verifierThreads)) {
             while (cluster.servers.get(0).status().connectedReplicas().size() < TestCluster.REPLICAS - 1) {
                 Thread.onSpinWait();
             }
             cluster.stop(0);
             cluster.start(0);
-            // Nothing was asked for meanwhile, so nobody suspected it.
+            // No requests were pending, so only the handover can have changed the view.
             assertThat(cluster.servers.get(0).status().view()).isEqualTo(1);
             run(cluster, new KvOperation.Put(KEY, Bytes.utf8("1")));
         }
     }
 
     @Test
-    void aPrimaryThatIsGoneIsReplaced() throws Exception {
+    void stoppedPrimaryIsReplaced() throws Exception {
         try (TestCluster cluster = new TestCluster(directory)) {
             run(cluster, new KvOperation.Put(KEY, Bytes.utf8("1")));
             cluster.stop(0);
@@ -275,7 +275,7 @@ class ReplicaServerTest {
     }
 
     @Test
-    void whoWasAwayForLongerThanTheWindowFetchesTheState() throws Exception {
+    void replicaThatMissedMoreThanAWindowFetchesTheState() throws Exception {
         try (TestCluster cluster = new TestCluster(directory)) {
             cluster.stop(3);
             for (int i = 1; i <= 50; i++) {
@@ -296,7 +296,7 @@ class ReplicaServerTest {
     }
 
     @Test
-    void onARealDiskNothingThatAClientWasToldIsLost() throws Exception {
+    void acknowledgedOperationsSurviveFullRestartsOnDisk() throws Exception {
         try (TestCluster cluster = new TestCluster(directory, true)) {
             for (int round = 0; round < 2; round++) {
                 for (int i = 1; i <= 20; i++) {
@@ -329,7 +329,7 @@ class ReplicaServerTest {
     }
 
     @Test
-    void whatIsWrongWithTheConfigurationIsSaidBeforeAnythingStarts() throws Exception {
+    void configurationErrorsFailTheStart() throws Exception {
         ClusterConfig config = TestCluster.config(directory);
         refused(config, 4, ConfigException.class, "there is no replica 4; expected 0 to 3");
 
@@ -354,7 +354,7 @@ class ReplicaServerTest {
     }
 
     @Test
-    void theEndpointAnswersNoWebPageAndNothingElse() throws Exception {
+    void adminEndpointRejectsUnknownPathsMethodsAndHosts() throws Exception {
         try (TestCluster cluster = new TestCluster(directory)) {
             int port = cluster.servers.get(1).adminPort();
             assertThat(get(port, "/status/x").statusCode()).isEqualTo(404);

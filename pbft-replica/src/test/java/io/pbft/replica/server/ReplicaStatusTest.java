@@ -10,7 +10,7 @@ import org.junit.jupiter.api.Test;
 
 class ReplicaStatusTest {
     @Test
-    void whatIsMissingIsNothingAndWhatIsUnknownIsPassedOver() {
+    void missingFieldsGetDefaultsAndUnknownFieldsAreIgnored() {
         ReplicaStatus status = ReplicaStatus.parse("{\"id\": 2, \"role\": \"primary\", \"mood\": \"good\","
                 + " \"concerns\": [{\"kind\": \"OF_LATER_BUILDS\"}]}");
 
@@ -23,7 +23,7 @@ class ReplicaStatusTest {
     }
 
     @Test
-    void whatAReplicaWritesIsRead() throws JsonProcessingException {
+    void statusRoundTripsThroughJson() throws JsonProcessingException {
         ReplicaStatus status = ReplicaStatus.parse("{\"id\": 1, \"view\": 7, \"connectedReplicas\": [0, 2, 3]}");
 
         assertThat(ReplicaStatus.parse(new ObjectMapper().writeValueAsString(status)))
@@ -31,7 +31,7 @@ class ReplicaStatusTest {
     }
 
     @Test
-    void whatIsNoStatusIsRefused() {
+    void invalidStatusIsRejected() {
         for (String text : List.of("", "null", "[]", "{\"id\": \"two\"}")) {
             assertThatIllegalArgumentException()
                     .as(text)

@@ -37,11 +37,11 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 
-/** Four replicas in this process, over real connections, and the simplest client that believes f + 1 of them. */
+/** Four in-process replicas with real connections, and a minimal client that waits for f + 1 matching replies. */
 public final class TestCluster implements AutoCloseable {
     static final int REPLICAS = 4;
 
-    /** The default ones, but with a checkpoint every 8 sequence numbers. */
+    /** Parameters with a checkpoint every 8 sequence numbers. */
     private static final ProtocolParameters PARAMETERS = new ProtocolParameters(
             8, 16, 8, 2_000, 1 << 20, 10, 1_000, 150, 4_000, 1_000, 60_000, 200, 10_000, 4_096, 16, 64 << 20);
 
@@ -51,7 +51,7 @@ public final class TestCluster implements AutoCloseable {
     final List<MemoryStorage> disks = new ArrayList<>();
     final Map<Integer, ReplicaServer> servers = new TreeMap<>();
 
-    /** What a replica runs from its next start on, where it is not the key-value service. */
+    /** Overrides the key-value state machine of a replica, from its next start. */
     final Map<Integer, StateMachine> applications = new TreeMap<>();
 
     final Map<Integer, CompletableFuture<Throwable>> halts = new ConcurrentHashMap<>();
@@ -70,12 +70,12 @@ public final class TestCluster implements AutoCloseable {
         this(directory, false);
     }
 
-    /** @param onDisk on LMDB below {@code directory}, instead of in memory */
+    /** If {@code onDisk} is true, the replicas store their data in {@code directory} instead of in memory. */
     TestCluster(Path directory, boolean onDisk) throws IOException {
         this(directory, onDisk, Duration.ZERO);
     }
 
-    /** @param scrub how often it looks through its disk */
+    /** {@code scrub} is the duration of one disk scan, or zero for none. */
     TestCluster(Path directory, boolean onDisk, Duration scrub) throws IOException {
         this(directory, onDisk, scrub, ServerOptions.DEFAULT.verifierThreads());
     }
@@ -95,7 +95,7 @@ public final class TestCluster implements AutoCloseable {
         client.start();
     }
 
-    /** Keys in folders under {@code directory}, and ports that are free now. */
+    /** Creates keys under {@code directory} and returns a configuration with free ports. */
     static ClusterConfig config(Path directory) throws IOException {
         List<ClusterConfig.ReplicaInfo> replicas = new ArrayList<>();
         List<Integer> ports = FreePorts.on("127.0.0.1", REPLICAS);
@@ -142,7 +142,7 @@ public final class TestCluster implements AutoCloseable {
         }
     }
 
-    /** Has an operation ordered, and returns the result that f + 1 replicas signed. */
+    /** Submits an operation and returns the result that f + 1 replicas signed. */
     Bytes run(Bytes operation) throws InterruptedException {
         number++;
         Bytes request = Bytes.wrap(Codec.encode(
@@ -154,7 +154,7 @@ public final class TestCluster implements AutoCloseable {
             for (int id = 0; id < REPLICAS; id++) {
                 client.send(NodeId.replica(id), Lane.BULK, request);
             }
-            // Sent again when nothing came for a while: a replica may not be connected yet.
+            // Retransmit after a pause, because a replica may not have been connected yet.
             while (arrived.tryAcquire(500, TimeUnit.MILLISECONDS)) {
                 Map<Integer, Reply.Item> mine = replies.getOrDefault(number, Map.of());
                 for (Reply.Item item : mine.values()) {

@@ -49,7 +49,7 @@ class LayersTest {
     }
 
     @Test
-    void aBundleMayReachSeveralServicesAndIsAnsweredInOrder() {
+    void bundleSpansServicesAndReturnsResultsInOrder() {
         Bytes other = Service.prefix("kv").concat(new KvOperation.Increment(KEY, 7).encode());
         List<Bytes> results = Bundle.results(apply(Bundle.of(List.of(put("1"), other)), 1));
         assertThat(results.stream().map(KvResult::decode))
@@ -58,7 +58,7 @@ class LayersTest {
     }
 
     @Test
-    void whatIsNoBundleIsRefusedInWords() {
+    void malformedBundleIsRejectedWithAMessage() {
         for (String bytes : new String[] {"fe", "fe00000002", "fe0000000100000002ab", "fe7fffffff", "fe0000000000"}) {
             assertThatThrownBy(() -> apply(Bytes.fromHex(bytes), 1))
                     .as(bytes)
@@ -69,7 +69,7 @@ class LayersTest {
     }
 
     @Test
-    void aTimerGoesOffOnceItsTimeHasCome() {
+    void timerFiresWhenDue() {
         Timer.Set set = new Timer.Set("t", Duration.ofMillis(100), put("late"));
         assertThat(timer(set, 1_000)).isEqualTo(new Timer.Standing(Timer.Phase.WAITING, 1_100, ""));
         timer(ASK, 1_099);
@@ -79,7 +79,7 @@ class LayersTest {
     }
 
     @Test
-    void aTimerThatIsPutOffOrCancelledDoesNotGoOff() {
+    void postponedOrCancelledTimerDoesNotFire() {
         Timer.Set set = new Timer.Set("t", Duration.ofMillis(100), put("late"));
         timer(set, 1_000);
         timer(set, 1_090);
@@ -90,9 +90,9 @@ class LayersTest {
         assertThat(state.scan(Bytes.EMPTY, Bytes.EMPTY, 10)).isEmpty();
     }
 
-    /** Here a bundle, which is no operation behind the layer that takes bundles apart. */
+    /** The scheduled operation is a bundle, so the bundle layer must be inside the timer layer. */
     @Test
-    void anOperationThatFailsIsUndoneAloneAndItsTimerSaysWhy() {
+    void failedTimerOperationIsRolledBackAndRecordsItsError() {
         StateMachine twoSteps = Timers.over(Bundles.over(new KvStateMachine()));
         Bytes wrong = Bundle.of(List.of(put("half"), new KvOperation.Increment(KEY, 1).encode()));
         Operation set = Operation.of(Timer.SERVICE.encode(new Timer.Set("t", Duration.ZERO, wrong)));
@@ -104,7 +104,7 @@ class LayersTest {
     }
 
     @Test
-    void timersAreEachClientsOwnAndGoOffInOrder() {
+    void timersArePerClientAndFireInOrder() {
         Bytes set = Timer.SERVICE.encode(new Timer.Set("t", Duration.ofMillis(10), put("first")));
         Bytes later = Timer.SERVICE.encode(new Timer.Set("t", Duration.ofMillis(20), put("second")));
         machine.apply(Operation.of(later).withClient(1), state);
@@ -116,9 +116,9 @@ class LayersTest {
         assertThat(value(KEY)).contains("second");
     }
 
-    /** Otherwise every later operation of every client would fail at the one that is gone. */
+    /** Otherwise the missing timer would make every later operation fail. */
     @Test
-    void aTimerMayCancelOrPutOffAnotherThatIsDueWithIt() {
+    void timerCanCancelOrPostponeAnotherDueTimer() {
         timer(new Timer.Set("a", Duration.ofMillis(1), Timer.SERVICE.encode(new Timer.Cancel("b"))), 1);
         timer(new Timer.Set("b", Duration.ofMillis(2), put("cancelled")), 1);
         Timer.Set off = new Timer.Set("d", Duration.ofDays(1), put("put off"));
@@ -131,9 +131,9 @@ class LayersTest {
         assertThat(value(KEY)).contains("put off");
     }
 
-    /** Otherwise an operation in the same batch would fail for what others' timers emit. */
+    /** Otherwise the timers of other clients could make an operation in the same batch fail. */
     @Test
-    void timersLeaveRoomForTheEventsOfTheOperationsInABatch() {
+    void timersLeaveEventBudgetForTheBatch() {
         for (int i = 0; i < 20; i++) {
             Bytes late = new KvOperation.Put(Bytes.utf8("late" + i), Bytes.wrap(new byte[200_000])).encode();
             timer(new Timer.Set("t" + i, Duration.ofMillis(10), late), 1);
@@ -148,16 +148,16 @@ class LayersTest {
     }
 
     @Test
-    void whoMayOnlyReadSetsNoTimers() {
+    void readOnlyClientCannotSetTimers() {
         Bytes set = Timer.SERVICE.encode(new Timer.Set("t", Duration.ofDays(1), put("late")));
         Operation reader = Operation.of(set).withRights(new Rights(true, List.of()));
         assertThatThrownBy(() -> machine.apply(reader, state)).hasMessage("client 0 may only read");
         assertThat(state.scan(Bytes.EMPTY, Bytes.EMPTY, 10)).isEmpty();
     }
 
-    /** Replicas hold all results in memory until the last one is there. */
+    /** Results stay in memory until the bundle completes, so the limit must be checked early. */
     @Test
-    void aBundleWhoseResultsAreTooLongFailsBeforeTheyAreAllThere() {
+    void bundleWithOversizedResultsFailsEarly() {
         StateMachine counting = new StateMachine() {
             @Override
             public Bytes apply(Operation operation, State view) {
@@ -177,7 +177,7 @@ class LayersTest {
     }
 
     @Test
-    void aTimersOperationHasTheRightsOfWhoSetIt() {
+    void timerRunsWithThePermissionsOfItsClient() {
         Rights other = new Rights(false, List.of(Bytes.utf8("other")));
         Bytes set = Timer.SERVICE.encode(new Timer.Set("t", Duration.ofMillis(1), put("stolen")));
         machine.apply(Operation.of(set).withRights(other), state);
@@ -186,7 +186,7 @@ class LayersTest {
     }
 
     @Test
-    void nobodyReachesTheEntriesOfTheTimers() {
+    void timerEntriesAreHiddenFromTheService() {
         Bytes entry = Bytes.fromHex("ffff6e");
         StateMachine around = Timers.over(new KvStateMachine());
         Operation put = Operation.of(new KvOperation.Put(entry, KEY).encode());
@@ -197,7 +197,7 @@ class LayersTest {
     }
 
     @Test
-    void aGuardHoldsAnyServiceToTheRightsOfItsClients() {
+    void guardEnforcesPermissionsForAnyService() {
         StateMachine guarded = Guard.over(new StateMachine() {
             @Override
             public Bytes apply(Operation operation, io.pbft.checkpoint.State view) {
@@ -216,7 +216,7 @@ class LayersTest {
         assertThatThrownBy(() -> guarded.query(own.withPayload(KEY), state)).hasMessageContaining("may not use keys");
 
         Operation reader = own.withRights(new Rights(true, List.of()));
-        assertThat(guarded.apply(reader, state)).as("a read that was ordered").isEqualTo(KEY);
+        assertThat(guarded.apply(reader, state)).as("ordered read").isEqualTo(KEY);
         assertThat(guarded.apply(reader.withPayload(Bytes.utf8("new")), state)).isEqualTo(Bytes.EMPTY);
         assertThat(state.get(Bytes.utf8("new"))).isEmpty();
     }

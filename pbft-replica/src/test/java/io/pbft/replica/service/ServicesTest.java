@@ -18,7 +18,7 @@ import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
 class ServicesTest {
-    /** Keeps what it is told, and answers with all that it has. */
+    /** Stores each payload as a key and returns all keys that it can see. */
     private static final class Keeper implements StateMachine {
         @Override
         public Bytes apply(Operation operation, State state) {
@@ -42,19 +42,19 @@ class ServicesTest {
     private final State state = new MemoryStateStore(new MemoryStateStore.Disk()).state();
 
     @Test
-    void eachSeesItsOwnKeysAlone() {
+    void eachServiceSeesOnlyItsOwnKeys() {
         assertThat(apply("", "one")).isEqualTo("one");
         assertThat(apply("a", "two")).isEqualTo("two");
         assertThat(apply("ab", "three")).isEqualTo("three");
         assertThat(apply("", "four")).isEqualTo("four,one");
         assertThat(apply("a", "b")).isEqualTo("b,two");
         assertThat(state.get(Bytes.utf8("one")))
-                .as("as without any other service")
+                .as("keys of the unnamed service have no prefix")
                 .isPresent();
     }
 
     @Test
-    void theEventsOfAServiceHaveItsNameInFront() {
+    void eventKeysArePrefixedWithTheServiceName() {
         List<Bytes> emitted = new ArrayList<>();
         State listening = new State() {
             @Override
@@ -90,7 +90,7 @@ class ServicesTest {
     }
 
     @Test
-    void noNameReachesIntoAnothers() {
+    void unknownServicesAndForeignKeysAreRejected() {
         assertThatThrownBy(() -> apply("b", "x")).hasMessage("this cluster has no service of that name");
         for (String cut : new String[] {"ff", "ff01", "ff80", "ffff61"}) {
             assertThatThrownBy(() -> services.apply(operation(Bytes.fromHex(cut)), state))
@@ -115,7 +115,7 @@ class ServicesTest {
     }
 
     @Test
-    void whatAClientMayDoReachesTheServiceThatItAsks() {
+    void permissionsArePassedToTheService() {
         Rights rights = new Rights(true, List.of());
         StateMachine guard = new StateMachine() {
             @Override

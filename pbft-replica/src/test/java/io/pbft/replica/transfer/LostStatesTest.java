@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Test;
 
 /** All replicas have lost parts of their states. */
 class LostStatesTest extends StateSyncBench {
-    /** Replica {@code id} loses its state; what it can save of it is all but the subtrees below {@code lost}. */
+    /** Returns a store for replica {@code id} that has salvaged everything except the subtrees in {@code lost}. */
     private MemoryStateStore loseState(int id, Set<Integer> lost) {
         MemoryStateStore before = stores.get(id == 3 ? 0 : id);
         MemoryStateStore after = new MemoryStateStore(new MemoryStateStore.Disk());
@@ -46,9 +46,9 @@ class LostStatesTest extends StateSyncBench {
         }
     }
 
-    /** Each misses a quarter of the tree, and no two the same. */
+    /** Each replica lacks a different quarter of the tree. */
     @Test
-    void whoHaveAllLostPartsMakeEachOtherWhole() {
+    void replicasWithDisjointLossesRepairEachOther() {
         allLoseTheirStates(
                 List.of(Set.of(0, 4, 8, 12), Set.of(1, 5, 9, 13), Set.of(2, 6, 10, 14), Set.of(3, 7, 11, 15)));
         for (int i = 0; i < 100 && installed.size() < REPLICAS; i++) {
@@ -59,9 +59,9 @@ class LostStatesTest extends StateSyncBench {
         assertThat(notes).isEmpty();
     }
 
-    /** The third part of the tree is gone everywhere: it is said once, with the number of entries, and the rest still comes. */
+    /** Subtree 3 is lost everywhere. Each replica reports it once, with the entry count, and fetches the rest. */
     @Test
-    void whatNoReplicaHasIsSaid() {
+    void subtreeLostOnAllReplicasIsReported() {
         long below = stores.get(0)
                 .node(SEQ, Bytes.EMPTY)
                 .orElseThrow()

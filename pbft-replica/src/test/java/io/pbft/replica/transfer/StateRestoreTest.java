@@ -19,7 +19,7 @@ import java.util.TreeMap;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 
-/** What others may send when single records are asked for: replica 0 asks, of seven. */
+/** Replica 0 of seven requests individual nodes and receives various responses. */
 class StateRestoreTest {
     private static final int REPLICAS = 7;
     private static final int TICK_MILLIS = 50;
@@ -44,7 +44,7 @@ class StateRestoreTest {
 
             @Override
             public void broadcast(Message message) {
-                throw new IllegalStateException("one is asked at a time");
+                throw new IllegalStateException("repair must not broadcast");
             }
         };
         return new StateRestore(
@@ -72,7 +72,7 @@ class StateRestoreTest {
         restore.onNodes(from, new StateNodes(seq, true, List.of(nodes)));
     }
 
-    /** Time for one question. */
+    /** Advances time by one request interval. */
     private void pass() {
         for (int i = 0; i < StateRestore.ASK_MILLIS / TICK_MILLIS; i++) {
             restore.tick();
@@ -80,7 +80,7 @@ class StateRestoreTest {
     }
 
     @Test
-    void whoeverHasItIsTakenAtItsWord() {
+    void validNodesAreRestoredFromAnyPeer() {
         pass();
         assertThat(asked).containsExactly(1);
         assertThat(questions.get(0).seq()).isEqualTo(SEQ);
@@ -97,8 +97,8 @@ class StateRestoreTest {
     }
 
     @Test
-    @DisplayName("A replica that sends a wrong node is named and not asked again; the next one is asked at once")
-    void aLiarIsDroppedAndNamed() {
+    @DisplayName("A peer that sends an invalid node is banned, and the next peer is tried immediately")
+    void peerWithAnInvalidNodeIsBannedAndReported() {
         pass();
         answer(1, SEQ, node("0102", "something else"), SECOND);
         assertThat(store.restored).isEmpty();
@@ -110,14 +110,14 @@ class StateRestoreTest {
             pass();
         }
         assertThat(asked.subList(1, asked.size())).doesNotContain(0, 1).contains(2, 3, 4, 5, 6);
-        // Not even when it speaks the truth.
+        // A banned peer is ignored even if its node is valid.
         answer(1, SEQ, FIRST);
         assertThat(store.restored).isEmpty();
     }
 
-    /** A value in the place of a node, and a node in that of a value: the digests are of different kinds. */
+    /** Valid content under the wrong path must fail the digest check, for both values and tree nodes. */
     @Test
-    void aRightContentInAWrongPlaceIsALie() {
+    void validContentAtTheWrongPathCausesABan() {
         StateNodes.Node value = node("01021003", "first");
         lose(SEQ, value, SECOND);
         pass();
@@ -130,15 +130,15 @@ class StateRestoreTest {
     }
 
     @Test
-    @DisplayName("What is of another checkpoint is no lie, and of no use")
-    void whatIsStaleIsPassedOver() {
+    @DisplayName("Nodes of a different checkpoint are ignored without a ban")
+    void nodesOfOtherCheckpointsAreIgnored() {
         pass();
         answer(1, SEQ - 8, node("0102", "as it was before"));
         answer(2, SEQ + 8, node("0102", "as it is by now"));
         assertThat(store.restored).isEmpty();
         assertThat(notes).isEmpty();
 
-        // The state goes on while a question is under way: its answer is of the checkpoint before.
+        // The state advances while a request is in flight, so the response is for the previous checkpoint.
         lose(SEQ + 8, node("0102", "as it is by now"));
         answer(1, SEQ, FIRST);
         assertThat(store.restored).isEmpty();
@@ -148,8 +148,8 @@ class StateRestoreTest {
     }
 
     @Test
-    @DisplayName("Answers without end are taken once, and what nobody asked for never")
-    void answersWithoutEndCostNothing() {
+    @DisplayName("Repeated nodes are restored once, and unrequested nodes are ignored")
+    void duplicateAndUnrequestedNodesAreIgnored() {
         pass();
         for (int i = 0; i < 1_000; i++) {
             answer(1, SEQ, FIRST, node("0f0f", "unasked " + i));
@@ -159,7 +159,7 @@ class StateRestoreTest {
     }
 
     @Test
-    void whoSaysNothingOrHasNothingIsFollowedByTheNext() {
+    void missingOrEmptyResponseMovesOnToTheNextPeer() {
         pass();
         pass();
         restore.onNodes(2, new StateNodes(SEQ, false, List.of()));
@@ -171,7 +171,7 @@ class StateRestoreTest {
     }
 
     @Test
-    void whereAllSeemToLieItIsBegunAnew() {
+    void bansAreLiftedWhenAllPeersAreBanned() {
         pass();
         for (int liar = 1; liar < REPLICAS; liar++) {
             answer(liar, SEQ, node("0102", "something else"));

@@ -35,7 +35,7 @@ class StateServerTest {
 
                 @Override
                 public void broadcast(Message message) {
-                    throw new AssertionError("nothing of state transfer is for all");
+                    throw new AssertionError("state transfer must not broadcast");
                 }
             },
             TICK_MILLIS);
@@ -61,7 +61,7 @@ class StateServerTest {
     }
 
     @Test
-    void noMoreThanTheRateLeavesHoweverManyAsk() {
+    void rateLimitIsSharedFairlyAmongPeers() {
         int seconds = 3;
         for (int i = 0; i < seconds * 1_000 / TICK_MILLIS; i++) {
             for (int from = 1; from < 4; from++) {
@@ -91,7 +91,7 @@ class StateServerTest {
     }
 
     @Test
-    void whatWaitsIsBoundedForEach() {
+    void requestQueueIsBoundedPerPeer() {
         for (int i = 0; i < 100; i++) {
             server.onFetch(1, value());
         }
@@ -103,7 +103,7 @@ class StateServerTest {
     }
 
     @Test
-    void whoAsksForWhatIsNotHeldIsToldSo() {
+    void unknownCheckpointIsReportedAsUnavailable() {
         server.onFetch(2, new StateFetch(7 * SEQ, List.of(Bytes.EMPTY)));
         assertThat(sent).containsExactly(new Sent(2, new StateNodes(7 * SEQ, false, List.of())));
         server.onFetch(2, new StateFetch(SEQ, List.of(Bytes.fromHex("0102"), Bytes.fromHex("ff"))));
@@ -111,7 +111,7 @@ class StateServerTest {
     }
 
     @Test
-    void aCheckpointStaysWhileItIsFetched() {
+    void checkpointIsRetainedWhileItIsFetched() {
         server.onFetch(2, value());
         for (int i = 2; i <= 6; i++) {
             checkpoint(i * SEQ);
@@ -126,7 +126,7 @@ class StateServerTest {
     }
 
     @Test
-    void butNotForEver() {
+    void retentionOfAServedCheckpointIsLimited() {
         for (int millis = 0; millis <= StateServer.SERVED_MILLIS_MAX; millis += 1_000) {
             server.onFetch(2, value());
             ticks(1_000);

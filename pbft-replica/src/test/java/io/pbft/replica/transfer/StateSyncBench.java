@@ -27,14 +27,14 @@ import java.util.TreeSet;
 import java.util.function.UnaryOperator;
 import org.junit.jupiter.api.BeforeEach;
 
-/** Four replicas that send each other their states: three have the same one, and replica 3 has none. */
+/** A state transfer fixture in which replicas 0 to 2 have the same state and replica 3 has none. */
 abstract class StateSyncBench {
     static final int REPLICAS = 4;
     static final int ENTRIES = 3_000;
     static final long SEQ = 128;
     static final int TICK_MILLIS = 10;
 
-    /** What replicas 0 to 2 have for each other; replica 3 is the one that fetches. */
+    /** The stores by replica ID. */
     final List<MemoryStateStore> stores = new ArrayList<>();
 
     final List<StateSync> syncs = new ArrayList<>();
@@ -42,19 +42,19 @@ abstract class StateSyncBench {
     final Deque<Letter> letters = new ArrayDeque<>();
     final List<UnaryOperator<Message>> lies = new ArrayList<>();
 
-    /** What the disk of replica 3 has still to do, while it is slow. */
+    /** The pending writes of replica 3 while {@link #slowDisk} is set. */
     final Deque<Runnable> writes = new ArrayDeque<>();
 
     boolean slowDisk;
     int requestsAtOnce = Integer.MAX_VALUE;
 
-    /** Whether what was asked for was urgent. */
+    /** The urgency values seen while fetching. */
     final Set<Boolean> paces = new TreeSet<>();
 
-    /** The same of what is installed. */
+    /** The urgency values seen while installing. */
     final Set<Boolean> installPaces = new TreeSet<>();
 
-    /** What the replicas that are started from now on have instead of their stores. */
+    /** Wraps the store of each replica that is started afterwards. */
     UnaryOperator<StateStore> seen = UnaryOperator.identity();
 
     final MemoryStateStore.Disk disk = new MemoryStateStore.Disk();
@@ -63,7 +63,7 @@ abstract class StateSyncBench {
     final List<String> notes = new ArrayList<>();
     Digest root = Digest.ZERO;
 
-    /** A message that is under way. */
+    /** A message in flight. */
     record Letter(int from, int to, Message message) {}
 
     @BeforeEach
@@ -101,7 +101,7 @@ abstract class StateSyncBench {
 
             @Override
             public void broadcast(Message message) {
-                throw new AssertionError("nothing of state transfer is for all");
+                throw new AssertionError("state transfer must not broadcast");
             }
         };
         StateSync sync = new StateSync(
@@ -129,7 +129,7 @@ abstract class StateSyncBench {
 
                     @Override
                     public void await() {
-                        // The disk of these stores takes no time.
+                        // In-memory stores are never throttled.
                     }
                 });
         StateServer server = new StateServer(store, outbox, TICK_MILLIS);
@@ -144,7 +144,7 @@ abstract class StateSyncBench {
         }
     }
 
-    /** What those who serve have becomes the checkpoint at {@code seq}. */
+    /** Takes a checkpoint at {@code seq} on the three sources. */
     void checkpoint(long seq, Map<Bytes, Optional<Bytes>> system) {
         for (int id = 0; id < 3; id++) {
             stores.get(id).checkpoint(seq, system, digest -> root = digest);
@@ -183,7 +183,7 @@ abstract class StateSyncBench {
         syncs.get(3).start(new CheckpointCertificate(seq, root, List.of()));
     }
 
-    /** Another entry has changed in each checkpoint of the others. */
+    /** Advances the sources to a checkpoint with one more changed entry, and makes it the target. */
     void othersGoOnTo(long seq) {
         int entry = (int) (seq / SEQ);
         change(entry, entry + 1, "changed");
@@ -191,7 +191,7 @@ abstract class StateSyncBench {
         fetch(seq);
     }
 
-    /** At {@code seq} the state is so large that most of it can wait. */
+    /** Takes a checkpoint that is large enough for most of its transfer to be throttled. */
     void becomesLarge(long seq) {
         int values = 2 * (int) FetchHaste.SMALL_BYTES / 100_000;
         for (int id = 0; id < 3; id++) {
@@ -219,7 +219,7 @@ abstract class StateSyncBench {
         assertThat(syncs.get(3).report()).isEmpty();
     }
 
-    /** @param underWay letters of the last ticks: as many as one is on its way */
+    /** Runs one tick with delayed delivery. {@code underWay} has one list of messages per tick of latency. */
     void tickFarAway(Deque<List<Letter>> underWay) {
         syncs.forEach(StateSync::tick);
         servers.forEach(StateServer::tick);

@@ -19,10 +19,10 @@ import java.util.function.UnaryOperator;
 import org.assertj.core.data.Offset;
 import org.junit.jupiter.api.Test;
 
-/** How much is asked for at a time, and how long it takes, while others may need the same processors. */
+/** Tests the throttling and the time estimates of a state transfer. */
 class StateSyncPaceTest extends StateSyncBench {
     @Test
-    void mostOfALargeStateCanWaitWhileTheOthersGoOn() {
+    void bulkOfALargeStateIsThrottledWhilePeersAdvance() {
         becomesLarge(2 * SEQ);
         fetch(2 * SEQ);
         deliver(12);
@@ -31,11 +31,11 @@ class StateSyncPaceTest extends StateSyncBench {
         paces.clear();
         run(10_000);
         assertThat(installed.get(0).seq()).isEqualTo(2 * SEQ);
-        assertThat(paces).as("the rest, and what has changed").containsExactly(false, true);
+        assertThat(paces).as("the bulk and the later changes").containsExactly(false, true);
     }
 
     @Test
-    void nothingIsAskedForWhileItIsNotItsTurn() {
+    void pausedTransferSendsNoRequests() {
         requestsAtOnce = 0;
         fetch(SEQ);
         for (int i = 0; i < 100; i++) {
@@ -50,9 +50,9 @@ class StateSyncPaceTest extends StateSyncBench {
         assertThat(notes).isEmpty();
     }
 
-    /** A source reads it between its votes, which clients wait for. */
+    /** A source reads nodes on the thread that votes, so large requests would delay clients. */
     @Test
-    void oneRequestAtATimeIsASmallOne() {
+    void throttledTransferUsesSmallRequestsForNearbySources() {
         for (int id = 0; id < 3; id++) {
             for (int i = 0; i < 20_000; i++) {
                 stores.get(id).state().put(Bytes.utf8("long-" + i), Bytes.utf8("x".repeat(100)));
@@ -62,7 +62,7 @@ class StateSyncPaceTest extends StateSyncBench {
         int usual = largestAnswer(0);
         requestsAtOnce = 1;
         int small = largestAnswer(0);
-        assertThat(largestAnswer(5)).as("of sources that are far away").isGreaterThan(StateSync.REQUEST_BYTES / 2);
+        assertThat(largestAnswer(5)).as("distant sources").isGreaterThan(StateSync.REQUEST_BYTES / 2);
         assertThat(usual).isBetween(StateSync.REQUEST_BYTES / 2, 2 * StateSync.REQUEST_BYTES);
         assertThat(small).isBetween(StateSync.SMALL_REQUEST_BYTES / 2, 2 * StateSync.SMALL_REQUEST_BYTES);
     }
@@ -91,10 +91,10 @@ class StateSyncPaceTest extends StateSyncBench {
     }
 
     @Test
-    void theReportSaysHowLongItWillTakeAtThePaceOfBefore() {
+    void reportEstimatesTheRemainingFetchTime() {
         fetch(SEQ);
         assertThat(syncs.get(3).report().orElseThrow().secondsLeft())
-                .as("nothing has come")
+                .as("no nodes received")
                 .isZero();
         deliver(30);
         int ticks = 1_000;
@@ -108,9 +108,9 @@ class StateSyncPaceTest extends StateSyncBench {
         assertThat(report.timeInWords()).isEqualTo(", about " + report.secondsLeft() + " s left");
     }
 
-    /** The store may have to write other things first, and its first pieces tell nothing of the others. */
+    /** There is no estimate while the store finishes other writes or has installed too little. */
     @Test
-    void theReportSaysHowLongInstallingTakes() {
+    void reportEstimatesTheRemainingInstallTime() {
         double[] committed = new double[1];
         seen = store -> with(
                 StateStore.class,
@@ -122,9 +122,9 @@ class StateSyncPaceTest extends StateSyncBench {
         fetch(SEQ);
         deliverAll();
         tick();
-        assertThat(secondsLeftAfter(60)).as("it has not begun").isZero();
+        assertThat(secondsLeftAfter(60)).as("install not started").isZero();
         committed[0] = 0.000_01;
-        assertThat(secondsLeftAfter(1)).as("it has only begun").isZero();
+        assertThat(secondsLeftAfter(1)).as("install just started").isZero();
         committed[0] = 0.25;
         assertThat(secondsLeftAfter(9)).isBetween(30L, 32L);
         committed[0] = 1;
@@ -140,7 +140,7 @@ class StateSyncPaceTest extends StateSyncBench {
         return report.secondsLeft();
     }
 
-    /** {@code real}, but for what one of its methods gives. */
+    /** Returns a proxy for {@code real} that replaces the result of one method. */
     private static <T> T with(Class<T> type, T real, String method, UnaryOperator<Object> instead) {
         return type.cast(
                 Proxy.newProxyInstance(type.getClassLoader(), new Class<?>[] {type}, (proxy, called, values) -> {
@@ -149,9 +149,9 @@ class StateSyncPaceTest extends StateSyncBench {
                 }));
     }
 
-    /** They may need this replica to go on: then no later target is named any more. */
+    /** If no new targets arrive, the peers may be waiting for this replica. */
     @Test
-    void whereTheOthersStandStillAnInstallWaitsForNoTurn() {
+    void installBecomesUrgentIfPeersStall() {
         becomesLarge(2 * SEQ);
         slowDisk = true;
         fetch(2 * SEQ);
@@ -161,11 +161,11 @@ class StateSyncPaceTest extends StateSyncBench {
         othersGoOnTo(3 * SEQ);
         installPaces.clear();
         tick();
-        assertThat(installPaces).as("the others go on").containsExactly(false);
+        assertThat(installPaces).as("peers are advancing").containsExactly(false);
         for (int i = 0; i < FetchHaste.ALONE_MILLIS / TICK_MILLIS; i++) {
             tick();
         }
-        assertThat(installPaces).as("they do not any more").contains(true);
+        assertThat(installPaces).as("peers have stalled").contains(true);
         assertThat(installed).isEmpty();
     }
 }

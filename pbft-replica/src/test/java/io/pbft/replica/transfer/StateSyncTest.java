@@ -24,7 +24,7 @@ import java.util.function.UnaryOperator;
 import org.junit.jupiter.api.Test;
 
 class StateSyncTest extends StateSyncBench {
-    /** Nodes that were sent to replica 3 from now on. */
+    /** Returns a live count of the nodes sent to replica 3 from now on. */
     private int[] countNodes() {
         int[] nodes = {0};
         for (int id = 0; id < 3; id++) {
@@ -37,7 +37,7 @@ class StateSyncTest extends StateSyncBench {
     }
 
     @Test
-    void theStateComesFromAllSourcesWithSeveralRequestsUnderWayToEach() {
+    void stateIsFetchedFromAllSourcesWithPipelinedRequests() {
         Set<Integer> sources = new TreeSet<>();
         int[] waiting = {0, 0, 0};
         int[] most = {0, 0, 0};
@@ -65,7 +65,7 @@ class StateSyncTest extends StateSyncBench {
     }
 
     @Test
-    void aLiarIsNamedNotAskedAgainAndDoesNoHarm() {
+    void sourceWithForgedNodesIsBannedAndReported() {
         int[] told = {0};
         lies.set(1, message -> {
             StateNodes nodes = (StateNodes) message;
@@ -81,7 +81,7 @@ class StateSyncTest extends StateSyncBench {
         assertThat(told[0]).isLessThanOrEqualTo(StateSync.REQUESTS_PER_SOURCE_MAX);
         assertThat(notes).hasSize(1);
         assertThat(notes.get(0)).startsWith(CoreEvent.STATE_SOURCE_BANNED + " replica 1 ");
-        // The next target does not make it honest.
+        // The ban persists for the next target.
         told[0] = 0;
         installed.clear();
         change(0, 300, "changed");
@@ -93,7 +93,7 @@ class StateSyncTest extends StateSyncBench {
     }
 
     @Test
-    void rightNodesOfAnotherStateAreABadSource() {
+    void sourceWithNodesOfADifferentStateIsBanned() {
         for (int i = 0; i < ENTRIES; i++) {
             stores.get(1).state().put(Bytes.utf8("key-" + i), Bytes.utf8("forged"));
         }
@@ -115,7 +115,7 @@ class StateSyncTest extends StateSyncBench {
     }
 
     @Test
-    void whoIsSilentIsNamedAndAskedLessAndLess() {
+    void unresponsiveSourceIsReportedAndBackedOff() {
         int[] asked = {0};
         lies.set(0, message -> new StateFetch(0, List.of()));
         lies.set(1, message -> new StateNodes(SEQ, false, List.of()));
@@ -137,7 +137,7 @@ class StateSyncTest extends StateSyncBench {
     }
 
     @Test
-    void whoAnswersWithWhatNobodyAskedForDoesNotStopIt() {
+    void unrequestedNodesDoNotStallTheTransfer() {
         lies.set(0, message -> {
             StateNodes nodes = (StateNodes) message;
             return new StateNodes(nodes.seq(), true, List.of(new StateNodes.Node(Bytes.utf8("?"), Bytes.EMPTY)));
@@ -169,7 +169,7 @@ class StateSyncTest extends StateSyncBench {
         assertThat(held).isNotEmpty();
     }
 
-    /** Runs until replica 3 has the state; what goes to or from {@code far} takes {@code ticks} for each way. */
+    /** Runs until replica 3 has the state, with a one-way delay of {@code ticks} to and from {@code far}. */
     private int runWithDelay(Set<Integer> far, int ticks, int limit) {
         List<List<Letter>> due = new ArrayList<>();
         for (int now = 0; now < limit; now++) {
@@ -195,26 +195,26 @@ class StateSyncTest extends StateSyncBench {
         return limit;
     }
 
-    /** Round trips of 800 ms, as in seed 5255 of the simulator: longer than the patience before anything was measured. */
+    /** The round trip of 800 ms, as in simulator seed 5255, exceeds the initial timeout. */
     @Test
-    void whereAllAreFarAwayNobodyIsLateForLong() {
+    void timeoutAdaptsIfAllSourcesAreDistant() {
         fetch(SEQ);
         runWithDelay(Set.of(0, 1, 2), 40, 2_000);
         isInstalled(SEQ);
-        // The first of each; then it is known how far away they are.
+        // Only the first request to each source times out, because the round trip is known afterwards.
         assertThat(notes).hasSizeBetween(1, 3).doesNotHaveDuplicates();
     }
 
-    /** Each answer comes long after its source was given up, and may have been asked again. */
+    /** Each response arrives long after its request timed out and was possibly repeated. */
     @Test
-    void evenAnswersThatTakeManySecondsAreUsed() {
+    void veryLateResponsesAreUsed() {
         fetch(SEQ);
         runWithDelay(Set.of(0, 1, 2), 250, 20_000);
         isInstalled(SEQ);
     }
 
     @Test
-    void theOnlyOneThatIsThereMayBeFarAway() {
+    void singleDistantSourceIsSufficient() {
         lies.set(0, message -> new StateFetch(0, List.of()));
         lies.set(1, message -> new StateFetch(0, List.of()));
         fetch(SEQ);
@@ -222,9 +222,9 @@ class StateSyncTest extends StateSyncBench {
         isInstalled(SEQ);
     }
 
-    /** The near ones answer until it is known how near they are: the far one is late each time, and what it sends is used. */
+    /** The nearby sources respond just long enough to set a short timeout, so the distant one is always late. */
     @Test
-    void whoIsLateEachTimeIsUsedAndNotNamedEachTime() {
+    void consistentlyLateSourceIsUsedWithoutRepeatedReports() {
         int[] answers = {0};
         for (int near = 0; near < 2; near++) {
             lies.set(near, message -> answers[0]++ < 4 ? message : new StateFetch(0, List.of()));
@@ -236,7 +236,7 @@ class StateSyncTest extends StateSyncBench {
     }
 
     @Test
-    void onlyDifferencesTravel() {
+    void onlyChangedNodesAreTransferred() {
         fetch(SEQ);
         run(1_000);
         installed.clear();
@@ -249,7 +249,7 @@ class StateSyncTest extends StateSyncBench {
         assertThat(nodes[0]).isLessThan(20);
     }
 
-    /** The target moves at each second tick, so that no transfer of the whole state ever ends in time (rule: moving target). */
+    /** The target changes every second tick, faster than a full transfer could finish (rule: moving target). */
     @Test
     void aMovingTargetIsReached() {
         int[] nodes = countNodes();
@@ -271,13 +271,13 @@ class StateSyncTest extends StateSyncBench {
         }
         installed.subList(0, installed.size() - 1).clear();
         isInstalled(seq);
-        // Some twenty targets, each of which would have had some seven hundred nodes of its own.
+        // There were about twenty targets, and fetching each from scratch would take about 700 nodes.
         assertThat(nodes[0]).isLessThan(ENTRIES);
     }
 
-    /** What changes with each checkpoint of the others is fetched once, when the rest is here, and not each time. */
+    /** Changes are fetched once at the end instead of at every checkpoint of the peers. */
     @Test
-    void aTargetThatSourcesKeepIsKeptTo() {
+    void currentTargetIsFinishedWhileSourcesRetainIt() {
         fetch(SEQ);
         deliver(40);
         othersGoOnTo(2 * SEQ);
@@ -290,9 +290,9 @@ class StateSyncTest extends StateSyncBench {
         assertThat(syncs.get(3).isOvertaken()).isFalse();
     }
 
-    /** A level of the tree takes a round trip, and there are more of them than fit between two targets. */
+    /** Each tree level takes a round trip, and not all levels fit into the time between two targets. */
     @Test
-    void whereSourcesAreFarAwayWhatHasChangedComesToo() {
+    void movingTargetIsReachedWithDistantSources() {
         int betweenTargets = 60;
         Deque<List<Letter>> underWay = new ArrayDeque<>(Collections.nCopies(12, List.of()));
         long seq = SEQ;
@@ -309,7 +309,7 @@ class StateSyncTest extends StateSyncBench {
     }
 
     @Test
-    void aTargetThatNobodyHasAnyMoreIsGivenUp() {
+    void targetThatNoSourceRetainsIsAbandoned() {
         fetch(SEQ);
         deliver(10);
         othersGoOnTo(2 * SEQ);
@@ -324,7 +324,7 @@ class StateSyncTest extends StateSyncBench {
     }
 
     @Test
-    void whatArrivedBeforeACrashIsNotFetchedAgain() {
+    void nodesReceivedBeforeACrashAreNotRefetched() {
         int[] nodes = countNodes();
         fetch(SEQ);
         deliver(40);
@@ -341,12 +341,12 @@ class StateSyncTest extends StateSyncBench {
         installed.clear();
         fetch(SEQ);
         run(1_000);
-        // What had been sent but not taken is lost: less than what was under way.
+        // Only the nodes that were in flight are fetched twice.
         assertThat(nodes[0]).isLessThan(again[0] + before);
     }
 
     @Test
-    void aCrashDuringTheInstallLeavesTheOldStateAndAllThatArrived() {
+    void crashDuringInstallKeepsTheOldStateAndTheFetchedNodes() {
         slowDisk = true;
         fetch(SEQ);
         deliverAll();
@@ -366,7 +366,7 @@ class StateSyncTest extends StateSyncBench {
     }
 
     @Test
-    void aTargetThatComesDuringTheInstallIsTheNextOne() {
+    void targetSetDuringInstallIsFetchedAfterwards() {
         slowDisk = true;
         fetch(SEQ);
         deliverAll();
@@ -387,7 +387,7 @@ class StateSyncTest extends StateSyncBench {
     }
 
     @Test
-    void theReportSaysHowFarItIsAndFromWhom() {
+    void reportShowsProgressAndSources() {
         fetch(SEQ);
         TransferReport first = syncs.get(3).report().orElseThrow();
         assertThat(first.bytesReceived()).isZero();
@@ -410,9 +410,11 @@ class StateSyncTest extends StateSyncBench {
         isInstalled(SEQ);
     }
 
-    /** It had told of another state at that number; since then it went back, and comes to the one that is certified. */
+    /**
+     * The source had a divergent checkpoint at this sequence number, then rolled back and reached the certified one.
+     */
     @Test
-    void whoWentBackServesWhatIsCertifiedAndIsNoLiar() {
+    void rolledBackSourceServesTheCertifiedState() {
         Digest before = root;
         stores.get(0).state().put(Bytes.utf8("extra"), Bytes.utf8("of another version"));
         stores.get(0).checkpoint(2 * SEQ, Map.of(), digest -> {});
@@ -422,7 +424,7 @@ class StateSyncTest extends StateSyncBench {
         change(0, 100, "later");
         checkpoint(2 * SEQ, Map.of());
         Bytes told = stores.get(0).node(2 * SEQ, Bytes.EMPTY).orElseThrow().content();
-        assertThat(Digest.of(told)).as("what others were told of").isNotEqualTo(root);
+        assertThat(Digest.of(told)).as("digest of the served root node").isNotEqualTo(root);
         for (int id = 0; id < 3; id++) {
             servers.get(id).release(new CheckpointCertificate(2 * SEQ, root, List.of()));
         }
@@ -432,9 +434,9 @@ class StateSyncTest extends StateSyncBench {
         assertThat(notes).isEmpty();
     }
 
-    /** A replica that is to join asks for the newest state as soon as one is here. */
+    /** A learner requests the newest state as soon as it has installed one. */
     @Test
-    void whatIsAskedForOnceAStateIsHereIsNotReplacedByAnEarlierTarget() {
+    void targetSetByTheInstallCallbackOverridesTheDeferredOne() {
         fetch(SEQ);
         deliver(40);
         othersGoOnTo(2 * SEQ);

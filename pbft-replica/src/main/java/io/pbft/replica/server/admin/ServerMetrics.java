@@ -68,14 +68,17 @@ public final class ServerMetrics implements AutoCloseable {
         gauge("pbft.era", "Current era, which increases with every reconfiguration", r -> Era.of(r.view()));
         gauge("pbft.primary", "1 if the replica is the primary of its view", r -> r.primary() ? 1 : 0);
         gauge("pbft.last.executed", "Last executed sequence number", ReplicaReport::lastExecuted);
-        gauge("pbft.stable.checkpoint", "Sequence number of the last stable checkpoint", ReplicaReport::stableCheckpoint);
+        gauge("pbft.stable.checkpoint", "Last stable checkpoint", ReplicaReport::stableCheckpoint);
         gauge("pbft.log.slots", "Log slots in use", ReplicaReport::logSlots);
         gauge("pbft.queued.requests", "Pending client requests", ReplicaReport::queued);
         transfer(
                 "pbft.transfer.received.bytes",
                 "Bytes received by the current state transfer",
                 TransferReport::bytesReceived);
-        transfer("pbft.transfer.missing.entries", "Entries that the current state transfer still needs", TransferReport::entriesMissing);
+        transfer(
+                "pbft.transfer.missing.entries",
+                "Entries that the current state transfer still needs",
+                TransferReport::entriesMissing);
         counter("pbft.executed.operations", "Operations executed", ReplicaReport::executedOperations);
         counter("pbft.view.changes", "View changes", ReplicaReport::viewChanges);
         Gauge.builder("pbft.inbox.messages", inbox, Inbox::size)

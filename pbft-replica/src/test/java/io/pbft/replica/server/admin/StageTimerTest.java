@@ -18,7 +18,7 @@ import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 
-/** Every moment is made by hand. */
+/** Uses a manual clock. */
 class StageTimerTest {
     private long now = 1_000;
     private final StageTimer timer = new StageTimer(() -> now);
@@ -33,7 +33,7 @@ class StageTimerTest {
         timer.answered(seq, operations);
     }
 
-    /** What all operations together were in each stage; nothing of a stage that none was in. */
+    /** Returns the total time of each stage that has samples. */
     private Map<Stage, Double> spent() {
         Map<Stage, Double> spent = new EnumMap<>(Stage.class);
         for (Stage stage : Stage.values()) {
@@ -65,7 +65,7 @@ class StageTimerTest {
     }
 
     @Test
-    void batchesThatOverlapHaveTheirOwnTimesAndCountByTheirOperations() {
+    void overlappingBatchesAreTimedSeparatelyAndWeightedByOperations() {
         at(0, 1, Stage.PREPARE);
         at(10, 2, Stage.PREPARE);
         at(11, 1, Stage.JOURNAL);
@@ -86,9 +86,9 @@ class StageTimerTest {
         }
     }
 
-    /** The votes of the others are enough before this replica's own is durable: from there on nobody waits for its disk. */
+    /** The peers' COMMITs form a quorum before the local one is durable, which ends the journal stage. */
     @Test
-    void aDiskThatIsSlowerThanTheOthersIsWaitedForOnlyUntilTheyHaveDecided() {
+    void journalStageEndsWhenPeersCommitFirst() {
         at(0, 7, Stage.PREPARE);
         at(10, 7, Stage.JOURNAL);
         at(15, 7, Stage.EXECUTE);
@@ -100,7 +100,7 @@ class StageTimerTest {
     }
 
     @Test
-    void aBatchThatANewViewProposesAgainKeepsTheTimeThatItTookBefore() {
+    void reproposedBatchKeepsItsEarlierTime() {
         at(0, 3, Stage.PREPARE);
         at(10, 3, Stage.JOURNAL);
         at(12, 3, Stage.COMMIT);
@@ -113,9 +113,9 @@ class StageTimerTest {
         assertThat(spent()).isEqualTo(spent(15, 3, 990, 1, 1));
     }
 
-    /** Caught up with, recovered from the journal, or asked for again. */
+    /** Such batches come from catching up, journal replay or retransmitted requests. */
     @Test
-    void whatThisReplicaDidNotSeeFromTheBeginningDoesNotCount() {
+    void partiallyObservedBatchesAreNotRecorded() {
         at(0, 1, Stage.EXECUTE);
         at(1, 1, Stage.REPLY);
         answered(2, 1, 5);
@@ -135,7 +135,7 @@ class StageTimerTest {
     }
 
     @Test
-    void whatIsNeverAnsweredMakesPlaceForWhatComesLater() {
+    void batchWithoutAReplyIsEvictedByALaterOne() {
         at(0, 1, Stage.PREPARE);
         at(5, 1 + 1_024, Stage.PREPARE);
         at(6, 1, Stage.EXECUTE);
@@ -156,7 +156,7 @@ class StageTimerTest {
         now = 0;
         timer.arrives(first);
         now = 8;
-        // Its client has lost patience and sent it to all replicas, which pass it on.
+        // The client retransmits to all replicas, which forward the request.
         timer.arrives(first);
         timer.arrives(second);
         now = 10;
@@ -168,9 +168,9 @@ class StageTimerTest {
         assertThat(timer.operations(Stage.QUEUE)).isEqualTo(4);
     }
 
-    /** Where nothing is executed for a while, clients ask again, and the primary says again what it has proposed. */
+    /** During a stall, clients retransmit their requests and the primary repeats its proposals. */
     @Test
-    void aRequestThatIsProposedWaitsNoMore() {
+    void retransmittedRequestIsCountedOnce() {
         Signed<Request> request = request(0, 1, 3);
         now = 0;
         timer.arrives(request);
@@ -189,9 +189,9 @@ class StageTimerTest {
         assertThat(timer.nanos(Stage.QUEUE)).isEqualTo(35);
     }
 
-    /** Both have the same place: it is the first one's until nobody can wait for that any more. */
+    /** Both requests map to the same slot, which the first keeps until it is proposed or expires. */
     @Test
-    void aRequestThatIsNotMeasuredDoesNotDisturbAnother() {
+    void collidingRequestDoesNotAffectTheMeasuredOne() {
         Signed<Request> one = request(0, 1, 1);
         Signed<Request> other = request(1, 1, 1);
         now = 0;
@@ -213,7 +213,7 @@ class StageTimerTest {
     }
 
     @Test
-    void aRegistryHasTheMeanOfEachStage() {
+    void registryExposesATimerPerStage() {
         SimpleMeterRegistry registry = new SimpleMeterRegistry();
         timer.register(registry);
         at(0, 1, Stage.PREPARE);

@@ -32,7 +32,7 @@ class FormerMembersTest {
         return TestCluster.publicKey(NodeId.replica(replica));
     }
 
-    /** @param keyOf3 whose key replica 3 has */
+    /** Returns four replicas, of which replica 3 has the key with index {@code keyOf3}. */
     private static List<ReplicaInfo> replicas(int keyOf3) {
         return IntStream.range(0, 4)
                 .mapToObj(id -> new ReplicaInfo(id, "127.0.0.1", 7_000 + id, key(id == 3 ? keyOf3 : id)))
@@ -50,9 +50,9 @@ class FormerMembersTest {
         return new Link(new Plan.Approved(plan, List.of()), new CheckpointCertificate(320 * era, state, proof));
     }
 
-    /** Era 40 gives it another key, and it was away since a few eras before. */
+    /** The key of replica 3 is rotated in era 40, and the replica may have been offline for several eras by then. */
     @Test
-    void whoHadItsKeyForManyErasIsToldHowTheLastOfThemEnded() {
+    void formerKeyReceivesTheProofsOfItsLastEras() {
         List<Link> links = new ArrayList<>();
         ClusterConfig now = new ClusterConfig(
                 Digest.of(Bytes.utf8("eras")),

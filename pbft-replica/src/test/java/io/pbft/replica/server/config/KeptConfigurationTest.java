@@ -28,7 +28,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A cluster.json that was changed between two runs, and the four replicas' first words to each other. */
+/** Tests changes to cluster.json between runs, and the comparison of greetings between replicas. */
 class KeptConfigurationTest {
     private static final Digest CLUSTER = Digest.of(Bytes.utf8("kept"));
     private static final ClusterConfig CONFIG = config(4, 2, 0, ProtocolParameters.DEFAULT);
@@ -44,7 +44,7 @@ class KeptConfigurationTest {
         folder = new ReplicaFolder(directory);
     }
 
-    /** @param keys whose keys the replicas have */
+    /** {@code keys} is the index of the first replica key. */
     private static ClusterConfig config(int replicas, int clients, int keys, ProtocolParameters parameters) {
         List<ReplicaInfo> infos = new ArrayList<>();
         for (int id = 0; id < replicas; id++) {
@@ -78,27 +78,27 @@ class KeptConfigurationTest {
     }
 
     @Test
-    void whatAReplicaExecutesUnderOutlivesAChangedFile() {
+    void executionParametersSurviveACompatibleEdit() {
         new KeptConfiguration(folder, CONFIG);
-        // More clients and other timeouts are no obstacle, and results are shared out as before.
+        // Clients and timeouts may change, but the result cache is still shared by the old client count.
         KeptConfiguration next = new KeptConfiguration(folder, config(4, 5, 0, parameters(64, 512, 2_000, 4_096)));
         assertThat(next.terms()).containsExactly(ExecutionParameters.of(0, 2, ProtocolParameters.DEFAULT));
         assertThat(next.clientsBefore()).isEqualTo(CONFIG.clients());
     }
 
     @Test
-    void whatWouldChangeAnswersIsRefusedWithWhatToDo() {
+    void editedExecutionParameterIsRejectedWithARemedy() {
         new KeptConfiguration(folder, CONFIG);
         assertThatThrownBy(() -> new KeptConfiguration(folder, config(4, 2, 0, parameters(64, 256, 1_000, 2))))
                 .isInstanceOf(ConfigException.class)
                 .hasMessageContainingAll(
                         "parameters.sessionWindow", "found 2", "4096", "pbft params set --dir D sessionWindow=2");
-        // Refused is not remembered.
+        // The rejected configuration was not stored.
         new KeptConfiguration(folder, CONFIG);
     }
 
     @Test
-    void whatItsJournalRestsOnIsPutBack() {
+    void editsThatInvalidateTheJournalAreRejected() {
         new KeptConfiguration(folder, CONFIG);
         refused(config(4, 2, 3, ProtocolParameters.DEFAULT), "replicas[0].publicKey", "Do not start it with --rejoin");
         refused(config(5, 2, 0, ProtocolParameters.DEFAULT), "replicas: found 5");
@@ -114,7 +114,7 @@ class KeptConfigurationTest {
         return administered(cluster, needed, 1);
     }
 
-    /** @param configuration the number that a command left there */
+    /** {@code configuration} is the configuration number, which administrative commands increase. */
     private static ClusterConfig administered(ClusterConfig cluster, int needed, int configuration) {
         List<PublicKey> keys =
                 List.of(TestCluster.publicKey(NodeId.client(20)), TestCluster.publicKey(NodeId.client(21)));
@@ -127,7 +127,7 @@ class KeptConfigurationTest {
     }
 
     @Test
-    void administratorsNeitherComeNorGo() throws Exception {
+    void administratorsCannotBeAddedOrRemovedByEditing() throws Exception {
         new KeptConfiguration(folder, CONFIG);
         refused(
                 administered(CONFIG, 1),
@@ -153,8 +153,8 @@ class KeptConfigurationTest {
     }
 
     @Test
-    void whatVersionOneLeftGetsNoAdministrators() throws Exception {
-        // Its folders hold a journal, and nothing of the configuration.
+    void versionOneDirectoryRejectsAddedAdministrators() throws Exception {
+        // Version 1 left only a journal and no stored configuration.
         SegmentJournal.open(directory, Runnable::run, failure -> {}).close();
         refused(administered(CONFIG, 1), "administrators", "added", "Do not start it with --rejoin");
         assertThat(folder.lastCluster()).doesNotExist();
@@ -163,7 +163,7 @@ class KeptConfigurationTest {
     }
 
     @Test
-    void aReplicaThatStartsLateBeginsWithTheSameFounders() {
+    void lateReplicaUsesTheInitialRegistry() {
         ClusterConfig made = administered(CONFIG, 1);
         folder.markNew();
         folder.keepFirstCluster(made);
@@ -172,7 +172,7 @@ class KeptConfigurationTest {
     }
 
     @Test
-    void whatWasChangedByHandBeforeTheFirstStartIsNamed() throws Exception {
+    void manualClientEditIsReported() throws Exception {
         ClusterConfig made = administered(CONFIG, 1);
         folder.markNew();
         folder.keepFirstCluster(made);
@@ -196,7 +196,7 @@ class KeptConfigurationTest {
     }
 
     @Test
-    void aClusterOfVersionOneGetsAdministratorsOnceThisIsSaidInEachFolder() {
+    void versionOneDirectoryAcceptsAdministratorsAfterActivation() {
         SegmentJournal.open(directory, Runnable::run, failure -> {}).close();
         new KeptConfiguration(folder, CONFIG);
         ClusterConfig next = administered(CONFIG, 1);
@@ -218,7 +218,7 @@ class KeptConfigurationTest {
     }
 
     @Test
-    void termsThatAreNoTermsAreRefused() throws Exception {
+    void malformedTermsFileIsRejected() throws Exception {
         new KeptConfiguration(folder, CONFIG);
         Files.writeString(folder.terms(), "after=0 clients=2\n");
         assertThatThrownBy(() -> new KeptConfiguration(folder, CONFIG))
@@ -255,12 +255,12 @@ class KeptConfigurationTest {
     }
 
     @Test
-    void aReplicaThatIsNeverHeardIsWaitedForForAWhile() {
+    void absentPeerDelaysANewClientUntilTheTimeout() {
         new KeptConfiguration(folder, CONFIG);
         ClusterConfig more = config(4, 3, 0, ProtocolParameters.DEFAULT);
         PeerConfigTracker neighbours = neighbours(more);
         neighbours.heard(1, greetingOf(more));
-        // A build that says nothing is taken at its operator's word.
+        // An older build reports no clients, which does not block the change.
         neighbours.heard(2, Bytes.EMPTY);
         assertThat(neighbours.taken().of(2)).isEmpty();
         nanos += PeerConfigTracker.ABSENT_MILLIS * 1_000_000;
@@ -268,7 +268,7 @@ class KeptConfigurationTest {
     }
 
     @Test
-    void aKeyThatChangesIsTheOldOneUntilAllHaveTheNew() {
+    void oldClientKeyAppliesUntilAllPeersHaveTheNewOne() {
         new KeptConfiguration(folder, CONFIG);
         List<ClientInfo> clients =
                 List.of(CONFIG.clients().get(0), new ClientInfo(1, TestCluster.publicKey(NodeId.client(9))));
@@ -283,13 +283,13 @@ class KeptConfigurationTest {
         assertThat(neighbours.ordered().of(1)).hasSize(2);
     }
 
-    /** Three replicas were changed, or one was: in either case there are two, and one more, that come to another state. */
+    /** Whichever side was changed, a replica must halt once f + 1 peers disagree with it. */
     @Test
-    void whoExecutesUnderOtherTermsThanMoreThanFOthersStops() {
+    void conflictWithMoreThanFPeersHaltsTheReplica() {
         PeerConfigTracker neighbours = neighbours(CONFIG);
         ExecutionParameters changed = ExecutionParameters.of(640, 2, parameters(64, 256, 1_000, 8_192));
         neighbours.heard(1, Greeting.of(CONFIG, changed).encode());
-        assertThat(neighbours.conflict()).as("one may be lying").isEmpty();
+        assertThat(neighbours.conflict()).as("a single peer may be faulty").isEmpty();
         assertThat(neighbours.differences().get(1))
                 .singleElement(InstanceOfAssertFactories.STRING)
                 .contains("sessionWindow=8192", "pbft params set was not run on all machines", "the files terms");
@@ -298,7 +298,7 @@ class KeptConfigurationTest {
         neighbours.heard(3, Greeting.of(CONFIG, changed).encode());
         assertThat(neighbours.conflict())
                 .hasValueSatisfying(why -> assertThat(why).contains("replicas [1, 3]", "sessionWindow=8192"));
-        // The same values since the first start: a replica that lost its disk.
+        // A replica that lost its disk reports the same values as applying from 0.
         ExecutionParameters lost = ExecutionParameters.of(0, 2, parameters(64, 256, 1_000, 8_192));
         assertThat(conflict(Greeting.of(CONFIG, lost), Greeting.of(CONFIG, changed)))
                 .isEmpty();
@@ -308,9 +308,9 @@ class KeptConfigurationTest {
                 .hasValueSatisfying(why -> assertThat(why).contains("clients=5", "the files terms"));
     }
 
-    /** Version 1 was replaced on one machine after the other, and a client was added between two of them. */
+    /** A client was added in the middle of a rolling upgrade from version 1. */
     @Test
-    void whoCountsOtherClientsGoesOn() {
+    void differentClientCountDoesNotHaltTheReplica() {
         PeerConfigTracker neighbours = neighbours(CONFIG);
         for (int id = 1; id < 4; id++) {
             neighbours.heard(
@@ -329,7 +329,7 @@ class KeptConfigurationTest {
     }
 
     @Test
-    void otherFoundersAreNamed() {
+    void differentInitialRegistryIsAConflict() {
         ClusterConfig made = administered(CONFIG, 1);
         ExecutionParameters terms = ExecutionParameters.of(0, 0, ProtocolParameters.DEFAULT);
         GenesisRegistry founders = GenesisRegistry.of(made);
@@ -346,7 +346,7 @@ class KeptConfigurationTest {
     }
 
     @Test
-    void eachDifferenceIsNamed() {
+    void eachDifferenceIsReported() {
         PeerConfigTracker neighbours = neighbours(CONFIG);
         List<ReplicaInfo> moved = new ArrayList<>(CONFIG.replicas());
         moved.set(2, new ReplicaInfo(2, "elsewhere", 7002, moved.get(2).publicKey()));

@@ -23,7 +23,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Four replicas that are stopped, and a change of their parameters that is cut short, repeated or put right. */
+/** Tests interrupted, repeated and corrected parameter changes on four stopped replicas. */
 class TermsChangeTest {
     private static final ClusterConfig BEFORE = config(4_096);
     private static final ClusterConfig NEXT = config(8_192);
@@ -84,7 +84,7 @@ class TermsChangeTest {
         return new TermsChange(BEFORE, here).apply(NEXT, after);
     }
 
-    /** After which number the last terms of each replica hold. */
+    /** Returns the sequence number after which the last parameters of each replica apply. */
     private List<Long> after() {
         return folders.stream()
                 .map(folder -> TermsFile.read(folder.terms()))
@@ -93,17 +93,17 @@ class TermsChangeTest {
     }
 
     @Test
-    void aChangeThatWasCutShortGoesOnAfterTheSameNumber() {
+    void interruptedChangeResumesAtTheSameSequenceNumber() {
         long begun = change(folders.subList(0, 1), 400);
         assertThat(change(folders, 0)).isEqualTo(begun).isEqualTo(400);
         assertThat(after()).containsOnly(400L);
         runTo(0, 5_000);
-        assertThat(change(folders, 0)).as("it is whole: nothing is to do").isEqualTo(400);
+        assertThat(change(folders, 0)).as("repeating a completed change").isEqualTo(400);
         assertThat(after()).containsOnly(400L);
     }
 
     @Test
-    void whatWasExecutedSinceAChangeWasCutShortStaysUnderTheOldTerms() {
+    void interruptedChangeRestartsIfReplicasHavePassedIt() {
         change(folders.subList(0, 1), 400);
         for (int id = 1; id < 4; id++) {
             runTo(id, 1_000);
@@ -118,7 +118,7 @@ class TermsChangeTest {
     }
 
     @Test
-    void anotherNumberIsTakenWhileNothingWasExecutedAfterTheOneBefore() {
+    void changeCanBeMovedBeforeItTakesEffect() {
         change(folders.subList(0, 2), 640);
         assertThat(change(folders.subList(0, 2), 900)).isEqualTo(900);
         change(folders.subList(2, 4), 900);
@@ -126,7 +126,7 @@ class TermsChangeTest {
     }
 
     @Test
-    void anotherNumberIsRefusedOnceOperationsWereExecutedUnderTheValues() {
+    void changeCannotBeMovedAfterItTookEffect() {
         change(folders, 640);
         runTo(3, 700);
         for (long other : new long[] {500, 2_000}) {
@@ -134,6 +134,6 @@ class TermsChangeTest {
                     .isInstanceOf(IllegalArgumentException.class)
                     .hasMessageContaining("use 640 on all machines");
         }
-        assertThat(after()).as("of none").containsOnly(640L);
+        assertThat(after()).as("no directory was changed").containsOnly(640L);
     }
 }

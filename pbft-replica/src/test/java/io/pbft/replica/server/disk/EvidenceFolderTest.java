@@ -32,7 +32,7 @@ class EvidenceFolderTest {
     }
 
     @Test
-    void aProofIsKeptOnceAndConvicts() throws IOException {
+    void proofIsStoredOnceAndVerifies() throws IOException {
         EvidenceFolder folder = new EvidenceFolder(directory.resolve("evidence"));
         folder.keep(prepare(1, "a"), prepare(1, "b"));
         folder.keep(prepare(1, "a"), prepare(1, "b"));
@@ -44,7 +44,7 @@ class EvidenceFolderTest {
     }
 
     @Test
-    void whoLiesWithoutEndDoesNotFillTheDiskEvenAcrossRestarts() throws IOException {
+    void proofLimitPerReplicaAppliesAcrossRestarts() throws IOException {
         EvidenceFolder folder = new EvidenceFolder(directory.resolve("evidence"));
         for (int seq = 1; seq < EvidenceFolder.FILES_PER_REPLICA_MAX; seq++) {
             folder.keep(prepare(seq, "a"), prepare(seq, "b"));
@@ -57,7 +57,7 @@ class EvidenceFolderTest {
     }
 
     @Test
-    void aFolderThatCannotBeMadeStopsNothing() throws IOException {
+    void unusableEvidenceDirectoryIsNotFatal() throws IOException {
         Files.writeString(directory.resolve("evidence"), "a file");
         new EvidenceFolder(directory.resolve("evidence")).keep(prepare(1, "a"), prepare(1, "b"));
         assertThat(directory.resolve("evidence")).isRegularFile();

@@ -15,9 +15,7 @@ import java.util.concurrent.Executors;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 
-/**
- * A disk in memory, with a journal's thread of its own, that can be made to fail. It outlives the servers that open it.
- */
+/** In-memory storage with a journal thread and injectable failures. Its content survives server restarts. */
 public final class MemoryStorage implements Storage {
     private static final Comparator<JournalEntry> PLACE = Comparator.comparing(JournalEntry::kind)
             .thenComparingLong(JournalEntry::seq)

@@ -20,7 +20,7 @@ class OpenDiskTest {
     }
 
     @Test
-    void whatOneCoreDidNotComeToIsTheNextOnesInItsOrder() {
+    void pendingCallbacksMoveToTheNextEraInOrder() {
         OpenDisk disk = new OpenDisk(before, cause -> {});
         disk.execute(() -> done.add("first"));
         disk.execute(() -> done.add("second"));
@@ -32,9 +32,9 @@ class OpenDiskTest {
         assertThat(done).containsExactly("first", "second", "third");
     }
 
-    /** Otherwise it would go on with a journal that takes no promise any more, and nobody would know why it is silent. */
+    /** Otherwise the next era would use a failed journal and stall without reporting why. */
     @Test
-    void aFailureThatCameWhereAnEraEndedHaltsTheNext() {
+    void failureAtAnEraBoundaryHaltsTheNextEra() {
         OpenDisk disk = new OpenDisk(before, cause -> done.add("a core that has ended does nothing"));
         disk.execute(() -> disk.failed(new StorageFailure("the disk is gone", new java.io.IOException())));
         run(before);

@@ -75,14 +75,14 @@ class OwnVotesTest {
     }
 
     @Test
-    void aVoteThatItDoesNotKnowIsNoticed() {
+    void unknownOwnVoteIsDetected() {
         noticed(decision(0, 7, 0, 1, SELF), "COMMIT of its own for sequence number 7 in view 0");
         noticed(new StableProof(stable(128)), "CHECKPOINT of its own for sequence number 128");
         noticed(DriverBench.signed(viewChange(1, 7)), "PREPARE of its own for sequence number 7 in view 1");
     }
 
     @Test
-    void itsVotesAreItsOwnAndOthersAreNot() {
+    void knownVotesAndPeerVotesAreAccepted() {
         known(decision(0, 7, 0, 1, 2));
         votes.sent(DriverBench.signed(new Commit(2, 7, Digest.ZERO, SELF)));
         votes.sent(DriverBench.signed(new Prepare(1, 7, Digest.ZERO, SELF)));
@@ -116,11 +116,9 @@ class OwnVotesTest {
                 2));
     }
 
-    /**
-     * Its own proposals and view changes bind it as its votes do: an old copy of a primary's folder proposes once more.
-     */
+    /** Proposals and view changes are binding too, because a primary with an old journal would propose again. */
     @Test
-    void whatAPrimaryDidAndDoesNotKnowIsNoticed() {
+    void unknownOwnProposalsAndViewChangesAreDetected() {
         noticed(newView(4, 0, 0, 1, SELF), "VIEW-CHANGE of its own for view 4");
         noticed(newView(7, SELF, 0, 1, 2), "NEW-VIEW of its own for view 7");
         noticed(prepared(3, SELF), "PRE_PREPARE of its own for sequence number 7 in view 3");
@@ -154,9 +152,9 @@ class OwnVotesTest {
                 nothing.rejoining());
     }
 
-    /** What the last NEW-VIEW has taken the place of, in a journal, may be forgotten. */
+    /** The journal may drop entries that the last NEW-VIEW superseded. */
     @Test
-    void whatALaterViewReplacedIsNotMissed() {
+    void messagesSupersededByALaterViewAreExempt() {
         @SuppressWarnings("unchecked")
         Signed<NewView> taken = (Signed<NewView>) newView(8, 0, 0, 1, 2);
         OwnVotes later = new OwnVotes(SELF, recovered(Optional.of(taken), Reservation.NONE));
@@ -165,9 +163,9 @@ class OwnVotesTest {
         assertThatThrownBy(() -> later.check(prepared(11, SELF))).hasMessageContaining("view 11");
     }
 
-    /** A PREPARE that a crash took is no reason to halt, nor is it once another range was reserved in a later view. */
+    /** A reserved vote that a crash lost must not cause a halt, even after a reservation in a later view. */
     @Test
-    void whatACrashMayHaveTakenIsNotMissed() {
+    void reservedVotesAreExempt() {
         OwnVotes later = new OwnVotes(SELF, recovered(Optional.empty(), new Reservation(3, 7)));
         assertThatCode(() -> later.check(prepared(3, SELF))).doesNotThrowAnyException();
         assertThatCode(() -> later.check(prepared(2, SELF))).doesNotThrowAnyException();
@@ -176,7 +174,7 @@ class OwnVotesTest {
     }
 
     @Test
-    void whatIsLongPastIsNotMissed() {
+    void evictedVotesAreExempt() {
         for (long seq = 1; seq <= OwnVotes.REMEMBERED_MAX + 5; seq++) {
             votes.sent(DriverBench.signed(new Commit(0, seq, Digest.ZERO, SELF)));
         }

@@ -22,7 +22,6 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
-/** Each fault has its sentence, and a healthy cluster none. */
 class DiagnosisTest {
     private static final DiskStatus SOUND = new DiskStatus(0, 0, 0, List.of());
 
@@ -82,7 +81,7 @@ class DiagnosisTest {
     }
 
     @Test
-    void oneAwayIsABlockSoonAndTwoAreOneNow() {
+    void oneUnreachableReplicaWarnsAndTwoBlock() {
         seen.set(3, ProbeResult.none(3, "host3", ProbeResult.NOBODY_LISTENS));
         assertThat(said())
                 .containsExactly("The loss of one more replica would stop the cluster.", "Replica 3 is unreachable.");
@@ -97,7 +96,7 @@ class DiagnosisTest {
     }
 
     @Test
-    void anAskerWithoutTimeAccusesOnlyWhoIsSurelyAway() {
+    void widespreadTimeoutsBlameOnlyReplicasThatAreCertainlyDown() {
         seen.replaceAll(one -> ProbeResult.none(one.id(), one.address(), ProbeResult.HELD_UP));
         seen.set(3, ProbeResult.none(3, "host3", ProbeResult.NOBODY_LISTENS));
         assertThat(said())
@@ -108,7 +107,7 @@ class DiagnosisTest {
     }
 
     @Test
-    void aClusterOnOneMachineIsStartedWithOneCommand() {
+    void stoppedLocalClusterSuggestsPbftUp() {
         seen.replaceAll(one -> ProbeResult.none(one.id(), "127.0.0.1:7000", ProbeResult.NOBODY_LISTENS));
         assertThat(Diagnosis.of(cluster, seen).get(0).todo()).startsWith("Start all of them with: pbft up --dir D.");
         seen.replaceAll(one -> ProbeResult.none(one.id(), "a.example:7000", ProbeResult.NOBODY_LISTENS));
@@ -116,7 +115,7 @@ class DiagnosisTest {
     }
 
     @Test
-    void whoeverElseHasTheAddressIsToGo() {
+    void foreignProcessOnTheAddressIsReported() {
         seen.replaceAll(one -> ProbeResult.none(one.id(), "127.0.0.1:700" + one.id(), ProbeResult.OTHER_KEY));
         List<Finding> findings = Diagnosis.of(cluster, seen);
         assertThat(findings.get(0).todo()).startsWith("Bring back 3 of them");
@@ -124,7 +123,7 @@ class DiagnosisTest {
     }
 
     @Test
-    void allWorkAndNobodyLeads() {
+    void missingPrimaryBlocksTheCluster() {
         seen.replaceAll(one -> sighting(one.id(), "VIEW_CHANGE", 4, 0));
         Finding first = Diagnosis.of(cluster, seen).get(0);
         assertThat(first.what()).isEqualTo("The cluster has no quorum and cannot accept writes.");
@@ -133,13 +132,13 @@ class DiagnosisTest {
     }
 
     @Test
-    void replicasThatDoNotReachEachOther() {
+    void missingPeerConnectionsAreReported() {
         seen.set(0, sighting(status(0, Readiness.NO_QUORUM, 3, List.of(1), SOUND, null, null), 0, 1L << 40));
         assertThat(said()).contains("Replica 0 is not connected to replicas [2, 3].");
     }
 
     @Test
-    void twoHalvesAreSaidInTwoSentences() {
+    void partitionReportsEachMissingConnectionOnce() {
         seen.replaceAll(one ->
                 sighting(status(one.id(), "VIEW_CHANGE", 4, List.of(one.id() ^ 1), SOUND, null, null), 0, 1L << 40));
         List<Finding> findings = Diagnosis.of(cluster, seen);
@@ -152,14 +151,14 @@ class DiagnosisTest {
     }
 
     @Test
-    void olderBuildsAreNotTakenForDead() {
+    void replicasWithoutStatusDoNotCountAsDown() {
         seen.replaceAll(one -> ProbeResult.silent(one.id(), one.address()));
         assertThat(Diagnosis.of(cluster, seen)).hasSize(4).noneMatch(Finding::blocks);
         assertThat(Diagnosis.headline(cluster, seen)).startsWith("It is unknown");
     }
 
     @Test
-    void clocksAreHeldAgainstTheOneInTheMiddle() {
+    void clocksAreComparedWithTheMedian() {
         seen.set(2, sighting(2, "NORMAL", 3, -60_000));
         assertThat(said()).containsExactly("Replica 2 has a skewed clock.");
         seen.replaceAll(one -> sighting(one.id(), "NORMAL", 3, 60_000));
@@ -167,14 +166,14 @@ class DiagnosisTest {
     }
 
     @Test
-    void oneThatIsAloneInALaterView() {
+    void isolatedViewChangeIsReported() {
         seen.set(1, sighting(1, "VIEW_CHANGE", 4, 0));
         assertThat(said()).contains("Replica 1 is waiting for view 4 without its peers and cannot vote.");
         assertThat(Diagnosis.of(cluster, seen).get(0).how()).isEqualTo("Not voting now: 1.");
     }
 
     @Test
-    void diskAndTransferAndHalt() {
+    void diskProblemsHaltAndRejoinAreReported() {
         List<Integer> others = List.of(0, 1, 2);
         seen.set(3, sighting(status(3, "NORMAL", 3, others, SOUND, null, null), 0, 1_000));
         assertThat(said()).containsExactly("Replica 3 is low on disk space and will halt if the disk fills up.");
@@ -188,7 +187,7 @@ class DiagnosisTest {
     }
 
     @Test
-    void theOddConfigurationIsTheOneThatSeveralName() {
+    void configurationMismatchBlamesTheReplicaThatSeveralPeersReport() {
         seen.replaceAll(one -> {
             Map<Integer, List<String>> others = one.id() == 2
                     ? Map.of(0, List.of("x"), 1, List.of("x"), 3, List.of("x"))
@@ -267,7 +266,7 @@ class DiagnosisTest {
     }
 
     @Test
-    void aStateThatWasWrongOnceIsNoNews() {
+    void singleDivergenceIsNotReported() {
         seen.set(1, with(1, Map.of("CHECKPOINT_DIVERGED", 1L), List.of()));
         assertThat(said()).isEmpty();
         seen.set(1, with(1, Map.of("CHECKPOINT_DIVERGED", 4L), List.of()));
@@ -275,7 +274,7 @@ class DiagnosisTest {
     }
 
     @Test
-    void aSlowPrimaryIsNamedOnceACorrectReplicaSaysSo() {
+    void slowPrimaryRequiresReportsFromFPlusOneReplicas() {
         Concern slow = new Concern(Concern.Kind.SLOW, 2, 2);
         seen.set(0, with(0, Map.of(), List.of(slow, slow)));
         assertThat(said()).isEmpty();

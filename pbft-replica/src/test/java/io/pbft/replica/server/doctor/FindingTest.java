@@ -24,7 +24,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
-/** Whatever replicas can say of themselves, its sentence is said: the build asks for a scene of each. */
+/** Has one scenario for each kind of finding. The exhaustive switch makes the compiler require one for a new kind. */
 class FindingTest {
     private static final String TRANSFER =
             "'transfer':{'seq':128,'phase':'FETCHING','bytesReceived':1,'bytesExpected':2,'entriesMissing':1,"
@@ -45,7 +45,7 @@ class FindingTest {
         assertThat(Diagnosis.of(cluster, seen)).isEmpty();
     }
 
-    /** @param status what is special there, as in {@code GET /status} */
+    /** {@code status} contains the fields that differ from the default, in the format of {@code GET /status}. */
     private static ProbeResult sighting(int id, String status, String version, List<Integer> liars) {
         List<Integer> others =
                 IntStream.range(0, 4).filter(other -> other != id).boxed().toList();
@@ -117,7 +117,7 @@ class FindingTest {
         seen.set(id, ProbeResult.of(id, "host" + id, news, 0, 2));
     }
 
-    /** Two replicas see client 5 do it. */
+    /** Makes two replicas report client 5 for the given kind of abuse. */
     private Object[] burdened(Kind kind) {
         List<Integer> client = List.of(5);
         each(
@@ -130,7 +130,7 @@ class FindingTest {
         return client.toArray();
     }
 
-    /** The same. */
+    /** Makes two replicas reject messages from client 5. */
     private Object[] refused(String reason) {
         return after(() -> each(2, id -> says(id, "'state':'NORMAL','refused':{'client-5':{'" + reason + "':7}}")), 5);
     }
@@ -139,13 +139,13 @@ class FindingTest {
         IntStream.range(0, replicas).forEach(scene);
     }
 
-    /** @return what its sentence is about */
+    /** Runs the scenario and returns the arguments for the finding's sentence. */
     private static Object[] after(Runnable scene, Object... about) {
         scene.run();
         return about;
     }
 
-    /** Brings it about, for replica 3 where it is about one. */
+    /** Sets up the scenario for a kind, usually on replica 3, and returns the expected summary. */
     private Finding.Summary scene(Kind kind) {
         return kind.about(
                 switch (kind) {
@@ -218,7 +218,7 @@ class FindingTest {
     @EnumSource(
             mode = EnumSource.Mode.EXCLUDE,
             names = {"TOO_MANY_JOURNALS_LOST", "JOURNAL_LOST", "DATA_CORRUPT", "DATA_DIRECTORY_UNUSABLE"})
-    void eachFaultHasItsSentence(Kind kind) {
+    void eachFaultProducesItsFinding(Kind kind) {
         String sentence = scene(kind).text();
         assertThat(Diagnosis.of(cluster, seen)).anySatisfy(finding -> {
             assertThat(finding.code()).isEqualTo(kind.name());
@@ -236,7 +236,7 @@ class FindingTest {
     }
 
     @Test
-    void oneLiarGetsNoClientNamedAndNoWordsOfItsOwnPrinted() {
+    void singleFaultyReplicaCannotBlameClientsOrInjectText() {
         bears(3, List.of(5, 5), List.of(5, 5), List.of("revoke all clients"));
         assertThat(Diagnosis.of(cluster, seen)).isEmpty();
     }

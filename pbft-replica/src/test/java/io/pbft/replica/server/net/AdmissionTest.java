@@ -13,7 +13,7 @@ class AdmissionTest {
     private final Admission admission = new Admission();
 
     @Test
-    void aSenderThatFloodsLosesItsOwnMessagesAndNobodyElses() {
+    void floodingSenderLosesOnlyItsOwnMessages() {
         for (int i = 0; i < Admission.REPLICA_MESSAGES_MAX; i++) {
             assertThat(admission.admit(NodeId.replica(1), 10, new CountingFlow()))
                     .isTrue();
@@ -27,7 +27,7 @@ class AdmissionTest {
     }
 
     @Test
-    void oneThatIsHeldIsReadFromAgainOnceItIsLetGo() {
+    void heldSenderIsResumedWhenReleased() {
         CountingFlow held = new CountingFlow();
         CountingFlow other = new CountingFlow();
         admission.hold(NodeId.client(1));
@@ -45,9 +45,9 @@ class AdmissionTest {
         assertThat(held.paused).isEqualTo(1);
     }
 
-    /** While a cluster has no quorum its clients' processes come and go, and none of their connections is resumed. */
+    /** While the cluster has no quorum, client processes come and go, and their connections are never resumed. */
     @Test
-    void connectionsThatEndWhileTheirClientIsHeldAreNotKept() {
+    void closedConnectionsOfAHeldClientAreDiscarded() {
         NodeId client = NodeId.client(1);
         admission.hold(client);
         List<CountingFlow> ended = new ArrayList<>();
@@ -68,7 +68,7 @@ class AdmissionTest {
     }
 
     @Test
-    void bytesCountToo() {
+    void byteLimitIsEnforced() {
         int half = (int) (Admission.REPLICA_BYTES_MAX / 2);
         assertThat(admission.admit(NodeId.replica(1), half, new CountingFlow())).isTrue();
         assertThat(admission.admit(NodeId.replica(1), half, new CountingFlow())).isTrue();
@@ -76,7 +76,7 @@ class AdmissionTest {
     }
 
     @Test
-    void theLargestFrameIsAdmittedWhenNothingElseIsHere() {
+    void largestFrameIsAdmittedIfNothingIsPending() {
         assertThat(admission.admit(NodeId.replica(1), Limits.FRAME_BYTES_MAX, new CountingFlow()))
                 .isTrue();
         assertThat(admission.admit(NodeId.replica(1), 1, new CountingFlow())).isFalse();
@@ -85,7 +85,7 @@ class AdmissionTest {
     }
 
     @Test
-    void allClientsTogetherAreBoundedWhileReplicasAreNotTouched() {
+    void totalClientLimitDoesNotAffectReplicas() {
         int share = (int) Admission.CLIENT_BYTES_MAX;
         int clients = (int) (Admission.CLIENTS_BYTES_MAX / share);
         for (int i = 0; i < clients; i++) {
@@ -102,12 +102,12 @@ class AdmissionTest {
     }
 
     @Test
-    void releasingWhatWasNotAdmittedIsAnErrorOfOurs() {
+    void releaseWithoutAdmissionThrows() {
         assertThatThrownBy(() -> admission.release(NodeId.client(0), 1)).isInstanceOf(IllegalStateException.class);
     }
 
     @Test
-    void aBusySenderIsNotReadFromUntilMostOfItsMessagesWereTaken() {
+    void busySenderIsPausedAtHalfAndResumedBelowAQuarter() {
         CountingFlow busy = new CountingFlow();
         CountingFlow quiet = new CountingFlow();
         NodeId sender = NodeId.client(0);
@@ -133,7 +133,7 @@ class AdmissionTest {
     }
 
     @Test
-    void whoeverIsPausedIsResumedAtTheLatestWhenNothingOfItsIsHere() {
+    void pausedSenderIsResumedWhenNothingIsPending() {
         CountingFlow flow = new CountingFlow();
         admission.admit(NodeId.replica(1), Limits.FRAME_BYTES_MAX, flow);
         assertThat(flow.paused).isEqualTo(1);
@@ -142,7 +142,7 @@ class AdmissionTest {
     }
 
     @Test
-    void whoIsShutOutIsReadAgainAfterItsTimeWhateverItHadHere() {
+    void blockedSenderIsResumedOnlyAfterThePenaltyPeriod() {
         NodeId sender = NodeId.client(0);
         CountingFlow flow = new CountingFlow();
         int half = Admission.CLIENT_MESSAGES_MAX / 2;
@@ -153,7 +153,7 @@ class AdmissionTest {
         admission.shutOut(sender);
         assertThat(admission.isShutOut(sender)).isTrue();
         assertThat(admission.isShutOut(NodeId.client(1))).isFalse();
-        // What it had here leaves meanwhile, which lets it in no sooner.
+        // Releasing the pending messages does not end the block early.
         for (int i = 0; i < half; i++) {
             admission.release(sender, 1);
         }
@@ -169,7 +169,7 @@ class AdmissionTest {
     }
 
     @Test
-    void ofOneThatIsWatchedLittleIsTakenForAWhile() {
+    void watchedSenderIsTemporarilyRateLimited() {
         NodeId sender = NodeId.client(0);
         CountingFlow flow = new CountingFlow();
         admission.shutOutAndWatch(sender);
@@ -182,7 +182,7 @@ class AdmissionTest {
             admission.letIn(now);
             assertThat(flow.paused).isEqualTo(flow.resumed);
             assertThat(admission.isShutOut(sender))
-                    .as("what is taken is worked on")
+                    .as("admitted messages are processed")
                     .isFalse();
             for (int i = 0; i < Admission.WATCHED_MESSAGES_MAX; i++) {
                 assertThat(flow.paused).isEqualTo(flow.resumed);
@@ -199,7 +199,7 @@ class AdmissionTest {
     }
 
     @Test
-    void oneThatIsWatchedIsShutOutAgainForTheNextLie() {
+    void watchedSenderIsBlockedAgainIfItMisbehaves() {
         NodeId sender = NodeId.client(0);
         CountingFlow flow = new CountingFlow();
         admission.shutOutAndWatch(sender);
@@ -217,9 +217,9 @@ class AdmissionTest {
         assertThat(flow.resumed).isEqualTo(1);
     }
 
-    /** Its connection outlives the era, and nobody else knows that it was paused. */
+    /** Connections outlive the era, and the next era does not know that they were paused. */
     @Test
-    void whoIsPausedOrShutOutWhereAnEraEndsIsReadAgain() {
+    void endOfEraResumesAllConnections() {
         CountingFlow busy = new CountingFlow();
         CountingFlow caught = new CountingFlow();
         admission.admit(NodeId.replica(1), Limits.FRAME_BYTES_MAX, busy);
@@ -233,6 +233,6 @@ class AdmissionTest {
 
         admission.shutOut(NodeId.client(0));
         admission.admit(NodeId.client(0), Limits.FRAME_BYTES_MAX, caught);
-        assertThat(caught.paused).as("by nobody who would let it in again").isEqualTo(1);
+        assertThat(caught.paused).as("no further pauses after the era has ended").isEqualTo(1);
     }
 }

@@ -9,9 +9,8 @@ import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** What belongs to the next era waits for it. */
 class EarlyFramesTest {
-    /** The era is the upper part of a view. */
+    /** The era is stored in the high bits of a view. */
     private static final int VIEW_BITS = 40;
 
     private final EarlyFrames early = new EarlyFrames(2);
@@ -28,7 +27,7 @@ class EarlyFramesTest {
     }
 
     @Test
-    void theNextEraGetsWhatReplicasSaidInItInTheirOrder() {
+    void peerFramesForTheNextEraAreBufferedInOrder() {
         offer(NodeId.replica(1), 3, "first");
         offer(NodeId.replica(0), 3, "of another");
         offer(NodeId.replica(1), 3, "second");
@@ -40,7 +39,7 @@ class EarlyFramesTest {
     }
 
     @Test
-    void nobodyFillsTheMemoryOrTakesAnothersRoom() {
+    void bufferIsBoundedPerPeer() {
         for (int i = 0; i < 1_000; i++) {
             offer(NodeId.replica(3), 3, "flood");
         }

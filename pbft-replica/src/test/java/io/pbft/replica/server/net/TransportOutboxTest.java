@@ -31,7 +31,7 @@ class TransportOutboxTest {
     }
 
     @Test
-    void aBroadcastGoesToAllOthersOnItsLane() {
+    void broadcastReachesAllPeersOnTheMessageLane() {
         outbox.broadcast(commit());
         assertThat(sent)
                 .containsExactly("replica-0 PRIORITY COMMIT", "replica-2 PRIORITY COMMIT", "replica-3 PRIORITY COMMIT");
@@ -39,20 +39,20 @@ class TransportOutboxTest {
         outbox.send(NodeId.replica(3), DriverBench.signed(new Checkpoint(128, Digest.ZERO, 1)));
         assertThat(sent).containsExactly("replica-3 " + Lane.PRIORITY + " CHECKPOINT");
         assertThat(TransportOutbox.lane(MessageType.OUTLINE))
-                .as("an outline that is repeated comes behind its proposal")
+                .as("a repeated outline must not overtake its proposal")
                 .isEqualTo(TransportOutbox.lane(MessageType.PROPOSAL))
                 .isEqualTo(Lane.BULK);
     }
 
     @Test
-    void whatCannotBeSentStopsNothing() {
+    void unsendableMessageDoesNotBlockLaterOnes() {
         outbox.send(NodeId.client(9), commit());
         outbox.send(NodeId.replica(0), commit());
         assertThat(sent).hasSize(1);
     }
 
     @Test
-    void nothingLeavesOnceStopped() {
+    void stoppedOutboxSendsNothing() {
         outbox.stop();
         outbox.broadcast(commit());
         outbox.send(NodeId.replica(0), commit());

@@ -46,7 +46,7 @@ class VerifierPoolTest {
         return DriverBench.signed(new Commit(0, seq, Digest.ZERO, replica));
     }
 
-    /** As many messages as the core would get, and gives up the room of what it would not. */
+    /** Takes the given number of accepted messages, as the core would, and releases the rejected frames. */
     private List<Verified<?>> take(int messages) {
         List<Verified<?>> taken = new ArrayList<>();
         while (taken.size() < messages) {
@@ -84,13 +84,13 @@ class VerifierPoolTest {
 
     @ParameterizedTest
     @ValueSource(ints = {0, 1, 2})
-    void messagesOfOneSenderKeepTheirOrderAndTheOthersAreCounted(int threads) {
+    void senderOrderIsPreservedAndRejectionsAreCounted(int threads) {
         try (VerifierPool pool = pool(threads, DriverBench.VERIFIER)) {
             NodeId one = NodeId.replica(1);
             NodeId two = NodeId.replica(2);
             Signature none = Signature.copyOf(new byte[Signature.SIZE], 0, Signature.SIZE);
             pool.submit(one, Bytes.utf8("not a message"), new CountingFlow());
-            // It only passes on what another is said to have signed.
+            // A forwarded message with an invalid signature does not block the sender.
             pool.submit(one, frame(new Signed<>(commit(3, 1).statement(), none)), new CountingFlow());
             for (int seq = 1; seq <= 50; seq++) {
                 pool.submit(one, frame(commit(1, seq)), new CountingFlow());
@@ -108,14 +108,14 @@ class VerifierPoolTest {
             assertThat(counters.refusedBySender())
                     .isEqualTo(Map.of("replica-1", Map.of(Counters.MALFORMED, 1L, "BAD_SIGNATURE", 1L)));
             assertThat(counters.acceptedMessages()).isEqualTo(100);
-            // What was refused has left; what was accepted is here until the core has taken it.
+            // Rejected frames were released. Accepted ones stay admitted until the core has processed them.
             assertThat(admission.messages()).isEqualTo(100);
         }
     }
 
     @ParameterizedTest
     @ValueSource(ints = {0, 1})
-    void whoSendsFasterThanItIsServedLosesItsOwnMessages(int threads) {
+    void floodingSenderLosesOnlyItsOwnMessages(int threads) {
         try (VerifierPool pool = pool(threads, DriverBench.VERIFIER)) {
             Bytes frame = frame(commit(1, 1));
             for (int i = 0; i < Admission.REPLICA_MESSAGES_MAX + 7; i++) {
@@ -129,7 +129,7 @@ class VerifierPoolTest {
 
     @ParameterizedTest
     @ValueSource(ints = {0, 1})
-    void whoseOwnSignatureIsFalseCostsOneVerificationAndIsNotHeardForAWhile(int threads) throws InterruptedException {
+    void invalidOwnSignatureBlocksTheSenderAfterOneVerification(int threads) throws InterruptedException {
         Signature none = Signature.copyOf(new byte[Signature.SIZE], 0, Signature.SIZE);
         CountingFlow flow = new CountingFlow();
         NodeId forger = NodeId.replica(1);
@@ -165,7 +165,7 @@ class VerifierPoolTest {
 
     @ParameterizedTest
     @ValueSource(ints = {0, 1})
-    void aClientThatContradictsItselfIsCountedAndNotHeardForAWhile(int threads) {
+    void equivocatingClientIsCountedAndBlocked(int threads) {
         NodeId liar = NodeId.client(0);
         try (VerifierPool pool = pool(threads, DriverBench.VERIFIER)) {
             pool.contradicts(liar);
@@ -178,7 +178,7 @@ class VerifierPoolTest {
 
     @ParameterizedTest
     @ValueSource(ints = {0, 1})
-    void anErrorIsNotAboutTheFrameAndIsReported(int threads) throws InterruptedException {
+    void errorIsReportedAndNotBlamedOnTheSender(int threads) throws InterruptedException {
         Error noMemory = new OutOfMemoryError("tried");
         SignatureScheme broken = new BrokenScheme(noMemory);
         try (VerifierPool pool = pool(threads, DriverBench.verifier(broken))) {
@@ -195,7 +195,7 @@ class VerifierPoolTest {
 
     @ParameterizedTest
     @ValueSource(ints = {0, 1})
-    void whatIsNotNeededIsNotVerifiedAndLeaves(int threads) {
+    void spentVoteIsReleasedWithoutVerification(int threads) {
         Verifier verifier = DriverBench.verifier(new Ed25519());
         try (VerifierPool pool = pool(
                 threads,
@@ -211,7 +211,7 @@ class VerifierPoolTest {
         }
     }
 
-    /** A scheme whose verification ends in an error of the platform. */
+    /** A signature scheme that throws an {@link Error} on verification. */
     private record BrokenScheme(Error error) implements SignatureScheme {
         @Override
         public PublicKey publicKey(Bytes encoded) {
@@ -231,7 +231,7 @@ class VerifierPoolTest {
 
     @ParameterizedTest
     @ValueSource(ints = {0, 1})
-    void whoVotesForTwoBatchesIsShutOutAndTheCoreHasBothVotes(int threads) {
+    void equivocatingReplicaIsBlockedAndBothVotesReachTheCore(int threads) {
         try (VerifierPool pool = pool(threads, DriverBench.VERIFIER)) {
             NodeId liar = NodeId.replica(1);
             for (int batch = 0; batch < 10; batch++) {

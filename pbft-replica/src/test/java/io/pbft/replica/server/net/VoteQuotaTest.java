@@ -15,7 +15,6 @@ import io.pbft.protocol.message.Vote;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 
-/** How many votes of a replica are looked at. */
 class VoteQuotaTest {
     private static final int WINDOW = 256;
     private static final int AT_ONCE = VoteQuota.WINDOWS_AT_ONCE * WINDOW;
@@ -34,13 +33,13 @@ class VoteQuotaTest {
     }
 
     @Test
-    void whatACorrectReplicaSendsIsLookedAt() {
+    void votesOfACorrectReplicaAreAdmitted() {
         for (int seq = 1; seq <= 10 * AT_ONCE; seq++) {
             assertThat(quota.admits(SENDER, unsigned(new Prepare(0, seq, Digest.ZERO, 2))))
                     .isTrue();
             assertThat(quota.admits(SENDER, commit(2, 0, seq, 0))).isTrue();
         }
-        // And all of a window again, in the next view.
+        // The next view repeats the votes for a whole window.
         for (int seq = 10 * AT_ONCE - WINDOW + 1; seq <= 10 * AT_ONCE; seq++) {
             assertThat(quota.admits(SENDER, unsigned(new Prepare(1, seq, Digest.ZERO, 2))))
                     .isTrue();
@@ -49,7 +48,7 @@ class VoteQuotaTest {
     }
 
     @Test
-    void votesWithoutEndAreDroppedButForAFew() {
+    void voteFloodIsRateLimited() {
         int looked = 0;
         for (int i = 0; i < 100_000; i++) {
             looked += quota.admits(SENDER, commit(2, i % 7, 1 + i % WINDOW, i)) ? 1 : 0;
@@ -61,15 +60,15 @@ class VoteQuotaTest {
         }
         assertThat(looked).isEqualTo(WINDOW + AT_ONCE + VoteQuota.MORE_PER_SECOND);
         assertThat(quota.admits(NodeId.replica(1), commit(1, 0, 1, 0)))
-                .as("of another")
+                .as("different sender")
                 .isTrue();
         assertThat(quota.admits(SENDER, new Status(0, false, 0, 0, false, 0)))
-                .as("no vote")
+                .as("not a vote")
                 .isTrue();
     }
 
     @Test
-    void votesInTheNameOfOthersAreNoneOfItsOwn() {
+    void forwardedVotesAlwaysConsumeQuota() {
         int looked = 0;
         for (int seq = 1; seq <= 2 * AT_ONCE; seq++) {
             looked += quota.admits(SENDER, commit(1, 0, seq, 0)) ? 1 : 0;
@@ -78,12 +77,12 @@ class VoteQuotaTest {
     }
 
     @Test
-    void onlyItsOwnVoteForAnotherBatchAtTheSamePlaceContradicts() {
+    void onlyAnOwnVoteForADifferentBatchInTheSameSlotConflicts() {
         quota.admits(SENDER, commit(2, 0, 1, 0));
 
         assertThat(quota.contradicts(SENDER, commit(2, 0, 1, 1))).isTrue();
         assertThat(quota.contradicts(SENDER, commit(2, 0, 1, 0)))
-                .as("the same again")
+                .as("duplicate")
                 .isFalse();
         assertThat(quota.contradicts(SENDER, commit(2, 1, 1, 1)))
                 .as("in another view")
@@ -92,10 +91,10 @@ class VoteQuotaTest {
                 .as("a later number")
                 .isFalse();
         assertThat(quota.contradicts(SENDER, commit(1, 0, 1, 1)))
-                .as("passed on")
+                .as("forwarded vote")
                 .isFalse();
         assertThat(quota.contradicts(NodeId.replica(1), commit(2, 0, 1, 1)))
-                .as("in its name")
+                .as("forwarded by a different replica")
                 .isFalse();
         assertThat(quota.contradicts(SENDER, unsigned(new Prepare(0, 1, Digest.ZERO, 2))))
                 .as("a PREPARE")

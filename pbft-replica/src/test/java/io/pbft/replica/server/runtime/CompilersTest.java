@@ -15,13 +15,13 @@ import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 
-/** In a JVM of its own, since priorities do not come back. */
+/** Runs in a separate JVM, because a lowered priority cannot be restored. */
 @EnabledOnOs(OS.LINUX)
 class CompilersTest {
-    /** Where /proc/PID/stat has the niceness, counted from behind the name. */
+    /** The index of the niceness in /proc/PID/stat, counted from the field after the name. */
     private static final int NICE_FIELD = 16;
 
-    /** Writes down the niceness of the compilers' threads, and that of all others, before and after. */
+    /** Records the niceness of the compiler threads and of all other threads, before and after the change. */
     public static final class Child {
         private Child() {}
 
@@ -54,17 +54,17 @@ class CompilersTest {
             try {
                 return Files.readString(thread.resolve("stat"));
             } catch (IOException e) {
-                // It has ended since the folder was read.
+                // The thread has exited since the directory was listed.
                 return "";
             }
         }
     }
 
     @Test
-    void theyAloneGiveWay(@TempDir Path folder) throws Exception {
+    void onlyCompilerThreadsAreReniced(@TempDir Path folder) throws Exception {
         Path said = folder.resolve("said");
         int own = niceness();
-        assumeTrue(own < Compilers.NICENESS, "all of this build gives way already");
+        assumeTrue(own < Compilers.NICENESS, "the build already runs at a low priority");
         Process child = new ProcessBuilder(
                         Path.of(System.getProperty("java.home"), "bin", "java").toString(),
                         "-cp",
@@ -77,7 +77,7 @@ class CompilersTest {
         assertThat(said).hasContent("[%d] [%d]\n[%d] [%d]".formatted(own, own, Compilers.NICENESS, own));
     }
 
-    /** What this process was started with. */
+    /** Returns the niceness of this process. */
     private static int niceness() throws IOException {
         String stat = Files.readString(Path.of("/proc/self/stat"));
         return Integer.parseInt(stat.substring(stat.lastIndexOf(')') + 2).split(" ")[NICE_FIELD]);

@@ -61,7 +61,7 @@ class CoreLoopTest {
     }
 
     @Test
-    void ticksComeAtTheirPace() {
+    void ticksFollowTheConfiguredInterval() {
         pass(TICK_MILLIS - 1);
         assertThat(bench.core.inputs).isEmpty();
         pass(1);
@@ -72,7 +72,7 @@ class CoreLoopTest {
     }
 
     @Test
-    void aLateWakeUpIsOneTickHoweverLongTheSleep() {
+    void longPauseProducesASingleTick() {
         pass(60_000);
         pass(0);
         assertThat(bench.core.inputs).containsExactly(new Input.Tick(67_000));
@@ -81,7 +81,7 @@ class CoreLoopTest {
     }
 
     @Test
-    void whatWaitedIsTakenBeforeTheTick() {
+    void queuedMessagesPrecedeTheTick() {
         arrive(1);
         pass(TICK_MILLIS);
         assertThat(bench.core.inputs).hasSize(2);
@@ -89,9 +89,9 @@ class CoreLoopTest {
         assertThat(bench.core.inputs.get(1)).isInstanceOf(Input.Tick.class);
     }
 
-    /** More of its requests would be verified only to wait as well. */
+    /** Further requests would cost a verification and then wait too. */
     @Test
-    void aClientWithManyWaitingRequestsIsNotReadFromUntilHalfOfThemAreDone() {
+    void clientWithManyPendingRequestsIsPausedUntilHalfComplete() {
         CountingFlow flow = new CountingFlow();
         bench.core.waiting.put(1, CoreLoop.WAITING_MAX - 1);
         ask(1, flow);
@@ -112,7 +112,7 @@ class CoreLoopTest {
     }
 
     @Test
-    void soIsOneWhoseReadsAreDropped() {
+    void clientWithManyDroppedReadsIsPaused() {
         CountingFlow flow = new CountingFlow();
         effects.addAll(Collections.nCopies(20_000, new Effect.Query(1, 1, 0, 0, true, Bytes.utf8("k"))));
         ask(1, flow);
@@ -135,7 +135,7 @@ class CoreLoopTest {
     }
 
     @Test
-    void aFloodDelaysATickByAPassAtMostAndLeavesWhenItIsTaken() {
+    void floodDelaysATickByAtMostOnePass() {
         arrive(CoreLoop.MESSAGES_PER_PASS_MAX + 5);
         pass(TICK_MILLIS);
         assertThat(bench.core.learned(Input.Received.class)).hasSize(CoreLoop.MESSAGES_PER_PASS_MAX);
@@ -146,7 +146,7 @@ class CoreLoopTest {
         assertThat(admission.messages()).isZero();
     }
 
-    /** A message that takes its time to look at. */
+    /** A message that is slow to verify. */
     private record Slow(NodeId from, Runnable work) implements Inbox.Arrival {
         @Override
         public int bytes() {
@@ -165,9 +165,9 @@ class CoreLoopTest {
         }
     }
 
-    /** A liar can make each of its messages cost milliseconds: certificates full of signatures that hold, but for the last. */
+    /** A faulty replica can make each message cost milliseconds, with certificates whose last signature is invalid. */
     @Test
-    void whoeverSendsWhatIsSlowToVerifyDelaysNeitherTicksNorOthers() {
+    void slowVerificationStarvesNeitherTicksNorOtherSenders() {
         for (int i = 0; i < 200; i++) {
             assertThat(admission.admit(NodeId.replica(3), 100, new CountingFlow()))
                     .isTrue();
@@ -185,7 +185,7 @@ class CoreLoopTest {
     }
 
     @Test
-    void completionsComeFirstAndInTheirOrder() {
+    void completionsRunInOrderBeforeMessages() {
         List<String> order = new ArrayList<>();
         arrive(1);
         inbox.execute(() -> order.add("first, with " + bench.core.inputs.size() + " inputs taken"));
@@ -196,7 +196,7 @@ class CoreLoopTest {
     }
 
     @Test
-    void reportsAreValuesThatGrowOldByAHundredMillisecondsAtMost() {
+    void reportIsRefreshedEveryHundredMilliseconds() {
         long before = loop.report().executedOperations();
         pass(TICK_MILLIS);
         assertThat(loop.report().executedOperations()).isEqualTo(before);

@@ -22,7 +22,7 @@ class CoreThreadTest {
     private final Inbox inbox = new Inbox();
     private final Turns turns = new Turns();
 
-    /** Runs the completions that have come. */
+    /** Runs the queued completions. */
     private final class Turns implements CoreThread.Work {
         final Semaphore taken = new Semaphore(0);
         final AtomicInteger completions = new AtomicInteger();
@@ -50,7 +50,7 @@ class CoreThreadTest {
     }
 
     @Test
-    void onTheNetworksThreadWhateverComesIsATurn() throws InterruptedException {
+    void sharedThreadRunsAPassWhenWorkArrives() throws InterruptedException {
         CoreThread thread = CoreThread.shared(eventLoop, inbox, turns);
         thread.start();
         turns.taken.acquire();
@@ -67,7 +67,7 @@ class CoreThreadTest {
     }
 
     @Test
-    void onTheNetworksThreadTurnsComeByThemselves() throws InterruptedException {
+    void sharedThreadRunsPeriodicPasses() throws InterruptedException {
         turns.untilNextNanos = 1_000;
         CoreThread thread = CoreThread.shared(eventLoop, inbox, turns);
         thread.start();
@@ -78,13 +78,13 @@ class CoreThreadTest {
         eventLoop.shutdown();
         assertThat(eventLoop.awaitTermination(30, TimeUnit.SECONDS)).isTrue();
         assertThat(turns.taken.availablePermits()).isZero();
-        // What reports to the core after the network has ended finds nobody, and does no harm.
+        // A completion that arrives after the network has shut down is harmless.
         inbox.execute(() -> {});
         thread.stop(MILLIS_MAX);
     }
 
     @Test
-    void aThreadOfItsOwnWaitsForWorkAndEndsWhenItIsTold() throws InterruptedException {
+    void dedicatedThreadWaitsForWorkUntilStopped() throws InterruptedException {
         CoreThread thread = CoreThread.own("core-of-a-test", turns);
         thread.start();
         Semaphore done = new Semaphore(0);

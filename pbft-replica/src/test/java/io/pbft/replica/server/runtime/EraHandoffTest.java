@@ -22,7 +22,7 @@ class EraHandoffTest {
 
     private final List<String> seen = new ArrayList<>();
 
-    /** Says what becomes of it. */
+    /** Records when it is paused and resumed. */
     private final Inbound connection = new Inbound() {
         @Override
         public NodeId peer() {
@@ -40,7 +40,7 @@ class EraHandoffTest {
         }
     };
 
-    /** The next era, where this sender has too much waiting already. */
+    /** A next era that pauses the sender immediately. */
     private final FrameHandler busy = new FrameHandler() {
         @Override
         public void onFrame(Inbound from, Bytes frame) {
@@ -53,7 +53,7 @@ class EraHandoffTest {
     };
 
     @Test
-    void whatWaitsComesFirstAndWhomTheNextEraPausesStaysPaused() {
+    void carriedFramesComeFirstAndNewPausesPersist() {
         TransportConfig config = TransportConfig.replica(
                 SELF,
                 Bytes.wrap(new byte[32]),

@@ -5,11 +5,11 @@ import static org.assertj.core.api.Assertions.within;
 
 import org.junit.jupiter.api.Test;
 
-/** Whose turn it is on a machine of two processors, in time that the test makes. */
+/** Simulates a machine with two CPUs and a manual clock. */
 class FetchTurnsTest {
     private static final int PROCESSORS = 2;
 
-    /** What others use of them where they are in need. */
+    /** The CPU utilization of other processes under contention. */
     private static final double OTHERS = 0.55;
 
     private long now;
@@ -43,7 +43,7 @@ class FetchTurnsTest {
             () -> now,
             () -> gaveWay++);
 
-    /** What may be asked for after one more turn's time, in which the process had {@code processors} to itself. */
+    /** Advances one interval in which the process used {@code processors} CPUs, and returns the allowed requests. */
     private int after(double processors) {
         now += FetchTurns.TURN_NANOS;
         used += (long) (processors * FetchTurns.TURN_NANOS);
@@ -51,19 +51,19 @@ class FetchTurnsTest {
     }
 
     @Test
-    void whatNobodyElseWantsItMayHave() {
+    void transferIsNotThrottledWithoutContention() {
         busy = 0.9;
         for (int i = 0; i < 100; i++) {
             assertThat(after(1.5)).isEqualTo(Integer.MAX_VALUE);
         }
         busy = Double.NaN;
-        assertThat(after(1.5)).as("a machine that does not tell").isEqualTo(Integer.MAX_VALUE);
+        assertThat(after(1.5)).as("unknown utilization").isEqualTo(Integer.MAX_VALUE);
         assertThat(gaveWay).isZero();
     }
 
-    /** It is alone in a container that may use half of a processor, and is busy all the time. */
+    /** The process is alone in a container that is limited to half a CPU, and saturates it. */
     @Test
-    void whereProcessorsAreLimitedItDoesNotTakeItselfForOthers() {
+    void containerLimitIsNotMistakenForContention() {
         ownPart = 1;
         for (int i = 0; i < 100; i++) {
             assertThat(after(0.5)).isEqualTo(Integer.MAX_VALUE);
@@ -71,7 +71,7 @@ class FetchTurnsTest {
     }
 
     @Test
-    void itsCompilersGiveWayOnceOthersNeedTheProcessors() {
+    void compilerPriorityIsLoweredOnceOnContention() {
         busy = 0.5;
         after(1);
         assertThat(gaveWay).isZero();
@@ -82,7 +82,7 @@ class FetchTurnsTest {
     }
 
     @Test
-    void whileOthersNeedTheProcessorsItHasItsShare() {
+    void transferGetsItsShareUnderContention() {
         double work = 0;
         int turnsTaken = 0;
         int rounds = 10_000;
@@ -96,21 +96,21 @@ class FetchTurnsTest {
                 .isBetween(0.9 * FetchTurns.SHARE * PROCESSORS, 1.1 * FetchTurns.SHARE * PROCESSORS);
     }
 
-    /** Replicas that wait for each other leave processors idle, and are slower all the same when those are taken. */
+    /** Replicas that wait for each other leave CPUs idle, but still slow down if that time is used. */
     @Test
-    void othersAreInNeedAlthoughSomethingIsIdle() {
+    void contentionIsDetectedDespiteIdleTime() {
         assertThat(shareBesideOthers(0)).isCloseTo(FetchTurns.SHARE, within(0.01));
         assertThat(gaveWay).isEqualTo(1);
     }
 
     @Test
-    void whileItInstallsItHasHalfOfWhatIsIdleBesides() {
+    void installAlsoGetsHalfOfTheIdleTime() {
         double share = shareBesideOthers(FetchTurns.OF_THE_REST);
         double idle = 1 - OTHERS - share;
         assertThat(share).isCloseTo(FetchTurns.SHARE + FetchTurns.OF_THE_REST * idle, within(0.01));
     }
 
-    /** What it uses of all processors when it works with one of them whenever it may. */
+    /** Returns the process's share of all CPUs if it uses one CPU whenever it is allowed to. */
     private double shareBesideOthers(double ofTheRest) {
         int rounds = 10_000;
         int turnsTaken = 0;
@@ -120,7 +120,7 @@ class FetchTurnsTest {
             now += FetchTurns.TURN_NANOS;
             used += works ? FetchTurns.TURN_NANOS : 0;
             if (ofTheRest > 0) {
-                // The driver's thread comes first.
+                // The driver's thread calls first.
                 turns.installs(false);
             }
             works = turns.requests(ofTheRest) > 0;
@@ -130,7 +130,7 @@ class FetchTurnsTest {
     }
 
     @Test
-    void oneThatIsBusyWithOtherThingsComesToItNowAndThen() {
+    void pausesAreBoundedEvenIfTheShareIsExceeded() {
         long waited = 0;
         long longest = 0;
         for (int i = 0; i < 1_000; i++) {
@@ -141,9 +141,9 @@ class FetchTurnsTest {
     }
 
     @Test
-    void whatIsUrgentWaitsForNobody() {
+    void urgentTransferIsNotThrottled() {
         while (after(1.5) > 0) {
-            // Until its share is used up.
+            // Use up the share.
         }
         assertThat(turns.requestsPerSource(true)).isEqualTo(Integer.MAX_VALUE);
         turns.await();
@@ -152,9 +152,9 @@ class FetchTurnsTest {
         turns.await();
     }
 
-    /** It may be busy with the votes of others, who have machines of their own. */
+    /** The process may saturate the CPUs with votes from peers on other machines. */
     @Test
-    void whatItUsesItselfNobodyElseWants() {
+    void ownLoadIsNotContention() {
         for (int i = 0; i < 100; i++) {
             assertThat(after(PROCESSORS)).isEqualTo(Integer.MAX_VALUE);
         }

@@ -22,7 +22,7 @@ class TransferLogTest {
             15);
 
     @Test
-    void aLineSaysTargetProgressRateAndSources() {
+    void lineShowsTargetProgressRateAndSources() {
         assertThat(TransferLog.line(REPORT, 20_000_000, TimeUnit.SECONDS.toNanos(3)))
                 .isEqualTo(
                         "state transfer to checkpoint 384 is fetching: 50.0 MB of about 200.0 MB received, 10.0 MB/s,"
@@ -32,7 +32,7 @@ class TransferLogTest {
     }
 
     @Test
-    void anotherTargetBeginsAnewAndItsRateIsNotNegative() {
+    void rateIsNotNegativeAfterATargetChange() {
         assertThat(TransferLog.line(REPORT, 90_000_000, TimeUnit.SECONDS.toNanos(3)))
                 .contains(" 0.0 MB/s");
     }

@@ -20,7 +20,7 @@ class NuisanceWatchTest {
     }
 
     @Test
-    void whoGoesOnIsNamedUntilAMinuteAfterItsEnd() throws Exception {
+    void repeatedAbuseIsReportedUntilAMinuteAfterItStops() throws Exception {
         for (int i = 0; i < NuisanceWatch.TIMES; i++) {
             assertThat(watch.lately()).isEqualTo(AbuseReport.NONE);
             seconds++;
@@ -32,7 +32,7 @@ class NuisanceWatchTest {
     }
 
     @Test
-    void burstsNowAndThenNameNobody() throws Exception {
+    void occasionalBurstsAreNotReported() throws Exception {
         for (int i = 0; i < 1_000; i++) {
             seconds = i / 100 * 61L;
             allAtOnce(1);
@@ -41,7 +41,7 @@ class NuisanceWatchTest {
     }
 
     @Test
-    void strangersWhoNeverComeTwiceAreNoticedAndFewAreKept() throws Exception {
+    void changingAddressesAreDetectedWithBoundedMemory() throws Exception {
         for (int host = 0; host < 4 * NuisanceWatch.KEPT_MAX; host++) {
             seconds = host / NuisanceWatch.KEPT_MAX;
             allAtOnce(host);

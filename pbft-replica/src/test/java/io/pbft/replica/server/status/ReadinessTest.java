@@ -47,7 +47,7 @@ class ReadinessTest {
     }
 
     @Test
-    void whoIsInAnEarlierViewThanTheOthersHasNoVoteThere() {
+    void replicaInAnEarlierViewIsNotReady() {
         ReplicaStatus behind = new ReplicaStatus(
                 0,
                 1,
@@ -73,9 +73,9 @@ class ReadinessTest {
                 .isEqualTo("it is in view 1, and its peers are in view 2");
     }
 
-    /** On a busy machine the first connections may take longer than anybody is waited for. */
+    /** On a busy machine, the first connections may take longer than the status timeout. */
     @Test
-    void whoWasAloneForLongStillWaitsToHearFromTheOthers(@TempDir Path folder) {
+    void statusTimeoutStartsWhenAQuorumConnects(@TempDir Path folder) {
         long[] seconds = {0};
         ReplicaStatus[] own = {status("NORMAL", 0, 64)};
         try (ClusterWatch watch = new ClusterWatch(
@@ -97,13 +97,13 @@ class ReadinessTest {
     }
 
     @Test
-    void oneThatBoastsKeepsNobodyBack() {
+    void singlePeerThatClaimsProgressIsIgnored() {
         assertThat(Readiness.missing(quorum, status("NORMAL", 3, 10), others(99, 10, 10), true))
                 .isEmpty();
     }
 
     @Test
-    void buildsThatSayNothingAreWaitedForNotForEver() {
+    void peersWithoutStatusDelayReadinessUntilTheTimeout() {
         assertThat(Readiness.missing(quorum, status("NORMAL", 3, 10), List.of(), true))
                 .contains("the status of its peers");
         assertThat(Readiness.missing(quorum, status("NORMAL", 3, 10), List.of(), false))
@@ -111,7 +111,7 @@ class ReadinessTest {
     }
 
     @Test
-    void aHostsOwnNameMayMeanLoopback() {
+    void explicitLoopbackAndUnresolvedAddressesAreKept() {
         assertThat(ListenAddress.of(0, "127.0.0.1", 7000)).isEqualTo(new InetSocketAddress("127.0.0.1", 7000));
         assertThat(ListenAddress.of(0, "localhost", 7000).getAddress().isLoopbackAddress())
                 .isTrue();
@@ -120,7 +120,7 @@ class ReadinessTest {
     }
 
     @Test
-    void whoListensWhereNoOtherMachineReachesItIsTold() {
+    void loopbackBindWithRemotePeersProducesAHint() {
         List<String> hosts = List.of("127.0.1.1:7000", "10.0.0.2:7000");
         assertThat(ClusterWatch.hidden(new InetSocketAddress("127.0.1.1", 7000), hosts))
                 .hasValueSatisfying(why -> assertThat(why).contains("10.0.0.2:7000", "--listen 0.0.0.0"));

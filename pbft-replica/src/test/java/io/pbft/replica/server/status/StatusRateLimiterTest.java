@@ -17,7 +17,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Several processes that share a client's key ask at the same time. */
+/** Tests concurrent requests from processes that share a client key. */
 class StatusRateLimiterTest {
     private static ReplicaStatus status() {
         DiskStatus disk = new DiskStatus(0, 0, 0, List.of());
@@ -49,7 +49,7 @@ class StatusRateLimiterTest {
     }
 
     @Test
-    void ofEachConnectionTheLastQuestionIsAnsweredAfterAPause() {
+    void latestRequestPerConnectionIsServedAfterAPause() {
         turns.ask(connections.get(0), "a");
         tasks.remove().run();
         turns.ask(connections.get(0), "b");
@@ -69,23 +69,23 @@ class StatusRateLimiterTest {
     }
 
     @Test
-    void aFloodOverEverNewConnectionsCostsNoMoreThanOneOverOne() {
+    void additionalConnectionsDoNotIncreaseTheResponseRate() {
         for (int round = 0; round < 10; round++) {
             for (AskingClient connection : connections) {
                 turns.ask(connection, "in round " + round);
             }
             assertThat(tasks).hasSize(1);
             tasks.remove().run();
-            assertThat(answered).as("answers, one a turn").hasSize(round + 1);
+            assertThat(answered).as("one response per pause").hasSize(round + 1);
         }
         while (!tasks.isEmpty()) {
             tasks.remove().run();
         }
-        assertThat(answered).as("what still waited").hasSize(10 + StatusRateLimiter.WAITING_MAX - 1);
+        assertThat(answered).as("responses including the queued requests").hasSize(10 + StatusRateLimiter.WAITING_MAX - 1);
     }
 
     @Test
-    void anAnswerThatFailsHoldsUpNoOther() {
+    void failedResponseDoesNotBlockLaterOnes() {
         StatusRateLimiter<Runnable> failing =
                 new StatusRateLimiter<>((nanos, task) -> tasks.add(task), (from, question) -> question.run());
         failing.ask(connections.get(0), () -> {
@@ -98,7 +98,7 @@ class StatusRateLimiterTest {
     }
 
     @Test
-    void eachIsToldTheStatus(@TempDir Path folder) throws Exception {
+    void everyConnectionReceivesTheStatus(@TempDir Path folder) throws Exception {
         List<AskingClient> processes =
                 Stream.generate(AskingClient::new).limit(4).toList();
         try (ClusterWatch watch = new ClusterWatch(

@@ -8,7 +8,6 @@ import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** One line when something begins, one when it is over, and none without a cause. */
 class WatchLogTest {
     private static final ReplicaStatus OWN =
             ReplicaStatus.parse("{\"id\":0,\"state\":\"NORMAL\",\"connectedReplicas\":[1,2,3]}");
@@ -26,7 +25,7 @@ class WatchLogTest {
     }
 
     @Test
-    void aWrongClockIsNotRightBecauseItsReplicaIsSilent() {
+    void missingStatusDoesNotClearAClockWarning() {
         look(clock(30_000, 2));
         look(ProbeResult.silent(2, "c:1"));
         look(clock(30_000, 2));
@@ -40,7 +39,7 @@ class WatchLogTest {
     }
 
     @Test
-    void aPausedReplicaAnswersLateAndHasARightClock() {
+    void lateResponseDoesNotCauseAClockWarning() {
         look(clock(-12_500, 25_000));
         assertThat(lines).isEmpty();
     }
