@@ -26,7 +26,7 @@
     <dependency><groupId>org.hdrhistogram</groupId><artifactId>HdrHistogram</artifactId></dependency>
     <dependency><groupId>ch.qos.logback</groupId><artifactId>logback-classic</artifactId></dependency>
     <dependency><groupId>org.openjdk.jmh</groupId><artifactId>jmh-core</artifactId></dependency>
-    <!-- What this project is compared with. Nothing of it is on the class path of the product. -->
+    <!-- The comparison systems. The product does not depend on them. -->
     <dependency><groupId>org.apache.ratis</groupId><artifactId>ratis-server</artifactId></dependency>
     <dependency><groupId>org.apache.ratis</groupId><artifactId>ratis-client</artifactId></dependency>
     <dependency><groupId>org.apache.ratis</groupId><artifactId>ratis-grpc</artifactId></dependency>
@@ -34,12 +34,12 @@
     <dependency>
       <groupId>org.apache.zookeeper</groupId>
       <artifactId>zookeeper</artifactId>
-      <!-- Its default transport is the JDK's; it would bring an older Netty. -->
+      <!-- ZooKeeper uses the JDK's transport by default and would otherwise pull in an older Netty. -->
       <exclusions>
         <exclusion><groupId>io.netty</groupId><artifactId>*</artifactId></exclusion>
       </exclusions>
     </dependency>
-    <!-- Recipes that thousands of programs use on ZooKeeper, tried on pbft. -->
+    <!-- Curator's widely used ZooKeeper recipes, which are tested against pbft. -->
     <dependency>
       <groupId>org.apache.curator</groupId>
       <artifactId>curator-recipes</artifactId>
@@ -48,7 +48,7 @@
         <exclusion><groupId>org.apache.zookeeper</groupId><artifactId>*</artifactId></exclusion>
       </exclusions>
     </dependency>
-    <!-- ZooKeeper's server does not start without these, and does not bring them. -->
+    <!-- ZooKeeper's server needs these libraries but does not pull them in. -->
     <dependency><groupId>org.xerial.snappy</groupId><artifactId>snappy-java</artifactId><scope>runtime</scope></dependency>
     <dependency><groupId>io.dropwizard.metrics</groupId><artifactId>metrics-core</artifactId><scope>runtime</scope></dependency>
   </dependencies>
@@ -70,7 +70,7 @@
             <id>default-compile</id>
             <configuration>
               <compilerArgs combine.children="append">
-                <!-- Rivals' classes carry annotations that are not on their class path. -->
+                <!-- The comparison systems use annotations that are missing from their class path. -->
                 <arg>-Xlint:-classfile</arg>
               </compilerArgs>
             </configuration>
@@ -85,7 +85,7 @@
           </execution>
         </executions>
       </plugin>
-      <!-- Where benchmarks/run finds what it runs. -->
+      <!-- Writes the class path for benchmarks/run. -->
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-dependency-plugin</artifactId>
@@ -105,7 +105,7 @@
   </build>
 
   <profiles>
-    <!-- benchmarks/run zookeeper-tests: ZooKeeper's own tests, and what runs them. -->
+    <!-- ZooKeeper's own tests and their launcher, for benchmarks/run zookeeper-tests. -->
     <profile>
       <id>zookeeper-tests</id>
       <properties>
@@ -121,7 +121,7 @@
         </dependency>
         <dependency>
           <groupId>org.junit.platform</groupId><artifactId>junit-platform-console-standalone</artifactId>
-          <!-- JUnit's bill of materials does not name it: the platform of ${junit.version}. -->
+          <!-- Not in JUnit's BOM. This must be the platform version that matches ${junit.version}. -->
           <version>1.14.4</version>
           <scope>runtime</scope>
         </dependency>

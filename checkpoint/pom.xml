@@ -13,7 +13,7 @@
   <properties>
     <module.name>io.pbft.checkpoint</module.name>
     <test.jvm.compiler>${test.jvm.optimizing}</test.jvm.compiler>
-    <!-- The one that this version of lmdbjava was made for. -->
+    <!-- The version that this lmdbjava release was built against. -->
     <lmdb.version>0.9.33-5</lmdb.version>
   </properties>
 
@@ -21,7 +21,7 @@
     <dependency><groupId>io.pbft</groupId><artifactId>pbft-protocol</artifactId></dependency>
     <dependency>
       <groupId>org.lmdbjava</groupId><artifactId>lmdbjava</artifactId>
-      <!-- LMDB itself. No module can have the name of this jar, "native": what is in it comes with ours, see below. -->
+      <!-- The LMDB binaries. "native" is not a valid module name, so they are unpacked into this jar (see below). -->
       <exclusions><exclusion><groupId>org.lmdbjava</groupId><artifactId>native</artifactId></exclusion></exclusions>
     </dependency>
     <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-api</artifactId></dependency>

@@ -8,7 +8,7 @@
   </parent>
   <artifactId>pbft-compatibility</artifactId>
   <name>pbft-compatibility</name>
-  <description>Tests alone: what was released goes on working</description>
+  <description>Backward-compatibility tests against released versions</description>
 
   <properties>
     <module.name>io.pbft.compatibility</module.name>
@@ -29,7 +29,7 @@
     <dependency>
       <groupId>com.github.siom79.japicmp</groupId><artifactId>japicmp</artifactId><scope>test</scope>
       <exclusions>
-        <!-- For its reports and for comparing annotations. The annotations on its own classes stay: the compiler asks for them. -->
+        <!-- Needed only for reports and annotation comparison. The compiler still needs japicmp's own annotations. -->
         <exclusion><groupId>com.google.guava</groupId><artifactId>guava</artifactId></exclusion>
         <exclusion><groupId>org.glassfish.jaxb</groupId><artifactId>jaxb-runtime</artifactId></exclusion>
       </exclusions>

@@ -21,7 +21,7 @@
   </dependencies>
 
   <profiles>
-    <!-- The accelerator is tested where its native library runs. Nothing depends on it. -->
+    <!-- The optional native provider is tested on platforms that support it. -->
     <profile>
       <id>accelerator</id>
       <activation><os><name>Linux</name><arch>amd64</arch></os></activation>

@@ -9,7 +9,7 @@
   <artifactId>pbft-dist</artifactId>
   <packaging>pom</packaging>
   <name>pbft-dist</name>
-  <description>What is installed: target/pbft-VERSION.tar.gz and target/pbft_VERSION_all.deb</description>
+  <description>Installation packages: target/pbft-VERSION.tar.gz and target/pbft_VERSION_all.deb</description>
 
   <properties>
     <module.name>io.pbft.dist</module.name>
@@ -18,7 +18,7 @@
   </properties>
 
   <dependencies>
-    <!-- What is packed is built by then. -->
+    <!-- Ensures that the packaged jar is built first. -->
     <dependency><groupId>io.pbft</groupId><artifactId>pbft-cli</artifactId></dependency>
   </dependencies>
 
@@ -104,7 +104,7 @@
           </execution>
         </executions>
       </plugin>
-      <!-- The packages as their users take them. -->
+      <!-- Tests the built packages. -->
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-compiler-plugin</artifactId>

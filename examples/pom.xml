@@ -8,7 +8,7 @@
   </parent>
   <artifactId>pbft-examples</artifactId>
   <name>pbft-examples</name>
-  <description>A state machine of one's own and its client</description>
+  <description>An example state machine and its client</description>
 
   <properties>
     <module.name>io.pbft.examples</module.name>

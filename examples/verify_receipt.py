@@ -1,10 +1,10 @@
 #!/usr/bin/env python3
-"""Verifies a receipt of a pbft cluster: an independent reading of docs/reference/receipts.md, with nothing but Python 3.
+"""Verifies pbft receipts. An independent implementation of docs/reference/receipts.md that needs only Python 3.
 
     verify_receipt.py cluster.json FILE...
 
-Prints a line for each receipt: what it proves, as JSON, or why it proves nothing. Exits with 0 when all are valid, with 1
-when one is not, and with 2 on wrong usage.
+Prints one line per receipt: its verified contents as JSON, or the reason why it is invalid. Exits with 0 if all
+receipts are valid, 1 if any is invalid, and 2 on a usage error.
 """
 
 import hashlib
@@ -22,7 +22,7 @@ REPLICAS_MAX = 31
 
 
 class NotValid(Exception):
-    """The receipt proves nothing, and why."""
+    """The receipt is invalid. The message gives the reason."""
 
 
 # Ed25519 (RFC 8032, section 5.1), in extended coordinates. Verification is the cofactored equation of section 5.1.7.
@@ -80,7 +80,7 @@ def signature_holds(key, payload, signature):
     if a is None or r is None or s >= L:
         return False
     if equal(a, IDENTITY) or not equal(times(L, a), IDENTITY):
-        return False  # not a key of the prime-order subgroup: whoever chose it could sign in two ways
+        return False  # outside the prime-order subgroup, verifiers could disagree about a signature
     k = int.from_bytes(hashlib.sha512(signature[:32] + key + payload).digest(), "little") % L
     return equal(times(8 * s, BASE), add(times(8, r), times(8 * k, a)))
 
@@ -93,7 +93,7 @@ def sha256(*parts):
 
 
 def root_of(leaf_hash, index, leaves, path):
-    """The root that the path leads to (RFC 9162, section 2.1.3.2), or None."""
+    """Returns the root computed from the inclusion path (RFC 9162, section 2.1.3.2), or None."""
     node, last, digest = index, leaves - 1, leaf_hash
     for neighbour in path:
         if last == 0:
@@ -141,7 +141,7 @@ class Reader:
 
 
 def verify(config, content):
-    """Returns what the receipt proves; raises NotValid when it proves nothing."""
+    """Returns the verified contents of the receipt, or raises NotValid."""
     receipt = Reader(content)
     if receipt.raw(8) != b"PBFTRCPT":
         raise NotValid("not a receipt: it does not begin with PBFTRCPT")

@@ -27,7 +27,7 @@
 
   <build>
     <plugins>
-      <!-- *IT: the command as its users run it, real processes of the executable jar. -->
+      <!-- The *IT tests run the executable jar in real processes. -->
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-failsafe-plugin</artifactId>
@@ -46,7 +46,7 @@
           </execution>
         </executions>
       </plugin>
-      <!-- META-INF/licences: what the executable jar bundles, and on what terms. -->
+      <!-- META-INF/licences lists the bundled libraries and their licences. -->
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-resources-plugin</artifactId>
@@ -79,7 +79,7 @@
                 <filter>
                   <artifact>*:*</artifact>
                   <excludes>
-                    <!-- Signatures and module descriptors speak of the jars that were, not of this one. -->
+                    <!-- The signatures and module descriptors of the original jars do not apply to the merged jar. -->
                     <exclude>META-INF/*.SF</exclude>
                     <exclude>META-INF/*.DSA</exclude>
                     <exclude>META-INF/*.RSA</exclude>
@@ -112,7 +112,7 @@
                     <Implementation-Title>pbft</Implementation-Title>
                     <Implementation-Version>${project.version}</Implementation-Version>
                     <Multi-Release>true</Multi-Release>
-                    <!-- LMDB is native; in the manifest it costs no start-up time, unlike the same on the command line. -->
+                    <!-- LMDB needs native access. Unlike command-line flags, manifest entries add no startup time. -->
                     <Enable-Native-Access>ALL-UNNAMED</Enable-Native-Access>
                   </manifestEntries>
                 </transformer>
@@ -125,7 +125,7 @@
   </build>
 
   <profiles>
-    <!-- Signatures at a third of the cost where the native library runs; without it everything works the same. -->
+    <!-- Optional. Reduces the cost of signatures to a third on platforms that its native library supports. -->
     <profile>
       <id>accelerator</id>
       <activation><os><name>Linux</name><arch>amd64</arch></os></activation>

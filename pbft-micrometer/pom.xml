@@ -24,7 +24,7 @@
 
   <dependencies>
     <dependency><groupId>io.pbft</groupId><artifactId>pbft-client</artifactId></dependency>
-    <!-- For ReplicaMetrics alone: who runs replicas has it. -->
+    <!-- Needed only for ReplicaMetrics, whose users already depend on it. -->
     <dependency><groupId>io.pbft</groupId><artifactId>pbft-replica</artifactId><optional>true</optional></dependency>
     <dependency><groupId>io.micrometer</groupId><artifactId>micrometer-core</artifactId></dependency>
     <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-api</artifactId></dependency>

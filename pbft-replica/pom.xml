@@ -8,7 +8,7 @@
   </parent>
   <artifactId>pbft-replica</artifactId>
   <name>pbft-replica</name>
-  <description>The replica: its core, its driver and its server</description>
+  <description>The replica's protocol core, driver and server</description>
 
   <properties>
     <module.name>io.pbft.replica</module.name>

@@ -8,7 +8,7 @@
   </parent>
   <artifactId>pbft-spring-boot-starter</artifactId>
   <name>pbft-spring-boot-starter</name>
-  <description>A client, and a replica, as beans of a Spring Boot application</description>
+  <description>Spring Boot auto-configuration for clients and replicas</description>
 
   <properties>
     <module.name>io.pbft.spring</module.name>
@@ -17,7 +17,7 @@
 
   <dependencies>
     <dependency><groupId>io.pbft</groupId><artifactId>pbft-client</artifactId></dependency>
-    <!-- Who runs replicas, or observes, has these, and gets the beans for them. -->
+    <!-- Optional. The replica and observability beans exist only if the application has these dependencies. -->
     <dependency><groupId>io.pbft</groupId><artifactId>pbft-replica</artifactId><optional>true</optional></dependency>
     <dependency><groupId>io.pbft</groupId><artifactId>pbft-micrometer</artifactId><optional>true</optional></dependency>
     <dependency><groupId>org.springframework.boot</groupId><artifactId>spring-boot-autoconfigure</artifactId><version>${spring.boot.version}</version></dependency>

@@ -8,7 +8,7 @@
   </parent>
   <artifactId>pbft-testing</artifactId>
   <name>pbft-testing</name>
-  <description>A real cluster inside a test, and what can happen to it</description>
+  <description>In-process test clusters with fault injection</description>
 
   <properties>
     <module.name>io.pbft.testing</module.name>
@@ -16,7 +16,7 @@
 
   <dependencies>
     <dependency><groupId>io.pbft</groupId><artifactId>pbft-simulator</artifactId></dependency>
-    <!-- For ClusterExtension alone: who uses it has JUnit, who does not never loads it. -->
+    <!-- Needed only for ClusterExtension, whose users already depend on JUnit. -->
     <dependency><groupId>org.junit.jupiter</groupId><artifactId>junit-jupiter-api</artifactId><scope>provided</scope></dependency>
     <dependency><groupId>ch.qos.logback</groupId><artifactId>logback-classic</artifactId><scope>test</scope></dependency>
   </dependencies>

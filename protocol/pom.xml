@@ -33,7 +33,7 @@
         <artifactId>maven-surefire-plugin</artifactId>
         <configuration>
           <environmentVariables>
-            <!-- Over its seeds, Jazzer needs no instrumentation, and instrumenting takes most of its time. -->
+            <!-- Replaying seed inputs needs no instrumentation, which would take most of Jazzer's time. -->
             <JAZZER_HOOKS>false</JAZZER_HOOKS>
           </environmentVariables>
         </configuration>
@@ -45,7 +45,7 @@
             <goals><goal>test</goal></goals>
             <configuration>
               <includes><include>**/DecodeFuzzTest.java</include><include>**/ConfigFuzzTest.java</include></includes>
-              <!-- Jazzer searches for one target in a JVM, and writes what it finds to its working directory. -->
+              <!-- Jazzer fuzzes one target per JVM and writes its findings to the working directory. -->
               <reuseForks>false</reuseForks>
               <argLine>${test.jvm.flags} -Xmx512m</argLine>
               <workingDirectory>${project.build.directory}/fuzz</workingDirectory>
@@ -63,7 +63,7 @@
         <artifactId>maven-jar-plugin</artifactId>
         <executions>
           <execution>
-            <!-- Messages, TestCluster and CheapScheme serve the tests of the modules above. -->
+            <!-- The tests of dependent modules use Messages, TestCluster and CheapScheme. -->
             <id>test-jar</id>
             <goals><goal>test-jar</goal></goals>
             <configuration>

@@ -1,23 +1,23 @@
 ------------------------------- MODULE Border -------------------------------
-(* Where one era ends and the next begins, with another member (docs/how-to/reconfigure.md). Pbft.tla is about what    *)
-(* happens within an era; here a vote stands for the COMMIT and all that it rests on, and views are left out.         *)
+(* Specifies the transition between two eras when a member is replaced (docs/how-to/reconfigure.md). Pbft.tla covers *)
+(* agreement within an era. Here, a vote represents a COMMIT and all phases before it, and views are omitted. *)
 EXTENDS Integers, FiniteSets, TLC
 
 CONSTANTS
     r0, r1, r2,     \* members of both eras
-    old, new,       \* who leaves, and who comes in its place
+    old, new,       \* the removed replica and its replacement
     a, b,           \* batches
-    Accidents,      \* "disk": one may be lost; "state": one may be damaged
+    Accidents,      \* the allowed faults: "disk" (disk loss) and "state" (corrupt state)
     Mistake
 
 VARIABLES
-    liars,          \* who is Byzantine, or whose key somebody else has
-    lost,           \* who lost its disk; it votes again far beyond these few numbers
+    liars,          \* replicas that are Byzantine or whose key is compromised
+    lost,           \* replicas that lost their disk; they vote again only beyond the modeled range
     era,            \* [replica -> the era that it is in: 0 or 1]
-    executed,       \* [replica -> the last number whose state it has]
-    vouched,        \* [replica -> the last number for which it has said CHECKPOINT in era 0]
-    votes,          \* what correct replicas have said: by, era, seq, batch
-    damaged,        \* who found its state damaged
+    executed,       \* [replica -> the sequence number of its state]
+    vouched,        \* [replica -> the last sequence number for which it sent a CHECKPOINT in era 0]
+    votes,          \* the votes of correct replicas: by, era, seq, batch
+    damaged,        \* replicas that detected a corrupt state
     step
 
 vars == <<liars, lost, era, executed, vouched, votes, damaged>>
@@ -30,19 +30,19 @@ Weak == 2
 Faulty == liars \cup lost
 Max(x, y) == IF x > y THEN x ELSE y
 
-(* The plan was adopted at the first number, and a window has two. [core.Plans.adopt] *)
+(* The reconfiguration was adopted at sequence number 1, and the window size is 2. [core.Plans.adopt] *)
 Adopted == 1
 Window == 2
 Border == IF Mistake = "border-at-the-next-checkpoint" THEN Adopted ELSE Adopted + Window
 
-(* Votes are looked at where the eras meet. What comes before is agreed on as ever, and given here. A checkpoint       *)
-(* stands at each number; the last one before the border does for all between the plan and that.                     *)
+(* Only votes near the era boundary are modeled, and earlier sequence numbers are assumed to be decided. Every *)
+(* sequence number is a checkpoint. The last one before the boundary represents all checkpoints since the adoption. *)
 Seqs == {Border, Border + 1}
 Checkpoints == {0, Border - 1, Border}
 Batches == {a, b}
 
 ---------------------------------------------------------------------------
-(* A quorum of one era's members, by signatures that cover the era's id [protocol.Era.scope]. *)
+(* A quorum of one era's members. Their signatures cover the era ID. [protocol.Era.scope] *)
 Decided(e, n, d) ==
     LET mixed == e = 1 /\ Mistake = "eras-not-told-apart"
         said(r) == \E v \in votes : v.by = r /\ v.seq = n /\ v.batch = d /\ (v.era = e \/ mixed)
@@ -50,19 +50,20 @@ Decided(e, n, d) ==
 
 Certified(n, enough) == n = 0 \/ Cardinality({r \in Members(0) : r \in liars \/ vouched[r] >= n}) >= enough
 
-(* What proves that the era is over, and what the next one is: a quorum at the border [protocol.Link]. *)
+(* The era transition proof: a quorum for the checkpoint at the boundary, which also determines the next era. *)
+(* [protocol.Link] *)
 Linked == Certified(Border, IF Mistake = "crosses-before-it-is-certified" THEN F ELSE Quorum)
 
 HasVoted(r, n) == \E v \in votes : v.by = r /\ v.era = era[r] /\ v.seq = n
 
-(* Within the window of a stable checkpoint, and not beyond the border, if the state or that checkpoint names one    *)
-(* [ReplicaState.inWindow, .border]. *)
+(* A replica votes within the window of a stable checkpoint, and not beyond an era boundary that it knows from its *)
+(* state or from that checkpoint. [ReplicaState.inWindow, .border] *)
 MayVoteBefore(r, n) == \E c \in Checkpoints :
     /\ Certified(c, Quorum) /\ n <= c + Window
     /\ LET named == executed[r] >= Adopted \/ (c >= Adopted /\ Mistake /= "border-in-the-state-alone")
        IN  named => n <= Border
 
-(* Only with the state that the era begins with [ReplicaState.lacksBase]. *)
+(* Voting in the new era requires that era's initial state. [ReplicaState.lacksBase] *)
 MayVoteAfter(r, n) == n = Border + 1 /\ (executed[r] >= Border \/ Mistake = "votes-without-the-state")
 
 Vote(r, n, d) ==
@@ -73,7 +74,7 @@ Vote(r, n, d) ==
     /\ step' = <<r, "votes in era", era[r], "at", n, "for", d>>
     /\ UNCHANGED <<liars, lost, era, executed, vouched, damaged>>
 
-(* Executes up to the checkpoint at `n', and says CHECKPOINT. *)
+(* Executes up to the checkpoint at `n' and sends a CHECKPOINT. *)
 Execute(r, n) ==
     /\ r \in Members(0) \ Faulty /\ era[r] = 0
     /\ IF n = Border THEN executed[r] = Border - 1 /\ \E d \in Batches : Decided(0, n, d) ELSE n > executed[r]
@@ -82,7 +83,7 @@ Execute(r, n) ==
     /\ step' = <<r, "executes up to", n>>
     /\ UNCHANGED <<liars, lost, era, votes, damaged>>
 
-(* A state that a correct replica vouches for; after the border, the one that the era begins with. *)
+(* Fetches a state that a correct replica has signed or, after the boundary, the new era's initial state. *)
 Install(r, n) ==
     /\ r \notin Faulty /\ n > executed[r]
     /\ IF era[r] = 1 THEN n = Border ELSE r \in Members(0) /\ Certified(n, Weak)
@@ -91,7 +92,8 @@ Install(r, n) ==
     /\ step' = <<r, "installs the state at", n>>
     /\ UNCHANGED <<liars, lost, era, votes, damaged>>
 
-(* From here on it gives no vote in the old era, also after a restart [Checkpoints.crossBorder, .onLink, KeptEras]. *)
+(* After this step, the replica never votes in the old era, even after a restart. [Checkpoints.crossBorder, .onLink, *)
+(* KeptEras] *)
 Cross(r) ==
     /\ r \in Members(1) \ liars /\ era[r] = 0 /\ Linked
     /\ r \in lost => Mistake = "border-gives-votes-back"
@@ -103,8 +105,8 @@ Cross(r) ==
 ---------------------------------------------------------------------------
 (* Faults *)
 
-(* At most f of an era's members are faulty: of the first until the last correct member of the next has crossed, and *)
-(* not longer. Then the keys of those who left are worth nothing. *)
+(* At most f members of an era are faulty. For the old era, this holds only until the last correct member of the new *)
+(* era has crossed the boundary. After that, the keys of removed replicas are useless to an attacker. *)
 Allowed(faulty) ==
     /\ Cardinality(faulty \cap Members(1)) <= F
     /\ \/ Cardinality(faulty \cap Members(0)) <= F
@@ -114,7 +116,7 @@ Allowed(faulty) ==
 Corrupt(r) ==
     /\ r \notin Faulty /\ Allowed(Faulty \cup {r})
     /\ liars' = liars \cup {r}
-    \* What it said before, it may say at any time.
+    \* It can resend its earlier votes at any time.
     /\ votes' = {v \in votes : v.by /= r}
     /\ era' = [era EXCEPT ![r] = 0]
     /\ executed' = [executed EXCEPT ![r] = 0]
@@ -131,7 +133,7 @@ LoseDisk(r) ==
     /\ step' = <<r, "loses its disk">>
     /\ UNCHANGED <<liars, vouched, votes, damaged>>
 
-(* The journal, with all votes, is whole. *)
+(* The journal and its votes remain intact. *)
 DamageState(r) ==
     /\ "state" \in Accidents
     /\ r \notin Faulty /\ damaged = {} /\ executed[r] > 0
@@ -156,33 +158,34 @@ Symmetry == Permutations({r0, r1, r2}) \cup Permutations({a, b})
 State == vars
 
 ---------------------------------------------------------------------------
-(* What must hold *)
+(* Invariants *)
 
-(* No number is decided twice: not in the new era, not in both, and not in the old one while somebody listens to it. *)
+(* No sequence number is decided twice: in the new era, across both eras, or in the old era while it is still *)
+(* trusted. *)
 Agreement == \A n \in Seqs : \A d, e \in Batches :
     /\ Decided(1, n, d) /\ Decided(1, n, e) => d = e
     /\ Decided(0, n, d) /\ Decided(1, n, e) => d = e
     /\ Decided(0, n, d) /\ Decided(0, n, e) /\ (\E r \in Members(1) \ Faulty : era[r] = 0) => d = e
 
-(* No correct replica says two things in one place of an era. *)
+(* A correct replica never equivocates within an era. *)
 OneVote == \A v, w \in votes : v.by = w.by /\ v.era = w.era /\ v.seq = w.seq => v = w
 
 HasBegun == \E d \in Batches : Decided(1, Border + 1, d)
 
-(* Nothing above the border is decided in the old era, so nothing has to be undone there. *)
+(* The old era decides nothing above the boundary, so no rollback is needed. *)
 EndsAtTheBorder == \A d \in Batches : ~Decided(0, Border + 1, d)
 
-(* The state that the new era begins with was agreed on in the old one. *)
+(* The new era's initial state was agreed on in the old era. *)
 ExecutedIsCommitted ==
     \A r \in Replicas \ Faulty : executed[r] >= Border => \E d \in Batches : Decided(0, Border, d)
 
-(* Whoever decided something in the new era had all that was decided in the old one. *)
+(* A replica that takes part in a decision of the new era has all decisions of the old era. *)
 AnsweredStays ==
     HasBegun => Cardinality({r \in Members(1) : r \in Faulty \cup damaged \/ executed[r] >= Border}) >= Quorum
 
-(* A read outside of the order needs a quorum of equal answers. Once the new era has decided something, the old one    *)
-(* has no such quorum any more: nobody answers at the border, or before it has executed what it voted for            *)
-(* [Execution.answerRead, ReplicaState.isAtBorder]. *)
+(* An unordered read needs a quorum of matching replies. Once the new era has made a decision, the old era cannot *)
+(* form such a quorum, because a replica does not answer at the boundary or before it has executed its own votes. *)
+(* [Execution.answerRead, ReplicaState.isAtBorder] *)
 Answers(r) ==
     /\ r \notin lost /\ era[r] = 0
     /\ executed[r] < Border \/ Mistake = "reads-at-the-border"

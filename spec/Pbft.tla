@@ -1,46 +1,46 @@
 -------------------------------- MODULE Pbft --------------------------------
-(* The protocol of docs/explanation/protocol.md, as far as agreement rests on it: what a replica may say, given what was said  *)
-(* before. docs/contributing/model.md explains how to read this file. Names in brackets are the places in the code.             *)
+(* Specifies the safety-relevant part of docs/explanation/protocol.md: which messages a replica may send, given the *)
+(* messages sent so far. See docs/contributing/model.md. Names in brackets refer to the Java code. *)
 (*                                                                                                                 *)
-(* - A batch is its digest. A signature is the rule who may say what: a correct replica says what its actions below *)
-(*   allow; one of `liars' may say whatever its key can sign, at any time, to anybody. So its statements are never  *)
-(*   written down: they count as said wherever they would help (`Voters', `Lies').                                 *)
-(* - The network is what was said: statements are only added. Who acts on one has received it; who never does has  *)
-(*   lost it. No action asks that something was not said by others, so the order in which two replicas act matters *)
-(*   only where one needs the other's word. The traces of processes without a common clock are checked by this.    *)
+(* A batch is represented by its digest. Signatures are modeled by restricting senders: a correct replica sends only *)
+(* the messages that its actions allow. A Byzantine replica (in `liars') may send anything that it can sign, at any *)
+(* time, so its messages are not recorded but assumed to exist whenever they are needed (`Voters', `Lies'). *)
+(* The network is the growing set of sent messages. Acting on a message models its delivery, and never acting on it *)
+(* models its loss. No action requires the absence of a peer's message, so the order of two replicas' actions matters *)
+(* only if one depends on the other's message. This allows checking traces of processes without a common clock. *)
 EXTENDS Integers, FiniteSets, Sequences
 
 CONSTANTS
-    Replicas,       \* who they are
-    Primaries,      \* the primary of each view, from view 0 on; there are no views beyond
-    Batches, Null,  \* digests: what clients ask for, and the null request
+    Replicas,       \* the set of replicas
+    Primaries,      \* the primary of each view, starting at view 0; this also bounds the views
+    Batches, Null,  \* the digests of client batches, and of the null request
     LastSeq,        \* sequence numbers are 1 .. LastSeq
-    Interval,       \* a checkpoint stands at each multiple of it
-    Window,         \* how far beyond the stable checkpoint votes may be
-    Restarts,       \* how many crashes there are, at most
+    Interval,       \* the checkpoint interval
+    Window,         \* the log window above the stable checkpoint
+    Restarts,       \* the maximum number of crashes
     Losses,         \* whether disks may be lost
-    Mistake         \* "none", or one that was planted: each is named where it is made
+    Mistake         \* "none", or the name of an injected bug
 
 VARIABLES
-    liars,          \* who is Byzantine
-    view,           \* [replica -> view it is in, or wants]
+    liars,          \* the Byzantine replicas
+    view,           \* [replica -> its current view, or the view it is changing to]
     status,         \* [replica -> "normal", "changing" (between two views) or "rejoining" (its disk was lost)]
-    begun,          \* [replica -> what the last view that it entered began with: view, stable, batches (O)]
+    begun,          \* [replica -> the start of the last view it entered: view, stable, batches (O)]
     stable,         \* [replica -> the low end of its window]
     executed,       \* [replica -> the last number that it has executed]
-    reserved,       \* [replica -> view and upTo: where it may have voted before a crash, and does not know]
-    awaited,        \* [replica -> how far a stable checkpoint must lie for one that lost its disk to vote again]
+    reserved,       \* [replica -> view and upTo: the range in which a crash may have lost its votes]
+    awaited,        \* [replica -> the stable checkpoint it needs before it votes again after a disk loss]
     proposals,      \* PRE-PREPAREs
     prepares, commits, checkpoints, changes, newViews,
     restarts,
-    step            \* the last action, for those who read a counter-example; no part of the state
+    step            \* the last action, shown in counterexamples; ignored when states are compared
 
 replicaState == <<view, status, begun, stable, executed, reserved, awaited>>
 said == <<proposals, prepares, commits, checkpoints, changes, newViews>>
 vars == <<liars, replicaState, said, restarts>>
 
 ---------------------------------------------------------------------------
-(* Quorums [protocol.Quorum], views, and what is proven *)
+(* Quorums [protocol.Quorum], views and certificates *)
 
 N == Cardinality(Replicas)
 F == (N - 1) \div 3
@@ -54,7 +54,7 @@ Primary(v) == Primaries[v + 1]
 Max(S) == CHOOSE x \in S : \A y \in S : y <= x
 Correct == Replicas \ liars
 
-(* Those of `group' who said, or may say, the vote that `votes' holds for them. *)
+(* The members of `group' that have a matching vote in `votes', or are Byzantine and could send one. *)
 Voters(votes, group, v, n, d) ==
     {r \in group : r \in liars \/ [by |-> r, view |-> v, seq |-> n, batch |-> d] \in votes}
 
@@ -65,20 +65,21 @@ Prepared(v, n, d) ==
     /\ Proposed(v, n, d)
     /\ Cardinality(Voters(prepares, Replicas \ {Primary(v)}, v, n, d)) >= Prepares
 
-(* A quorum of equal COMMITs is final, whatever the view [Agreement.onCommit, CatchUp.onDecision]. *)
+(* A quorum of matching COMMITs is final, regardless of the view. [Agreement.onCommit, CatchUp.onDecision] *)
 CommittedIn(v, n, d) == Cardinality(Voters(commits, Replicas, v, n, d)) >= Quorum
 Committed(n, d) == \E v \in Views : CommittedIn(v, n, d)
 
-(* Enough equal CHECKPOINTs [CheckpointVotes.certificate]. Correct replicas that executed as far have one state. *)
+(* A checkpoint certificate. Correct replicas have the same state at the same sequence number. *)
+(* [CheckpointVotes.certificate] *)
 Certified(n, enough) ==
     n = 0 \/ Cardinality({r \in Replicas : r \in liars \/ [by |-> r, seq |-> n] \in checkpoints}) >= enough
 
 Checkpoints == {n \in 0 .. LastSeq : n % Interval = 0}
 
 ---------------------------------------------------------------------------
-(* What a view begins with: V, and O as it follows from V [NewViewPlan.of]. *)
+(* The start of a view: the VIEW-CHANGE set V, and the proposals O computed from it. [NewViewPlan.of] *)
 
-(* The certificate of the highest view for each number above `low' that one of `shown' is for. *)
+(* For each sequence number above `low' that `shown' covers, selects the certificate of the highest view. *)
 Chosen(shown, n) ==
     LET here == {c \in shown : c.seq = n}
     IN  IF here = {} THEN Null
@@ -95,12 +96,12 @@ PlanOf(V) ==
         high == Max({low} \cup {p.seq : p \in shown})
     IN  [stable |-> low, batches |-> [i \in 1 .. high - low |-> Chosen(shown, low + i)]]
 
-(* Every VIEW-CHANGE for `w' that the key of `r' can sign, and that others take for whole: its stable checkpoint is *)
-(* proven, and so is what it shows [protocol.Rules, Verifier]. *)
+(* Every VIEW-CHANGE for `w' that `r' can sign and that passes verification, which requires proofs for its stable *)
+(* checkpoint and its prepared batches. [protocol.Rules, Verifier] *)
 Lies(r, w) ==
     LET certificates(n) == {[seq |-> n, view |-> v, batch |-> d] : v \in {u \in Views : u < w}, d \in Batches \cup {Null}}
         proven(n) == {c \in certificates(n) : Prepared(c.view, c.seq, c.batch)}
-        \* One certificate for each number, or none.
+        \* At most one certificate per sequence number.
         shows(s) == {P \in SUBSET UNION {proven(n) : n \in {m \in Seqs : m > s /\ m <= s + Window}} :
                         \A p, q \in P : p.seq = q.seq => p = q}
     IN  UNION {{[by |-> r, view |-> w, stable |-> s, prepared |-> P] : P \in shows(s)} :
@@ -108,7 +109,7 @@ Lies(r, w) ==
 
 ChangesOf(r, w) == IF r \in liars THEN Lies(r, w) ELSE {c \in changes : c.by = r /\ c.view = w}
 
-(* All that a quorum of VIEW-CHANGEs can demand of view `w'. *)
+(* Every start of view `w' that some quorum of VIEW-CHANGEs can produce. *)
 RECURSIVE Vs(_, _)
 Vs(group, w) ==
     IF group = {} THEN {{}}
@@ -119,28 +120,29 @@ Plans(w) ==
     LET ready == {r \in Replicas : r \in liars \/ \E c \in changes : c.by = r /\ c.view = w}
     IN  UNION {{PlanOf(V) : V \in Vs(Q, w)} : Q \in {G \in SUBSET ready : Cardinality(G) = Quorum}}
 
-(* What the NEW-VIEWs for `w' may hold. A backup computes O anew from V [ViewChanger.proposes], so a lying primary  *)
-(* chooses V, and nothing else. *)
+(* The possible contents of a NEW-VIEW for `w'. Backups recompute O from V, so a Byzantine primary can only choose V. *)
+(* [ViewChanger.proposes] *)
 AnyPlan == {[stable |-> 0, batches |-> <<d>>] : d \in Batches \cup {Null}}
 NewViewsFor(w) ==
     IF Primary(w) \notin liars THEN {[stable |-> m.stable, batches |-> m.batches] : m \in {x \in newViews : x.view = w}}
     ELSE IF Mistake = "proposals-not-recomputed" /\ Plans(w) /= {} THEN Plans(w) \cup AnyPlan
     ELSE Plans(w)
 
-(* What binds the primary of r's view at `n': the digest that the NEW-VIEW carries over, or {} [carriedOver]. *)
+(* The digest that the NEW-VIEW of r's view carries over at `n', or {} if the primary is free to choose. *)
+(* [carriedOver] *)
 Carried(r, n) ==
     IF begun[r].view = view[r] /\ n > begun[r].stable /\ n <= begun[r].stable + Len(begun[r].batches)
     THEN {begun[r].batches[n - begun[r].stable]} ELSE {}
 
 ---------------------------------------------------------------------------
-(* Where a replica may vote *)
+(* Voting restrictions *)
 
-(* Above what its view began with, and within the window of its last stable checkpoint [ReplicaState.inWindow].     *)
-(* Votes below that checkpoint may still be on their way when it becomes stable.                                   *)
+(* A replica votes above the start of its view and within the window of its last stable checkpoint. Votes below that *)
+(* checkpoint may still be in flight when it becomes stable. [ReplicaState.inWindow] *)
 InWindow(r, n) == n > begun[r].stable /\ n <= stable[r] + Window
 
-(* A vote that a crash has taken is not contradicted: none is given where there may have been one [Reservation].    *)
-(* After the loss of a disk that is so in all views, up to the number that is waited for [CatchUp.rejoinBound]. *)
+(* A replica never votes in a range in which a crash may have lost a vote [Reservation]. After a disk loss, this *)
+(* applies in all views up to the awaited sequence number [CatchUp.rejoinBound]. *)
 MayHaveVoted(r, n) == n <= awaited[r] \/ (reserved[r].view = view[r] /\ n <= reserved[r].upTo)
 Spent(r, n, known) ==
     IF MayHaveVoted(r, n) THEN Mistake \notin {"votes-in-what-was-reserved", "rejoins-at-once"} ELSE known
@@ -148,19 +150,19 @@ Spent(r, n, known) ==
 ---------------------------------------------------------------------------
 (* The normal case *)
 
-(* PRE-PREPARE of a new batch. Of several that are on their way a later number may leave first                     *)
-(* [Agreement.propose, Promise.Propose]. *)
+(* Sends a PRE-PREPARE for a new batch. Concurrent proposals may be sent out of order. [Agreement.propose, *)
+(* Promise.Propose] *)
 Propose(r, n, d) ==
     /\ status[r] = "normal" /\ Primary(view[r]) = r
     /\ n > begun[r].stable + Len(begun[r].batches)
-    \* All have room up to here; null requests may be needed beyond, to reach a checkpoint that all agree on.
+    \* This range fits every window. Null requests may be needed beyond it to reach a stable checkpoint.
     /\ n <= stable[r] + Window - (IF d = Null THEN 0 ELSE Interval)
     /\ ~Spent(r, n, \E p \in proposals : p.view = view[r] /\ p.seq = n)
     /\ proposals' = proposals \cup {[view |-> view[r], seq |-> n, batch |-> d]}
     /\ step' = <<r, "PRE-PREPARE", view[r], n, d>>
     /\ UNCHANGED <<liars, replicaState, prepares, commits, checkpoints, changes, newViews, restarts>>
 
-(* PREPARE for the one PRE-PREPARE of this view and number [Agreement.accept, Promise.AgreeTo]. *)
+(* Sends a PREPARE for at most one PRE-PREPARE per view and sequence number. [Agreement.accept, Promise.AgreeTo] *)
 Prepare(r, n, d) ==
     /\ status[r] = "normal" /\ Primary(view[r]) /= r
     /\ InWindow(r, n)
@@ -171,7 +173,7 @@ Prepare(r, n, d) ==
     /\ step' = <<r, "PREPARE", view[r], n, d>>
     /\ UNCHANGED <<liars, replicaState, proposals, commits, checkpoints, changes, newViews, restarts>>
 
-(* COMMIT for what has prepared here [Agreement.checkPrepared, Promise.CommitTo]. *)
+(* Sends a COMMIT for a locally prepared batch. [Agreement.checkPrepared, Promise.CommitTo] *)
 Commit(r, n, d) ==
     /\ status[r] = "normal"
     /\ InWindow(r, n)
@@ -185,7 +187,7 @@ Commit(r, n, d) ==
     /\ step' = <<r, "COMMIT", view[r], n, d>>
     /\ UNCHANGED <<liars, replicaState, proposals, prepares, checkpoints, changes, newViews, restarts>>
 
-(* The next number, once a quorum has committed to it [Execution.runNext]. *)
+(* Executes the next sequence number once a quorum has committed it. [Execution.runNext] *)
 Execute(r) ==
     LET n == executed[r] + 1
     IN  /\ n \in Seqs /\ n > stable[r] /\ n <= stable[r] + Window
@@ -197,7 +199,7 @@ Execute(r) ==
 ---------------------------------------------------------------------------
 (* Checkpoints *)
 
-(* CHECKPOINT: the state at `n' is durable here [Checkpoints.vouch, Promise.Vouch]. *)
+(* Sends a CHECKPOINT once the state at `n' is durable. [Checkpoints.vouch, Promise.Vouch] *)
 Vouch(r, n) ==
     /\ status[r] /= "rejoining"
     /\ n \in Checkpoints \ {0} /\ n <= executed[r]
@@ -206,7 +208,8 @@ Vouch(r, n) ==
     /\ step' = <<r, "CHECKPOINT", n>>
     /\ UNCHANGED <<liars, replicaState, proposals, prepares, commits, changes, newViews, restarts>>
 
-(* A quorum vouches for the state at `n': the window moves, whether or not that state is here [Checkpoints.moveWindow]. *)
+(* Advances the window when a quorum has signed the checkpoint at `n', even if the replica lacks that state. *)
+(* [Checkpoints.moveWindow] *)
 Stabilize(r, n) ==
     /\ n \in Checkpoints /\ n > stable[r]
     /\ Certified(n, IF Mistake = "stable-with-weak-quorum" THEN Weak ELSE Quorum)
@@ -214,8 +217,8 @@ Stabilize(r, n) ==
     /\ step' = <<r, "has the stable checkpoint", n>>
     /\ UNCHANGED <<liars, view, status, begun, executed, reserved, awaited, said, restarts>>
 
-(* The state at `n' comes from others, and takes the place of what is here [Checkpoints.onStateInstalled]. Of f + 1   *)
-(* who vouch for it one is correct. It may be a step on the way to a window that has moved on meanwhile [StateSync]. *)
+(* Replaces the local state with the state at `n' by state transfer [Checkpoints.onStateInstalled]. At least one of *)
+(* its f + 1 signers is correct. The window may already have advanced further [StateSync]. *)
 Install(r, n) ==
     /\ n \in Checkpoints /\ n /= executed[r]
     /\ n >= stable[r] \/ n > executed[r]
@@ -225,23 +228,23 @@ Install(r, n) ==
     /\ UNCHANGED <<liars, view, status, begun, stable, reserved, awaited, said, restarts>>
 
 ---------------------------------------------------------------------------
-(* Changing views *)
+(* View changes *)
 
-(* Own patience leads to the next view; further only together with f + 1 others, or after a wrong NEW-VIEW, whose   *)
-(* V shows that a quorum has gone that far [ViewChanger.leaveView, .joinOthers]. *)
+(* A timeout leads only to the next view. A replica skips views only to join f + 1 peers, or after an invalid *)
+(* NEW-VIEW whose V shows that a quorum has reached that view. [ViewChanger.leaveView, .joinOthers] *)
 Wanting(r, w) == {o \in Replicas \ {r} : o \in liars \/ \E c \in changes : c.by = o /\ c.view >= w}
 MayLeaveFor(r, w) ==
     \/ w = view[r] + 1
     \/ w > view[r] /\ (Cardinality(Wanting(r, w)) >= Weak \/ Cardinality(Wanting(r, w - 1)) >= Quorum - 1)
 
-(* What r has prepared above `s': the certificate of the highest view for each number [ViewChanger.leaving]. *)
+(* The certificate of the highest view for each sequence number above `s' that r has prepared. [ViewChanger.leaving] *)
 Shown(r, s) ==
     LET own == {c \in commits : c.by = r /\ c.seq > s /\ c.seq > awaited[r]}
     IN  IF Mistake = "prepared-forgotten" /\ restarts > 0 THEN {}
         ELSE {[seq |-> c.seq, view |-> c.view, batch |-> c.batch] :
                     c \in {x \in own : \A y \in own : y.seq = x.seq => y.view <= x.view}}
 
-(* VIEW-CHANGE: from now on no vote in a lower view [Promise.LeaveView]. *)
+(* Sends a VIEW-CHANGE. The replica no longer votes in lower views. [Promise.LeaveView] *)
 LeaveView(r, w) ==
     /\ status[r] /= "rejoining"
     /\ w \in Views /\ MayLeaveFor(r, w)
@@ -258,7 +261,7 @@ Enter(r, w, plan) ==
     /\ begun' = [begun EXCEPT ![r] = [view |-> w, stable |-> plan.stable, batches |-> plan.batches]]
     /\ stable' = [stable EXCEPT ![r] = Max({@, plan.stable})]
 
-(* NEW-VIEW, with the PRE-PREPAREs of O; its sender enters with it [ViewChanger.lead, Promise.LeadView]. *)
+(* Sends a NEW-VIEW with the PRE-PREPAREs of O and enters the view. [ViewChanger.lead, Promise.LeadView] *)
 LeadView(r, plan) ==
     LET w == view[r]
     IN  /\ status[r] = "changing" /\ Primary(w) = r
@@ -272,7 +275,7 @@ LeadView(r, plan) ==
         /\ step' = <<r, "NEW-VIEW", w, plan.stable, plan.batches>>
         /\ UNCHANGED <<liars, executed, reserved, awaited, prepares, commits, checkpoints, changes, restarts>>
 
-(* A backup enters the view that a NEW-VIEW begins [ViewChanger.onNewView, Promise.EnterView]. *)
+(* A backup accepts a NEW-VIEW and enters its view. [ViewChanger.onNewView, Promise.EnterView] *)
 EnterView(r, w, plan) ==
     /\ Primary(w) /= r
     /\ w > view[r] \/ (w = view[r] /\ status[r] /= "normal" /\ begun[r].view < w)
@@ -288,11 +291,11 @@ Own(r) ==
     {p.seq : p \in {x \in prepares : x.by = r /\ x.view = view[r]}}
         \cup (IF Primary(view[r]) = r THEN {p.seq : p \in {x \in proposals : x.view = view[r]}} ELSE {})
 
-(* A process ends, and another begins with what the disk holds. All promises are there but PREPAREs and             *)
-(* PRE-PREPAREs, which need not be durable when they leave: the disk holds some of them (`kept'), and the range      *)
-(* that all others lie in, up to `u' [ReservedVotes, Replica.recover]. The window may be an earlier one, but none    *)
-(* that a promise lies beyond (`s') [Effect.KeepProof]; the state is a durable checkpoint, at least the last that    *)
-(* this replica vouched for (`e'). *)
+(* A replica crashes and recovers from its disk. All messages are durable except PREPAREs and PRE-PREPAREs, which may *)
+(* be sent before they are written. The disk contains some of those (`kept') and a reserved range up to `u' that *)
+(* covers the rest [ReservedVotes, Replica.recover]. The recovered window (`s') may be an earlier one, but no *)
+(* journaled message lies beyond it [Effect.KeepProof]. The recovered state (`e') is a durable checkpoint that is at *)
+(* least as recent as the last one that the replica signed. *)
 Restart(r, e, s, u, kept) ==
     /\ restarts < Restarts
     /\ {n \in Own(r) : n > s /\ n > u} \subseteq kept
@@ -311,12 +314,12 @@ Restart(r, e, s, u, kept) ==
     /\ step' = <<r, "dies, and starts again at", e, s, "with no vote up to", u>>
     /\ UNCHANGED <<liars, begun, awaited, said>>
 
-(* What it has reserved in this view already stays reserved, also after an orderly end. *)
+(* An existing reservation in this view persists, even after a graceful shutdown. *)
 Found(r) == IF reserved[r].view = view[r] THEN reserved[r].upTo ELSE 0
 
-(* The disk of `r' is lost. It counts as faulty until it votes again, and that it does beyond everything that it may *)
-(* have voted for: two windows above the highest checkpoint that a quorum of the others has proven                  *)
-(* [CatchUp.rejoinBound]. Those of them that lie prove nothing. *)
+(* Replica `r' loses its disk and counts as faulty until it votes again. It resumes voting only beyond every sequence *)
+(* number that it may have voted on: two windows above the highest checkpoint that a quorum of its peers has proven. *)
+(* Byzantine peers may withhold their proofs. [CatchUp.rejoinBound] *)
 LoseDisk(r, others) ==
     /\ Losses /\ status[r] /= "rejoining" /\ awaited[r] = 0
     /\ Cardinality(liars) < F
@@ -339,7 +342,7 @@ VoteAgain(r) ==
     /\ step' = <<r, "votes again">>
     /\ UNCHANGED <<liars, view, begun, stable, executed, reserved, awaited, said, restarts>>
 
-(* Somebody is Byzantine from now on, where the model allows for one more. *)
+(* A replica becomes Byzantine, if the fault bound allows one more. *)
 Corrupt(r) ==
     /\ Losses /\ r \notin liars /\ status[r] /= "rejoining"
     /\ Cardinality(liars) + Cardinality({o \in Replicas : status[o] = "rejoining"}) < F
@@ -348,7 +351,7 @@ Corrupt(r) ==
     /\ UNCHANGED <<replicaState, said, restarts>>
 
 ---------------------------------------------------------------------------
-(* Everything together *)
+(* The complete specification *)
 
 Digests == Batches \cup {Null}
 
@@ -365,7 +368,7 @@ Init(faulty) ==
     /\ restarts = 0
     /\ step = <<"all is quiet">>
 
-(* A lying primary gains nothing from a null request that nobody asks for: two batches are enough to contradict. *)
+(* Two batches suffice for equivocation, so a Byzantine primary gains nothing from an unneeded null request. *)
 Agree(r) == \E n \in Seqs :
     \/ \E d \in Batches : Propose(r, n, d)
     \/ \E d \in Batches \cup Carried(r, n) : Prepare(r, n, d) \/ Commit(r, n, d)
@@ -383,25 +386,25 @@ Lose(r) ==
     \/ Corrupt(r)
 
 ---------------------------------------------------------------------------
-(* What must hold *)
+(* Invariants *)
 
-(* No number is decided twice: not in two views, not by two quorums. So what a client was told stays. *)
+(* No sequence number has two different decisions, within or across views, so a client's result is final. *)
 Agreement == \A n \in Seqs : \A d, e \in Digests : Committed(n, d) /\ Committed(n, e) => d = e
 
-(* No correct replica says two things in one place. *)
+(* A correct replica never equivocates. *)
 OneVote ==
     /\ \A p, q \in prepares : p.by = q.by /\ p.view = q.view /\ p.seq = q.seq => p = q
     /\ \A p, q \in commits : p.by = q.by /\ p.view = q.view /\ p.seq = q.seq => p = q
     /\ \A p, q \in proposals : p.view = q.view /\ p.seq = q.seq => p = q
     /\ \A p, q \in changes : p.by = q.by /\ p.view = q.view => p = q
 
-(* Every later view of a correct replica begins above what was answered, or proposes it again. *)
+(* Every later view of a correct replica starts above a decided batch or proposes it again. *)
 AnsweredStays ==
     \A r \in Correct : \A v \in {u \in Views : u < begun[r].view} : \A n \in Seqs, d \in Digests :
         CommittedIn(v, n, d) =>
             \/ n <= begun[r].stable
             \/ n <= begun[r].stable + Len(begun[r].batches) /\ begun[r].batches[n - begun[r].stable] = d
 
-(* A state that is here was agreed on, number by number. *)
+(* A replica's state contains only decided sequence numbers. *)
 ExecutedIsCommitted == \A r \in Correct : \A n \in 1 .. executed[r] : \E d \in Digests : Committed(n, d)
 =============================================================================

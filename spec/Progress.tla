@@ -1,22 +1,22 @@
 ------------------------------ MODULE Progress ------------------------------
-(* Does every request come through? Liars help or keep silent as they like; messages between correct replicas arrive *)
-(* in the end; and a timer ends only when nothing else can happen. Every action goes forward and none leads back, so *)
-(* each run comes to an end. What must hold is that it does not end while somebody waits (`GoesOn'): that is the same *)
-(* as progress under fairness, and much cheaper to search.                                                          *)
+(* Checks that every request is eventually executed. Byzantine replicas may cooperate or stay silent, messages *)
+(* between correct replicas are eventually delivered, and a timer expires only if nothing else can happen. No action *)
+(* can be undone, so every run is finite. The invariant `GoesOn' requires that no run ends with a request pending. *)
+(* This is equivalent to liveness under fairness and much cheaper to check. *)
 EXTENDS Scopes
 
-VARIABLE unproven    \* [replica -> up to where it has executed, and lost the certificates when it started again]
+VARIABLE unproven    \* [replica -> the sequence number up to which a restart lost its certificates]
 
 everything == <<vars, unproven>>
 
-(* The same rules where all liars keep silent: what is possible here happens in the end. *)
+(* The same rules with all Byzantine replicas silent. An action that is enabled here eventually happens. *)
 Alone == INSTANCE Pbft WITH liars <- {}
 
 Waits(r) == executed[r] < LastSeq
-(* There are so few numbers that nobody needs a checkpoint of others. *)
+(* The scope has so few sequence numbers that state transfer is never needed. *)
 Done == \A r \in Correct : ~Waits(r)
 
-(* A decision with its proof, from one that has both [CatchUp.onDecision]. *)
+(* Fetches a decision and its proof from a peer that has both. [CatchUp.onDecision] *)
 CanLearn(r) == \E o \in Correct : executed[o] > executed[r] /\ executed[r] >= unproven[o]
 Learn(r) ==
     /\ CanLearn(r)
@@ -24,22 +24,24 @@ Learn(r) ==
     /\ step' = <<r, "learns the decision at", executed[r] + 1>>
     /\ UNCHANGED <<liars, view, status, begun, stable, reserved, awaited, said, restarts>>
 
-(* f + 1 want a later view, or the primary leaves its own [ViewChanger.joinOthers, .followPrimary]. *)
+(* Joins a view change if f + 1 replicas request a later view or the primary leaves its view. *)
+(* [ViewChanger.joinOthers, .followPrimary] *)
 Follows(r, w, wanting) ==
     \/ w > view[r] /\ Cardinality(wanting) >= Weak
     \/ /\ w = view[r] + 1 /\ status[r] = "normal" /\ Primary(view[r]) /= r
        /\ \E c \in changes : c.by = Primary(view[r]) /\ c.view = w
 
-(* Others have executed more, or say so. That is a reason to wait longer, not for ever [PrimaryWatch]. *)
+(* Peers have executed more, or claim so. This extends the timeout, but not indefinitely. [PrimaryWatch] *)
 Late(r) == Cardinality({o \in Replicas \ {r} : o \in liars \/ executed[o] > executed[r]}) >= Weak
 
-(* Whose timer runs: who waits for its primary; who waits for a NEW-VIEW, once a quorum wants that view or a later one. *)
+(* A timer runs while a replica waits for its primary, or for a NEW-VIEW once a quorum requests that view or a later *)
+(* one. *)
 TimerRuns(r, others) ==
     /\ view[r] + 1 \in Views
     /\ IF status[r] = "normal" THEN Waits(r) /\ ~(Mistake = "lateness-excuses-for-ever" /\ Late(r))
        ELSE Cardinality(others) >= Quorum - 1
 
-(* What happens in the end without any help, patience aside. *)
+(* The actions that eventually happen without Byzantine help, excluding timeouts. *)
 Possible(r) ==
     \/ ENABLED Alone!Agree(r)
     \/ ENABLED Alone!Execute(r)

@@ -1,5 +1,5 @@
 ------------------------------- MODULE Scopes -------------------------------
-(* What the files *.cfg search: which replicas there are, and what may happen. *)
+(* Definitions for the *.cfg scopes: the replicas and the allowed behaviors. *)
 EXTENDS Pbft, TLC
 
 CONSTANTS r0, r1, r2, r3, a, b
@@ -9,13 +9,13 @@ TwoViews == <<r0, r1>>
 ThreeViews == <<r0, r1, r2>>
 Four == {r0, r1, r2, r3}
 
-(* Who leads no view of the scope, and lies as much as its like, can change places; so can what clients ask for. *)
+(* Symmetry: batches are interchangeable, and so are equally faulty replicas that are never primary in the scope. *)
 Symmetry == Permutations({r2, r3}) \cup Permutations({a, b})
 
-(* Two states that differ in their last step alone are one. *)
+(* States that differ only in `step' are considered equal. *)
 State == vars
 
-(* The first levels of the search alone. *)
+(* Limits the search depth. *)
 Near == TLCGet("level") < 7
 
 SymmetryOfBatches == Permutations({a, b})
@@ -24,7 +24,7 @@ LiarLeadsFirst == Init({r0})
 LiarLeadsNext == Init({r1})
 NobodyLies == Init({})
 
-(* Where no checkpoint is within reach nobody needs to have executed anything. *)
+(* Execution can be omitted if no checkpoint is reachable. *)
 Changes == \E r \in Correct : Agree(r) \/ Change(r)
 Crashes == \E r \in Correct : Agree(r) \/ Change(r) \/ Fail(r)
 Checks == \E r \in Correct : Agree(r) \/ Change(r) \/ Keep(r)

@@ -12,7 +12,7 @@
 
   <properties>
     <module.name>io.pbft.transport</module.name>
-    <!-- Netty's writes and closes return futures that carry no news here: a failed write closes the channel, and that is seen. -->
+    <!-- The futures of Netty's writes and closes can be ignored: a failed write closes the channel, which is handled. -->
     <errorprone.module.checks>-Xep:FutureReturnValueIgnored:OFF</errorprone.module.checks>
   </properties>
 

@@ -8,7 +8,7 @@
   </parent>
   <artifactId>pbft-zookeeper</artifactId>
   <name>pbft-zookeeper</name>
-  <description>ZooKeeper's tree and protocol on a cluster</description>
+  <description>ZooKeeper's data model and wire protocol on a pbft cluster</description>
 
   <properties>
     <module.name>io.pbft.zookeeper</module.name>

@@ -1,5 +1,5 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- What pbft-VERSION.tar.gz holds, and with which rights, whatever those of the checkout are. -->
+<!-- The contents of pbft-VERSION.tar.gz. File modes are explicit so that they do not depend on the checkout. -->
 <assembly xmlns="http://maven.apache.org/ASSEMBLY/2.2.0" xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance" xsi:schemaLocation="http://maven.apache.org/ASSEMBLY/2.2.0 http://maven.apache.org/xsd/assembly-2.2.0.xsd">
   <id>archive</id>
   <formats><format>tar.gz</format></formats>

@@ -1,13 +1,13 @@
-# What try-alerts.sh and try-doctor.sh begin with: they read this file. It finds pbft, and looks for the tools that they need.
+# Shared setup, sourced by try-alerts.sh and try-doctor.sh. Locates pbft and checks for required tools.
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
-patience=${PBFT_TRIAL_SECONDS:-180}               # for each single thing that is waited for
+patience=${PBFT_TRIAL_SECONDS:-180}               # the timeout of each wait
 
 pbft=${PBFT:-}
 for found in "$here/../../pbft" "$here/../../bin/pbft" "$(command -v pbft || true)"; do
     [ -n "$pbft" ] || [ ! -x "$found" ] || pbft=$found
 done
 
-# needs HINT TOOL...: goes on where pbft and these are there, and otherwise says what is missing, and the hint.
+# needs HINT TOOL...: if pbft or a tool is missing, prints the missing names and the hint, then exits.
 needs() {
     local hint=$1 missing=() tool
     shift
@@ -19,13 +19,13 @@ needs() {
     fi
 }
 
-# How pbft is run from here on: quick starts count, not speed.
+# Tunes the JVM for fast startup rather than throughput.
 quick_starts() {
     export PBFT_NO_BUILD=1 PBFT_TIMEOUT=$patience
     export PBFT_JAVA_OPTS="-XX:TieredStopAtLevel=1 -XX:+UseSerialGC ${PBFT_JAVA_OPTS:-}"
 }
 
-# lacks SENTENCE...: those that are not in $said, what the doctor said.
+# lacks SENTENCE...: prints the sentences that are missing from $said, the output of pbft doctor.
 lacks() {
     local sentence
     for sentence in "$@"; do

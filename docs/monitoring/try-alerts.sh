@@ -1,16 +1,16 @@
 #!/usr/bin/env bash
-# Makes each replica alert of alerts.yml fire: runs four replicas under load and a Prometheus on this machine, and does to the replicas what
-# the alerts are about. After each fault, pbft doctor has to name it too. The times of the rules are cut to some seconds.
+# Triggers each replica alert in alerts.yml by injecting faults into four local replicas under load, monitored by
+# Prometheus. pbft doctor must also report each fault. The durations in the rules are shortened to seconds.
 #
-#   bash docs/monitoring/try-alerts.sh                one after the other: healthy stalls away damages odd lies differ
+#   bash docs/monitoring/try-alerts.sh                all steps: healthy stalls away damages odd lies differ
 #   bash docs/monitoring/try-alerts.sh odd lies       only these
 #
-# Needs pbft (or PBFT=/path/to/pbft), prometheus, promtool and curl. One replica gets a wrong clock where there is a C compiler (cc),
-# and a small disk where users may mount in a namespace of their own (unshare -Urm); otherwise these alerts are left out, and it says
-# so. Exit code 0: each alert fired, and none without a cause; 1: not so; 2: something is missing.
+# Requires pbft (or PBFT=/path/to/pbft), prometheus, promtool and curl. The clock fault needs a C compiler (cc), and
+# the disk fault needs user namespaces (unshare -Urm). Without them, the script skips those alerts and reports it.
+# Exit code: 0 if every alert fired and none fired without a cause, 1 otherwise, 2 if a requirement is missing.
 set -euo pipefail
 . "$(dirname "${BASH_SOURCE[0]}")/trial.sh"
-port=${PBFT_TRIAL_PORT:-17600}                    # and the eight above it
+port=${PBFT_TRIAL_PORT:-17600}                    # the next eight ports are also used
 needs "Put them on the PATH; Debian's package prometheus has both prometheus and promtool." prometheus promtool curl
 
 all=(healthy stalls away damages odd lies differ)
@@ -25,7 +25,7 @@ failed=()
 
 end() {
     trap - EXIT INT TERM
-    exec 2>/dev/null                              # the shell tells of each process that is killed
+    exec 2>/dev/null                              # hide the shell's messages about killed processes
     for pid in "${running[@]}"; do kill -KILL "$pid" 2>/dev/null || :; done
     wait 2>/dev/null || :
     rm -rf "$dir"
@@ -43,7 +43,7 @@ start() {
     running[$id]=$!
 }
 
-# again I [OPTION...]: stops it in order, and starts it with these
+# again I [OPTION...]: stops replica I gracefully and restarts it with the options
 again() {
     kill "${running[$1]}"
     wait "${running[$1]}" 2>/dev/null || :
@@ -51,7 +51,7 @@ again() {
     ready "$1"
 }
 
-# A steady client: started again where it has given up, and waited for.
+# Starts the load generator if it is not running, and waits until it produces load.
 load() {
     local until=$((SECONDS + patience))
     until [ $SECONDS -ge $until ] || { kill -0 "${running[load]:-none}" 2>/dev/null && grep -qs measured "$dir/load.log"; }; do
@@ -88,7 +88,7 @@ firing() {
         'query=count by (alertname) (ALERTS{alertstate="firing"})' | grep -o '"alertname":"[A-Za-z]*"' | cut -d'"' -f4 || :
 }
 
-# expect ALERT...: each of them fires.
+# expect ALERT...: waits for each alert to fire.
 expect() {
     local until=$((SECONDS + patience)) alert
     for alert in "$@"; do
@@ -104,7 +104,7 @@ expect() {
     done
 }
 
-# names SENTENCE...: pbft doctor says all of them at once.
+# names SENTENCE...: waits until a single run of pbft doctor reports all the sentences.
 names() {
     local until=$((SECONDS + patience)) said missing
     until said=$("$pbft" doctor --dir "$dir/c" || :) && missing=$(lacks "$@") && [ -z "$missing" ]; do
@@ -117,7 +117,7 @@ names() {
     printf '  pbft doctor: %s\n' "$@"
 }
 
-# The replica that leads, as those say that answer.
+# Prints the ID of the first responding replica that reports being the primary.
 primary() {
     local id
     for id in 0 1 2 3; do
@@ -128,7 +128,7 @@ primary() {
     done
 }
 
-# replace_primary: pauses the one that leads until another one does.
+# replace_primary: pauses the primary until a view change replaces it.
 replace_primary() {
     local old until=$((SECONDS + patience))
     old=$(primary)
@@ -151,7 +151,7 @@ healthy() {
 }
 
 stalls() {
-    echo "the primary stands still, time and again"
+    echo "the primary stalls repeatedly"
     load
     for _ in 1 2 3 4 5 6 7; do replace_primary; done
     expect PbftViewsChange
@@ -214,7 +214,7 @@ END
         sentences+=("Replica 3 has a skewed clock.")
     fi
     if unshare -Urm true 2>/dev/null; then
-        # The mount is seen by this process alone, and ends with it.
+        # The mount is private to this process and disappears when it exits.
         small=(unshare -Urm bash -c 'mkdir "$0/replica-3" && mount -t tmpfs -o size=600m,mode=700 tmpfs "$0/replica-3" &&
             cp -a "$0/../c/replica-3/." "$0/replica-3" && exec "$@"' "$dir/odd")
         alerts+=(PbftDiskFull)
@@ -239,7 +239,7 @@ END
 }
 
 lies() {
-    echo "a primary tells the others different things"
+    echo "a primary equivocates"
     again 1 --byzantine equivocate --i-know-this-is-a-test
     load
     for _ in 1 2 3 4; do [ "$(primary)" = 1 ] || replace_primary; done
@@ -260,7 +260,7 @@ import io.pbft.zookeeper.tree.*;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
 
-/** Answers as the right one does, and keeps something else besides. */
+/** Returns correct results but writes an extra key. */
 class Other implements StateMachine {
     private final KvStateMachine right = new KvStateMachine();
 
@@ -325,6 +325,6 @@ for step in "${all[@]}"; do
     if [[ " $* " == *" $step "* ]]; then "$step"; fi
 done
 if [ ${#failed[@]} -gt 0 ]; then
-    echo "not as it should be: ${failed[*]}"
+    echo "failed checks: ${failed[*]}"
     exit 1
 fi

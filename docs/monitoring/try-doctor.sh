@@ -1,16 +1,16 @@
 #!/usr/bin/env bash
-# Asks pbft doctor about faults of processes, networks, disks and clocks: four replicas on this machine, each in a network of its own.
+# Tests pbft doctor against process, network, disk and clock faults, with four replicas in separate network namespaces.
 #
 #   bash docs/monitoring/try-doctor.sh
 #
-# Needs Linux with namespaces for users (unshare -Urmn), ip, a C compiler, and pbft (or PBFT=/path/to/pbft). Exit code 0: the doctor
-# named each fault, and nothing else before and after; 1: not so; 2: something is missing. With -v it prints all that the doctor says.
+# Requires Linux with user namespaces (unshare -Urmn), ip, a C compiler, and pbft (or PBFT=/path/to/pbft). Use -v for full
+# output. Exit code: 0 if doctor reported every fault and no false ones, 1 otherwise, 2 if a requirement is missing.
 set -euo pipefail
 . "$(dirname "${BASH_SOURCE[0]}")/trial.sh"
 needs "Debian's packages util-linux, iproute2 and gcc have the tools." unshare nsenter ip cc
 if [ -z "${PBFT_TRIAL_INSIDE:-}" ]; then
     unshare -Urmn true || { echo "this user may not make namespaces here" >&2; exit 2; }
-    # All that is started ends with it, and its networks and mounts are seen by nobody else.
+    # Private namespaces hide the networks and mounts, and end all child processes on exit.
     exec env PBFT_TRIAL_INSIDE=1 unshare -Urmnpf --mount-proc --kill-child bash "$0" "$@"
 fi
 
@@ -21,7 +21,7 @@ declare -A host=() running=()
 failed=0
 quick_starts
 
-# start I [OPTION...]: on its own host, of the cluster in folder $in
+# start I [OPTION...]: starts replica I in its network namespace, using the cluster directory $in
 start() {
     local id=$1
     shift
@@ -34,7 +34,7 @@ stop() {
     wait "${running[$1]}" 2>/dev/null || :
 }
 
-# between add|del I J...: nothing passes between I and each J any more, or again.
+# between add/del I J...: blocks (add) or restores (del) the traffic between I and each J.
 between() {
     local change=$1 one=$2 other
     shift 2
@@ -44,7 +44,7 @@ between() {
     done
 }
 
-# says [SENTENCE...]: the doctor says all of them at once; without any, that nothing is wrong.
+# says [SENTENCE...]: waits until one run of doctor reports all the sentences (default: that nothing is wrong).
 says() {
     local until=$((SECONDS + patience)) said missing
     [ $# -gt 0 ] || set -- "Nothing is wrong."

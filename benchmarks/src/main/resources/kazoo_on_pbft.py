@@ -1,6 +1,6 @@
-"""A plugin of pytest. The tests of kazoo, a client of ZooKeeper in Python, start and stop servers of their own: here these
-are front ends of one cluster. PBFT_ZOOKEEPER is the command that starts one, but for --listen, a word a line; PBFT_PORTS says
-where they listen, and PBFT_LOG where they write what they say."""
+"""A pytest plugin that replaces the ZooKeeper servers of the kazoo test suite with front ends of one pbft cluster.
+PBFT_ZOOKEEPER is the command that starts a front end, one argument per line and without --listen. PBFT_PORTS lists
+their ports, and PBFT_LOG names their log file."""
 import os
 import socket
 import subprocess

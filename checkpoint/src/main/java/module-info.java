@@ -3,10 +3,10 @@
 module io.pbft.checkpoint {
     requires transitive io.pbft.protocol;
     requires jdk.unsupported;
-    // A name made of the file's name, as lmdbjava gives itself none: each release of pbft names the version that it
-    // runs with.
+    // lmdbjava declares no module name, so this name is derived from its jar file. Each pbft release specifies
+    // the lmdbjava version that it supports.
     requires lmdbjava;
-    // For jnr-ffi, which calls native code and cannot say what it needs.
+    // jnr-ffi calls native code and does not declare its own module dependencies.
     requires org.jnrproject.ffi;
     requires org.jnrproject.jffi;
     requires org.objectweb.asm.commons;

@@ -1,8 +1,8 @@
-/** A bank: what is asked of it, its business, and programs that run its replicas and a client. */
+/** An example bank service, with programs that run its replicas and a client. */
 module io.pbft.examples {
     requires transitive io.pbft.client;
     requires transitive io.pbft.replica;
 
-    // Operations travel as JSON.
+    // Exported so that the JSON format can access the operation records.
     exports io.pbft.examples.bank;
 }

@@ -1,8 +1,8 @@
-/** A program of somebody else, which tests its service as its own build would. */
+/** A third-party application module that uses the testing library to test its own service. */
 module shop {
     requires io.pbft.testing;
     requires io.pbft.zookeeper;
 
-    // Orders travel as JSON.
+    // Exported so that the JSON format can access the operation records.
     exports io.pbft.examples.shop;
 }

@@ -1,4 +1,4 @@
-/** A cluster's configuration, and what replicas and clients say to each other. */
+/** The cluster configuration and the messages that replicas and clients exchange. */
 module io.pbft.protocol {
     requires transitive io.pbft.crypto;
     requires com.fasterxml.jackson.databind;

@@ -4,28 +4,28 @@ import io.pbft.crypto.Bytes;
 import java.io.IOException;
 import java.util.concurrent.CompletableFuture;
 
-/** A client process's way to a service under comparison. Thread-safe. */
+/** Adapts the client library of a benchmarked service to the load generator. Thread-safe. */
 public interface Driver extends AutoCloseable {
     /**
-     * Sees to it that {@link #put} has a key for every worker below {@code workers}, and lets them go round among so many of the
-     * driver's identities. Not called while operations are under way.
+     * Ensures that {@link #put} has a key for each of {@code workers} workers, and assigns the workers round-robin to
+     * {@code identities} client identities. Never called while operations are in flight.
      */
     void prepare(int workers, int identities) throws Exception;
 
-    /** Sets the value of the worker's own key; completes when the service has confirmed it. */
+    /** Writes the worker's key. The future completes when the service confirms the write. */
     CompletableFuture<?> put(int worker, Bytes value);
 
-    /** Reads the worker's own key as {@code mode} says. */
+    /** Reads the worker's key in the given mode. */
     default CompletableFuture<?> read(int worker, Mode mode) {
-        throw new UnsupportedOperationException("this service is compared by its writes alone");
+        throw new UnsupportedOperationException("This driver does not support reads");
     }
 
-    /** Makes an entry that was not there before; completes when the service has confirmed it. */
+    /** Creates a new entry. The future completes when the service confirms the creation. */
     default CompletableFuture<?> create(int worker, Bytes value) {
-        throw new UnsupportedOperationException("this service is compared without creations");
+        throw new UnsupportedOperationException("This driver does not support create operations");
     }
 
-    /** How a key is read. */
+    /** Whether a read bypasses consensus or is ordered like a write. */
     enum Mode {
         FAST,
         ORDERED
@@ -34,7 +34,6 @@ public interface Driver extends AutoCloseable {
     @Override
     void close() throws IOException;
 
-    /** The key of a worker. */
     static Bytes key(int worker) {
         return Bytes.utf8("bench/" + worker);
     }

@@ -18,11 +18,11 @@ import java.util.Objects;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 
-/** Where {@code benchmarks/run} begins. */
+/** The entry point of {@code benchmarks/run}. */
 @Command(
         name = "benchmarks/run",
         description =
-                "Measures this project, alone and beside others. docs/explanation/performance.md says how, and what came out.",
+                "Benchmark pbft and compare it with other systems. See docs/explanation/performance.md.",
         mixinStandardHelpOptions = true,
         subcommands = {
             MicroCommand.class,
@@ -44,7 +44,7 @@ public final class Main {
     private Main() {}
 
     public static void main(String[] args) {
-        // Whatever was started ends with this, also when it is interrupted.
+        // Kill all child processes on exit, including after an interrupt.
         Runtime.getRuntime()
                 .addShutdownHook(new Thread(
                         () -> ProcessHandle.current().descendants().forEach(ProcessHandle::destroyForcibly)));
@@ -53,7 +53,7 @@ public final class Main {
 
     static CommandLine commandLine() {
         CommandLine line = new CommandLine(new Main()).setCaseInsensitiveEnumValuesAllowed(true);
-        // They are JMH's.
+        // Unknown options are forwarded to JMH.
         Objects.requireNonNull(line.getSubcommands().get("micro")).setUnmatchedOptionsArePositionalParams(true);
         return line;
     }

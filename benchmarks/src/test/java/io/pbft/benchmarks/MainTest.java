@@ -5,10 +5,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** What {@code benchmarks/run} makes of its arguments. */
+/** Tests the argument parsing of {@code benchmarks/run}. */
 class MainTest {
     @Test
-    void optionsThatMicroDoesNotKnowAreLeftForJmh() {
+    void microForwardsUnknownOptionsToJmh() {
         List<String> forJmh = Main.commandLine()
                 .parseArgs("micro", "--brief", "CoreBench", "-prof", "gc")
                 .subcommand()

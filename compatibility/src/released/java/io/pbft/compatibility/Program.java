@@ -41,12 +41,11 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ThreadLocalRandom;
 
 /**
- * A program as it could be written with version 0.1.0: a service of its own beside the key-value service, four replicas, clients.
- * It uses what was there then in the way in which it was there, constructors with all their parts too. Never change it to suit a
- * newer version.
+ * An application written against version 0.1.0, with a custom service, the key-value service, four replicas and two
+ * clients. It uses the API exactly as released, including the full constructors. Never adapt it to a newer version.
  */
 public final class Program {
-    /** Notes that nobody can change; everything else is the key-value service's. */
+    /** Stores immutable notes and delegates all other operations to the key-value service. */
     static final class Notary implements StateMachine {
         private static final Bytes NOTE = Bytes.utf8("note:");
 
@@ -82,7 +81,7 @@ public final class Program {
         this.directory = directory;
     }
 
-    /** Ends with an exception when anything is not as it was. */
+    /** Throws if any behavior differs from version 0.1.0. */
     public static void main(String[] args) throws Exception {
         Program program = new Program(Path.of(args[0]));
         ClusterConfig cluster = program.makeCluster();
@@ -126,13 +125,13 @@ public final class Program {
         return cluster;
     }
 
-    /** Below those ports that systems give to outgoing connections, which a replica that starts earlier could take. */
+    /** Picks a port below the ephemeral range, so that another replica's outgoing connection cannot occupy it. */
     private static ServerSocket holdPort() throws Exception {
         while (true) {
             try {
                 return new ServerSocket(ThreadLocalRandom.current().nextInt(10_000, 32_000));
             } catch (BindException e) {
-                // Somebody listens there: another one, then.
+                // The port is in use, so try a different one.
             }
         }
     }

@@ -15,9 +15,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 
-/** What programs that were written against one set of classes meet in another. */
+/** Finds incompatible changes between a released API and the current classes. */
 final class ApiComparison {
-    /** What keeps a type from being named, whatever is in it. */
+    /** The changes that make a type inaccessible, regardless of its members. */
     private static final Set<JApiCompatibilityChangeType> UNREACHABLE =
             Set.of(JApiCompatibilityChangeType.CLASS_REMOVED, JApiCompatibilityChangeType.CLASS_LESS_ACCESSIBLE);
 
@@ -26,11 +26,11 @@ final class ApiComparison {
     private ApiComparison() {}
 
     /**
-     * Changes for which a program has to be written or compiled anew, a line each: in what is promised, and where a type can no
-     * longer be named that a promised one mentions.
+     * Returns one line per source or binary incompatibility. Covers all changes to API types, and the removal or hiding
+     * of other types that API signatures mention. Both arguments map entry names to class files.
      *
-     * @param before a record
-     * @param after all classes of today; both map the name of an entry to a class file, as {@link ApiRecord} reads them
+     * @param before a baseline, as read by {@link ApiRecord}
+     * @param after all current classes
      */
     static List<String> breaks(Map<String, byte[]> before, Map<String, byte[]> after) throws IOException {
         JarArchiveComparatorOptions options = new JarArchiveComparatorOptions();

@@ -38,7 +38,7 @@ final class ApiRecord {
 
     private static final String ROOT_PACKAGE = "io/pbft/";
 
-    /** A type of ours in a descriptor or a generic signature. */
+    /** Matches a pbft type in a descriptor or generic signature. */
     private static final Pattern TYPE = Pattern.compile("L(io/pbft/[\\w/$]+)");
 
     private static final LocalDateTime ENTRY_TIME = LocalDateTime.of(1980, 1, 1, 0, 0);
@@ -58,9 +58,9 @@ final class ApiRecord {
     }
 
     /**
-     * What is promised and the types that it mentions, without code.
+     * Returns the API types and the types that they mention, stripped of code.
      *
-     * @param more names of entries that are kept as well
+     * @param more the names of additional entries to retain
      */
     static Map<String, byte[]> signatures(Map<String, byte[]> classes, Set<String> more) {
         Set<String> kept = promised(classes);
@@ -105,7 +105,7 @@ final class ApiRecord {
                 : inJar(Files.newInputStream(jarOrDirectory));
     }
 
-    /** The types that signatures of promised types name, promised or not, as binary names. */
+    /** Returns the binary names of all pbft types that appear in API signatures. */
     static Set<String> mentioned(Map<String, byte[]> classes) {
         Set<String> names = new TreeSet<>();
         ClassVisitor collector = new ClassVisitor(Opcodes.ASM9) {
@@ -141,7 +141,7 @@ final class ApiRecord {
         return names;
     }
 
-    /** The promised types, as binary names: those of {@link PublicApi} that are public, and so is what they are nested in. */
+    /** Returns the binary names of the {@link PublicApi} types that are public and have only public enclosing types. */
     static Set<String> promised(Map<String, byte[]> classes) {
         Set<String> names = new TreeSet<>();
         for (String file : classes.keySet()) {
@@ -164,7 +164,7 @@ final class ApiRecord {
         return type.replace('.', '/') + ".class";
     }
 
-    /** The binary name of the type whose class file an entry is. */
+    /** Converts an entry name to a binary type name. */
     static String typeOf(String entry) {
         return entry.substring(0, entry.length() - ".class".length()).replace('/', '.');
     }
@@ -195,7 +195,7 @@ final class ApiRecord {
         return file.endsWith(".class") && !file.endsWith("-info.class");
     }
 
-    /** The same classes always give the same bytes. */
+    /** Builds a reproducible jar. */
     static byte[] jar(Map<String, byte[]> classes) throws IOException {
         ByteArrayOutputStream bytes = new ByteArrayOutputStream();
         try (ZipOutputStream out = new ZipOutputStream(bytes)) {
@@ -210,7 +210,7 @@ final class ApiRecord {
         return bytes.toByteArray();
     }
 
-    /** A class file with what others can see of it. */
+    /** Strips a class file to its public and protected signatures. */
     private static byte[] signature(byte[] classFile) {
         ClassWriter writer = new ClassWriter(0);
         ClassVisitor filter = new ClassVisitor(Opcodes.ASM9, writer) {

@@ -110,7 +110,7 @@ class ApiTest {
     }
 
     @Test
-    void aMethodThatIsGoneIsFound() throws IOException {
+    void removedMethodIsDetected() throws IOException {
         assertThat(breaksWith(PbftClient.class, new Change() {
                     @Override
                     public MethodVisitor visitMethod(
@@ -125,7 +125,7 @@ class ApiTest {
     }
 
     @Test
-    void aMethodThatImplementationsWouldLackIsFound() throws IOException {
+    void addedAbstractMethodIsDetected() throws IOException {
         assertThat(breaksWith(StateMachine.class, new Change() {
                     @Override
                     public void visitEnd() {
@@ -137,7 +137,7 @@ class ApiTest {
     }
 
     @Test
-    void aTypeOfASignatureThatCannotBeNamedAnyMoreIsFound() throws IOException {
+    void inaccessibleSignatureTypeIsDetected() throws IOException {
         assertThat(breaksWith(ClientReport.class, new Change() {
                     @Override
                     public void visit(
@@ -148,7 +148,7 @@ class ApiTest {
                 .containsExactly("io.pbft.client.core.ClientReport: CLASS_LESS_ACCESSIBLE");
     }
 
-    /** What is done to a class file. */
+    /** A transformation of a class file. */
     private abstract static class Change extends ClassVisitor {
         Change() {
             super(Opcodes.ASM9, new ClassWriter(0));

@@ -42,14 +42,15 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Until version 2 of the protocol is activated, today's replicas say nothing that one of version 0.1.0 would refuse: neither as
- * they are, nor once they are prepared for administrators. {@code RollingUpgrade} tries it with real processes of that version.
+ * Checks that version 0.1.0 accepts the messages that current replicas send before protocol version 2 is activated,
+ * both before and after they are prepared for administrators. {@code RollingUpgrade} tests the same with real
+ * processes.
  */
 @Timeout(120)
 class MixedVersionsTest {
     private static final int REPLICAS = 4;
 
-    /** Of each type, from each replica: enough to see every form of it. */
+    /** The number of frames to record per message type and replica, which is enough to cover every variant. */
     private static final int FRAMES_EACH = 60;
 
     @TempDir
@@ -60,7 +61,7 @@ class MixedVersionsTest {
 
     private record Sent(int from, Bytes frame) {}
 
-    /** Leaves the replica correct, and keeps what it says to others. */
+    /** Records the messages that a replica sends to its peers without changing its behavior. */
     private final class Recorder implements Corruption {
         @Override
         public Parts corrupt(Config config, Sealer sealer, Parts honest) {
@@ -108,7 +109,7 @@ class MixedVersionsTest {
         return new Ed25519().signer(key).publicKey();
     }
 
-    /** As version 0.1.0 makes one. */
+    /** Creates a configuration in the format of version 0.1.0. */
     private ClusterConfig cluster() throws IOException {
         List<ClusterConfig.ReplicaInfo> replicas = new ArrayList<>();
         List<Integer> ports = FreePorts.on("127.0.0.1", REPLICAS);
@@ -135,7 +136,7 @@ class MixedVersionsTest {
     }
 
     @Test
-    void whatIsSentBeforeTheActivationIsWhatVersionOneAccepts() throws Exception {
+    void firstReleaseAcceptsMessagesSentBeforeActivation() throws Exception {
         ClusterConfig cluster = cluster();
         for (int id = 0; id < REPLICAS; id++) {
             servers.add(start(cluster, id));
@@ -150,7 +151,7 @@ class MixedVersionsTest {
         try (PbftClient client = PbftClient.connect(cluster, 0, key)) {
             KvClient kv = new KvClient(client);
             count(kv, 20);
-            // The primary stops, the others go on in another view, and it comes back and catches up.
+            // Stop the primary to force a view change, then restart it so that it has to catch up.
             servers.get(0).close();
             count(kv, 20);
             servers.set(0, start(cluster, 0));

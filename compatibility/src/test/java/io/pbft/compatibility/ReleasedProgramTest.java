@@ -16,9 +16,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/**
- * A program that was written for the first release, compiled against that release's signatures, does its work with today's jars.
- */
+/** Checks that a program compiled against the first release runs with the current jars. */
 @Timeout(300)
 class ReleasedProgramTest {
     private static final Path PROGRAMS = Path.of("src/released/java");
@@ -26,7 +24,7 @@ class ReleasedProgramTest {
     @TempDir
     private Path folder;
 
-    /** It is started as its users start it: without a flag for the JVM. */
+    /** Starts the program without JVM flags, as a user would. */
     @Test
     void aProgramCompiledAgainstTheFirstReleaseRuns() throws Exception {
         Path released = folder.resolve("api.jar");
@@ -50,7 +48,7 @@ class ReleasedProgramTest {
     }
 
     @Test
-    void itsSourceCompilesWithWhatIsHere() throws IOException {
+    void programCompilesAgainstTheCurrentApi() throws IOException {
         compile(System.getProperty("java.class.path"));
     }
 

@@ -14,8 +14,8 @@ import java.util.zip.ZipEntry;
 import java.util.zip.ZipInputStream;
 
 /**
- * How a replica of version 0.1.0 looks at what it is sent: that version's own classes for messages and keys ({@code
- * protocol-0.1.0.jar}, made of its source), beside today's. Thread-safe.
+ * Verifies frames as a 0.1.0 replica would. It loads that version's message and key classes from {@code
+ * protocol-0.1.0.jar}, which was built from the released source. Thread-safe.
  */
 final class ReleasedVerifier {
     private static final String JAR = "protocol-0.1.0.jar";
@@ -25,7 +25,7 @@ final class ReleasedVerifier {
     private final Class<?> message;
     private final Class<?> node;
 
-    /** @param cluster as that version can read it */
+    /** @param cluster a configuration that version 0.1.0 can parse */
     ReleasedVerifier(ClusterConfig cluster) throws ReflectiveOperationException, IOException {
         Class<?> scheme = classes.loadClass("io.pbft.crypto.SignatureScheme");
         Class<?> config = classes.loadClass("io.pbft.protocol.ClusterConfig");
@@ -39,7 +39,7 @@ final class ReleasedVerifier {
         this.node = classes.loadClass("io.pbft.protocol.NodeId");
     }
 
-    /** What it thinks of a frame that replica {@code from} sends: "Accepted..." or why it refuses it. */
+    /** Verifies a frame from replica {@code from}. Returns "Accepted..." or the reason for rejection. */
     String look(int from, byte[] frame) throws ReflectiveOperationException {
         try {
             Object decoded = classes.loadClass("io.pbft.protocol.Codec")
@@ -54,7 +54,7 @@ final class ReleasedVerifier {
         }
     }
 
-    /** That version's classes, and for all others those of today. */
+    /** Prefers the released classes and delegates all other classes to the parent loader. */
     private static final class Classes extends ClassLoader {
         private final Map<String, byte[]> files = new HashMap<>();
 

@@ -12,7 +12,7 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The packages as their users take them: unpacked, moved, and run with nothing else of this project. */
+/** Tests the distribution packages as users install them, without access to the rest of the project. */
 class PackagesIT {
     private static final long DEADLINE_SECONDS = 120;
 
@@ -23,7 +23,7 @@ class PackagesIT {
     record Run(int exit, String out, String err) {}
 
     @Test
-    void theArchiveRunsWhereItIsUnpackedAndWhereItIsMoved() throws Exception {
+    void archiveRunsAfterUnpackingAndAfterMoving() throws Exception {
         Run unpacked = run(temporary, "tar", "xzf", System.getProperty("pbft.archive"));
         assertThat(unpacked.exit()).as(unpacked.err()).isZero();
         Path first = onlyFolder(temporary);
@@ -44,7 +44,7 @@ class PackagesIT {
     }
 
     @Test
-    void theDebianPackageHoldsTheCommandAndTheService() throws Exception {
+    void debianPackageContainsTheCommandAndTheService() throws Exception {
         assumeThat(Files.isExecutable(Path.of("/usr/bin/dpkg-deb"))).isTrue();
         String deb = System.getProperty("pbft.deb");
         Run contents = run(temporary, "dpkg-deb", "--contents", deb);
@@ -88,7 +88,7 @@ class PackagesIT {
         }
     }
 
-    /** With a home of its own, as a user who never ran it. */
+    /** Runs a command with a temporary home directory, like a first-time user. */
     private Run run(Path directory, String... command) throws IOException, InterruptedException {
         Path out = Files.createTempFile(temporary, "out", "");
         Path err = Files.createTempFile(temporary, "err", "");

@@ -23,12 +23,12 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /**
- * Programs as modules, on the JDK of this build and on the newest that lies beside it: with descriptors that lack something, they
- * do not start.
+ * Runs programs on the module path to detect incomplete module descriptors. Uses the build's JDK and the newest JDK
+ * installed in the same parent directory.
  */
 @Timeout(180)
 class ModulePathTest {
-    /** What calls native code. Without the flag, a JVM from 24 on warns of it. */
+    /** Lists the modules that call native code. Java 24 and later print a warning without this flag. */
     private static final String NATIVE = "--enable-native-access=org.jnrproject.jffi,io.netty.common";
 
     private static final Pattern FOR_TESTS = Pattern.compile(".*(test-classes|simulator|pbft-testing|zookeeper).*");
@@ -68,10 +68,10 @@ class ModulePathTest {
         }
     }
 
-    /** Somebody else's module, compiled as its own build would. */
+    /** Compiles the application module separately, as a third-party build would. */
     @ParameterizedTest
     @MethodSource("jdks")
-    void aModularProgramTestsItsServiceOnSimulatedAndRealReplicas(Jdk jdk) throws Exception {
+    void modularProgramRunsOnSimulatedAndRealClusters(Jdk jdk) throws Exception {
         String libraries = classPathWithout(TEST_CLASSES);
         Path shop = folder.resolve("shop");
         List<String> arguments =
@@ -94,7 +94,7 @@ class ModulePathTest {
 
     @ParameterizedTest
     @MethodSource("jdks")
-    void aModularClientAsksModularReplicas(Jdk jdk) throws Exception {
+    void modularClientCallsModularReplicas(Jdk jdk) throws Exception {
         Path cluster = folder.resolve("cluster");
         NewCluster.local(4).in(cluster);
         Path log = folder.resolve("replicas.log");
@@ -121,7 +121,7 @@ class ModulePathTest {
         return Files.readString(answer, StandardCharsets.UTF_8);
     }
 
-    /** Beside it stands what replicas log, such as that others have not started yet. */
+    /** Standard error need not be empty, because replicas log to it, for example while their peers are starting. */
     private static void requireNoWarningOfTheJvm(Path errors) throws IOException {
         assertThat(Files.readString(errors)).doesNotContain("WARNING:");
     }
@@ -150,7 +150,7 @@ class ModulePathTest {
                 .start();
     }
 
-    /** What a program has, out of the class path of this test. */
+    /** Returns this test's class path without the matching entries. */
     private static String classPathWithout(Pattern others) {
         return Stream.of(System.getProperty("java.class.path").split(File.pathSeparator))
                 .filter(entry -> !others.matcher(entry).matches())

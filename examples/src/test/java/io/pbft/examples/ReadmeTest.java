@@ -32,7 +32,7 @@ class ReadmeTest {
 
     @Test
     @Timeout(180)
-    void replicasRunInTheProcessThatStartsThem(@TempDir Path temporary) {
+    void embeddedReplicasServeRequests(@TempDir Path temporary) {
         Path dir = temporary.resolve("theatre");
         List<ReplicaServer> servers = new ArrayList<>();
         NewCluster.local(4).in(dir);
@@ -51,7 +51,7 @@ class ReadmeTest {
 
     @Test
     @Timeout(180)
-    void theFirstListingPrintsWhatIsSaidBelowIt() {
+    void firstListingPrintsTheDocumentedOutput() {
         PrintStream before = System.out;
         ByteArrayOutputStream printed = new ByteArrayOutputStream();
         System.setOut(new PrintStream(printed, true, StandardCharsets.UTF_8));

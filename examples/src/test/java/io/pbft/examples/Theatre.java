@@ -10,7 +10,7 @@ import io.pbft.replica.Operation;
 import io.pbft.replica.service.TypedStateMachine;
 import io.pbft.testing.TestCluster;
 
-/** Seats in a theatre: the first guest who asks for one has it. */
+/** Reserves each theatre seat for the first guest who requests it. */
 public final class Theatre extends TypedStateMachine<Theatre.Seat, String> {
     public record Seat(int number, String guest) {}
 

@@ -20,46 +20,45 @@ import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** {@code benchmarks/run attack}. */
+/** Implements {@code benchmarks/run attack}. */
 @Command(
         name = "attack",
         mixinStandardHelpOptions = true,
         description = {
-            "What honest clients lose while somebody attacks: four replicas, ten clients, and one attack after the"
-                    + " other,",
-            "each switched on and off again and again. Attackers run where a processor has nothing else to do.",
-            "Prints a table; with several rounds the medians, and the range of the throughput."
+            "Measure how attacks affect ten correct clients of a four-replica cluster. Attacks run one at a time,",
+            "and each is switched on and off repeatedly. Attackers run at idle CPU priority.",
+            "Prints a table. With several rounds, it shows medians and the throughput range."
         },
         footer = {
             "Examples:",
-            "  benchmarks/run attack                                    all of them: about 20 minutes",
+            "  benchmarks/run attack                                    all attacks, about 20 minutes",
             "  benchmarks/run attack --attacks strangers,deaf-client"
         })
 public final class AttackCommand implements Callable<Integer> {
     private static final ObjectMapper JSON = new ObjectMapper();
 
-    @Option(names = "--attacks", split = ",", paramLabel = "A", description = "Some of: ${COMPLETION-CANDIDATES}.")
+    @Option(names = "--attacks", split = ",", paramLabel = "A", description = "Any of: ${COMPLETION-CANDIDATES}.")
     private List<Attack> attacks = List.of(Attack.values());
 
     @Option(
             names = "--rounds",
             paramLabel = "N",
             defaultValue = "1",
-            description = "Clusters, one after the other (1).")
+            description = "Number of rounds, each on a new cluster (1).")
     private int rounds;
 
-    @Option(names = "--seconds", paramLabel = "S", defaultValue = "2", description = "Of each measurement (2).")
+    @Option(names = "--seconds", paramLabel = "S", defaultValue = "2", description = "Seconds per measurement (2).")
     private int seconds;
 
-    @Option(names = "--warm-up", paramLabel = "S", defaultValue = "45", description = "Before the first one (45).")
+    @Option(names = "--warm-up", paramLabel = "S", defaultValue = "45", description = "Seconds of warm-up (45).")
     private int warmUp;
 
-    @Option(names = "--out", paramLabel = "FILE", description = "Append what was measured: a JSON document a line.")
+    @Option(names = "--out", paramLabel = "FILE", description = "Append the results to FILE as JSON lines.")
     private @Nullable Path out;
 
     @Override
     public Integer call() throws Exception {
-        // Fails before minutes of measurements, not behind them.
+        // Detect an unwritable output file before spending minutes on measurements.
         keep("");
         Map<Attack, List<Trial.Outcome>> outcomes = new EnumMap<>(Attack.class);
         for (int round = 0; round < rounds; round++) {
@@ -74,8 +73,8 @@ public final class AttackCommand implements Callable<Integer> {
             }
             PbftService.delete(directory);
         }
-        System.out.println("| attack | throughput | processors that the attackers took"
-                + " | a replica's for an operation at a fixed rate | p50 / p99 | views | named |");
+        System.out.println("| attack | throughput | attacker CPU"
+                + " | replica CPU per operation at a fixed rate | p50 / p99 | view changes | findings |");
         System.out.println("|---|---|---|---|---|---|---|");
         outcomes.values().forEach(each -> System.out.println(row(each)));
         return 0;
@@ -87,7 +86,7 @@ public final class AttackCommand implements Callable<Integer> {
         }
     }
 
-    /** Throughput as a share of that when nobody attacks. */
+    /** Formats a table row, with throughput as a fraction of the throughput without an attack. */
     private static String row(List<Trial.Outcome> rounds) {
         TreeSet<String> named = new TreeSet<>();
         rounds.forEach(outcome -> named.addAll(outcome.named()));

@@ -5,23 +5,23 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 
 /**
- * On a shared machine whoever attacks takes processor time by its own appetite too. It runs only where a processor has nothing
- * else to do; what it takes all the same is measured ({@link Trial.Outcome#appetite}), since not every machine heeds priorities.
+ * Runs attackers at idle CPU priority, so that they do not slow the cluster merely by sharing its machine. Not every
+ * system honors priorities, so their CPU use is also measured ({@link Trial.Outcome#appetite}).
  */
 final class Priority {
     private Priority() {}
 
-    /** For good, with all threads that there are, and those that they start. Linux alone has this priority. */
+    /** Permanently lowers the priority of all current and future threads. Works only on Linux. */
     static void lowerThisProcess() {
         lower("/proc/self", "-iap");
     }
 
-    /** For good, and no other one. */
+    /** Permanently lowers the priority of the calling thread only. */
     static void lowerThisThread() {
         lower("/proc/thread-self", "-ip");
     }
 
-    /** @param link to a folder that has the number of what is meant as its name */
+    /** @param link a symbolic link to a directory that is named after the process or thread ID */
     private static void lower(String link, String options) {
         try {
             String self = String.valueOf(Files.readSymbolicLink(Path.of(link)).getFileName());
@@ -31,7 +31,7 @@ final class Priority {
                     .start()
                     .waitFor();
         } catch (IOException e) {
-            System.err.println("who attacks keeps its priority: " + e.getMessage());
+            System.err.println("Cannot lower the attacker's priority: " + e.getMessage());
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }

@@ -21,7 +21,7 @@ import java.util.Locale;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 
-/** A client that the cluster knows, with a valid key, and that keeps to no rule. */
+/** An authorized client with a valid key that violates the protocol. */
 final class RogueClient implements FrameHandler, AutoCloseable {
     private static final int VALUE_BYTES = 100;
     private static final int LARGE_VALUE_BYTES = 200_000;
@@ -29,17 +29,17 @@ final class RogueClient implements FrameHandler, AutoCloseable {
     private static final int AT_ONCE = 64;
     private static final int EPOCH_RANDOM_BITS = 20;
 
-    /** What it does. */
+    /** The client's misbehavior. */
     enum Way {
-        /** Valid requests, one operation each, as fast as they can be signed. */
+        /** Sends valid single-operation requests as fast as it can sign them. */
         FLOOD,
-        /** The same with signatures that are none. */
+        /** Floods the replicas with requests that have invalid signatures. */
         FORGED,
-        /** Under each number another operation for each replica. */
+        /** Sends each replica a different operation with the same request number. */
         SPLIT,
-        /** Signs as many requests, and sends none: what others cost by being on the same machine. */
+        /** Signs requests without sending them, to measure the cost of sharing the machine. */
         SILENT,
-        /** Asks for a large value again and again, and reads no answer. */
+        /** Repeatedly requests a large value and never reads the replies. */
         DEAF,
         /** Reads a small value as often as it can. */
         READS,
@@ -74,7 +74,7 @@ final class RogueClient implements FrameHandler, AutoCloseable {
         thread.setDaemon(true);
     }
 
-    /** Returns when it has begun: it is connected with all replicas. */
+    /** Connects to all replicas and starts the attack. */
     static RogueClient connect(ClientConfig config, Way way) throws InterruptedException {
         RogueClient rogue = new RogueClient(config, way);
         rogue.transport.start();
@@ -122,7 +122,7 @@ final class RogueClient implements FrameHandler, AutoCloseable {
     }
 
     private Signed<Request> request(long number, KvOperation operation) {
-        // It waits for no result, so it says that it needs none but this one.
+        // The client never waits for results, so each request acknowledges all earlier ones.
         Request request = new Request(client, epoch, number, number, -1, List.of(operation.encode()));
         return sealer.seal(request).message();
     }
@@ -153,7 +153,7 @@ final class RogueClient implements FrameHandler, AutoCloseable {
 
     @Override
     public void onPeer(NodeId peer, boolean up) {
-        // It sends whether somebody is there or not.
+        // Only the initial connections matter. The attack continues if a peer disconnects.
         connected.countDown();
     }
 

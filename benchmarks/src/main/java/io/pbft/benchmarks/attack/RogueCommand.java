@@ -7,7 +7,7 @@ import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** An attacker from outside, in a process of its own, until the end of its standard input. */
+/** Runs an external attacker in its own process until standard input is closed. */
 @Command(name = "rogue", hidden = true)
 public final class RogueCommand implements Callable<Integer> {
     @Option(names = "--dir", required = true)
@@ -27,11 +27,11 @@ public final class RogueCommand implements Callable<Integer> {
         try (AutoCloseable attack = way.equals("strangers")
                 ? Strangers.come(config.cluster())
                 : RogueClient.connect(config, RogueClient.Way.of(way))) {
-            // Not before: behind a busy cluster it would take a minute to begin.
+            // Lower the priority only after startup, which would otherwise take a minute on a busy machine.
             Priority.lowerThisProcess();
             System.out.println("READY " + attack.getClass().getSimpleName());
             while (System.in.read() >= 0) {
-                // Whoever started it ends it by closing this.
+                // The parent process stops the attacker by closing standard input.
             }
         }
         return 0;

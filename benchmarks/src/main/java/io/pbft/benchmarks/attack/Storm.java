@@ -16,11 +16,11 @@ import java.util.concurrent.BlockingQueue;
 import java.util.function.Supplier;
 
 /**
- * Votes without end to all other replicas, each another one, for the numbers that they are about to come to: so none can be told
- * from a vote that counts but by its signature.
+ * Floods all peers with distinct votes for upcoming sequence numbers, so that a peer cannot discard them without
+ * verifying their signatures.
  *
- * <p>They are made on a thread of the lowest priority. The rest of the replica keeps its own: one that fell behind would vote for
- * numbers that are past, which cost the others nothing.
+ * <p>The votes are generated on an idle-priority thread. The rest of the replica keeps its normal priority, because a
+ * lagging replica would vote on old sequence numbers, which its peers can discard cheaply.
  */
 final class Storm {
     private static final int PER_TICK_MAX = 512;
@@ -34,7 +34,7 @@ final class Storm {
     private final Thread thread = new Thread(this::blow, "storm");
     private final BlockingQueue<Signed<?>> made = new ArrayBlockingQueue<>(PER_TICK_MAX);
 
-    /** @param last what this replica voted for last as a correct one */
+    /** @param last supplies the replica's most recent legitimate vote */
     Storm(Config config, Sealer sealer, Outbox outbox, boolean forged, Supplier<Vote> last) {
         this.config = config;
         this.sealer = sealer;
@@ -56,7 +56,7 @@ final class Storm {
         return forged ? new Signed<>(vote, falseSignature) : sealer.seal(vote).message();
     }
 
-    /** Looks like a signature, and is none. */
+    /** Returns an invalid signature that differs from the given one by one bit. */
     static Signature damaged(Signature signature) {
         byte[] bytes = signature.toByteArray();
         bytes[1] ^= 1;
@@ -78,7 +78,10 @@ final class Storm {
         }
     }
 
-    /** Sends what has been made. On the core's thread: the outbox notes the votes that leave, which no other thread may do. */
+    /**
+     * Sends the generated votes. Must run on the core thread, because the outbox records outgoing votes and is not
+     * thread-safe.
+     */
     void send() {
         for (int left = made.size(); left > 0; left--) {
             outbox.broadcast(made.remove());

@@ -18,15 +18,15 @@ import javax.net.ssl.TrustManager;
 import javax.net.ssl.X509ExtendedTrustManager;
 
 /**
- * Nobody whom the cluster knows: connections that say nothing, as many as a replica lets in, and handshakes that go as
- * far as a stranger gets, one after the other.
+ * Simulates unauthenticated peers. They hold as many idle connections as a replica allows, and repeatedly run the TLS
+ * handshake without a client certificate.
  */
 final class Strangers implements AutoCloseable {
     private static final int SILENT_EACH = 100;
     private static final int CONNECT_MILLIS_MAX = 1_000;
     private static final long PAUSE_MILLIS = 1;
 
-    /** There all of 127.0.0.0/8 is this machine. */
+    /** On Linux, all of 127.0.0.0/8 is a loopback address. */
     private static final boolean LINUX = System.getProperty("os.name").startsWith("Linux");
 
     private final SSLContext tls;
@@ -61,7 +61,7 @@ final class Strangers implements AutoCloseable {
             try {
                 open.add(connect(address));
             } catch (IOException e) {
-                // Refused, which is what is hoped for.
+                // The replica is expected to reject connections.
                 pause();
             }
             pause();
@@ -76,7 +76,7 @@ final class Strangers implements AutoCloseable {
                             .createSocket(plain, address.getHostString(), address.getPort(), true)) {
                 socket.setSoTimeout(CONNECT_MILLIS_MAX);
                 socket.startHandshake();
-                // The replica has done its part; it finds out now that there is no certificate.
+                // The replica has done its share of the handshake and now detects the missing certificate.
                 socket.getInputStream().read();
             } catch (IOException e) {
                 pause();
@@ -88,7 +88,7 @@ final class Strangers implements AutoCloseable {
         Socket socket = new Socket();
         try {
             if (LINUX) {
-                // Strangers come from elsewhere: a replica counts those that come from one address.
+                // Use a different source address than correct peers, because replicas limit connections per address.
                 socket.bind(new InetSocketAddress("127.0.0.2", 0));
             }
             socket.connect(address, CONNECT_MILLIS_MAX);
@@ -103,7 +103,7 @@ final class Strangers implements AutoCloseable {
         try {
             socket.close();
         } catch (IOException e) {
-            throw new IllegalStateException("a socket does not close", e);
+            throw new IllegalStateException("Cannot close a socket", e);
         }
     }
 
@@ -120,7 +120,7 @@ final class Strangers implements AutoCloseable {
         come = false;
     }
 
-    /** A stranger does not care whom it talks to. */
+    /** Accepts any certificate, because the attacker does not need to authenticate the replica. */
     private static final class Anybody extends X509ExtendedTrustManager {
         @Override
         public void checkClientTrusted(X509Certificate[] chain, String type, Socket socket) {}

@@ -15,7 +15,7 @@ import io.pbft.replica.server.Corruption;
 import io.pbft.testing.Lies;
 import org.jspecify.annotations.Nullable;
 
-/** A replica that is correct until it is told to attack, and again afterwards. Thread-safe. */
+/** Switches a replica between correct and Byzantine behavior at runtime. Thread-safe. */
 final class SwitchedLies implements Corruption {
     private static final long SEED = 1;
 
@@ -24,10 +24,10 @@ final class SwitchedLies implements Corruption {
     private @Nullable Parts honest;
     private volatile @Nullable Storm storm;
 
-    /** What it voted for last. */
+    /** The most recent vote that the replica broadcast. */
     private volatile @Nullable Vote voted;
 
-    /** What the core and the outbox of this moment are. */
+    /** The currently active core and outbox. */
     private volatile @Nullable Parts now;
 
     @Override
@@ -40,9 +40,9 @@ final class SwitchedLies implements Corruption {
     }
 
     /**
-     * Begins.
+     * Starts an attack.
      *
-     * @param way {@code storm}, {@code forged-storm}, or a behaviour as {@code pbft replica --byzantine} takes it
+     * @param way {@code storm}, {@code forged-storm}, or a behavior that {@code pbft replica --byzantine} accepts
      */
     synchronized void attack(String way) {
         Config own = set(config);
@@ -56,7 +56,7 @@ final class SwitchedLies implements Corruption {
         }
     }
 
-    /** Ends it: the replica is correct from here on. */
+    /** Stops the attack and restores correct behavior. */
     synchronized void relent() {
         now = set(honest);
         if (storm != null) {

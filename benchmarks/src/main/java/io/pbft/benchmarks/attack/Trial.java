@@ -22,8 +22,8 @@ import java.util.function.ToDoubleFunction;
 import java.util.stream.Stream;
 
 /**
- * A cluster of four processes and its honest clients. An attack is switched on and off again and again, and they are measured
- * each time: so each is compared with the same processes on the same machine a few seconds earlier and later.
+ * Measures attacks on a cluster of four processes with correct clients. Each attack is switched on and off repeatedly,
+ * so that every measurement has a baseline from the same processes a few seconds earlier and later.
  */
 final class Trial implements AutoCloseable {
     private static final ObjectMapper JSON = new ObjectMapper();
@@ -35,29 +35,29 @@ final class Trial implements AutoCloseable {
     private static final int OUTSTANDING = 100;
     private static final int VALUE_BYTES = 100;
 
-    /** The fixed rate, as a share of the throughput when nobody attacks: so that there is something left to attack with. */
+    /** The fixed request rate as a fraction of peak throughput. It is low enough to leave CPU time for the attacker. */
     private static final double RATE_SHARE = 0.25;
 
-    /** After each change of the load. */
+    /** The warm-up time after each change of load. */
     private static final int WARM_UP_SECONDS = 1;
 
-    /** How often an attack is switched off and on: the machine is faster in some seconds than in others. */
+    /** The number of off/on cycles per attack. Several cycles average out variations in machine speed. */
     private static final int TURNS = 8;
 
     /**
-     * An attack that goes on for as long as somebody likes brings what is new to a replica, and its compilers something to do.
-     * What it costs afterwards is measured once they take less than this part of the processors, or after so many measurements.
+     * An attack exercises new code paths and so triggers JIT compilation. Measurement starts once the JIT compilers use
+     * less than this fraction of all CPUs, or after {@link #USED_TO_IT_MAX} warm-up measurements.
      */
     private static final double COMPILERS_CALM = 0.05;
 
     private static final int USED_TO_IT_MAX = 25;
 
-    /** A primary is given this share of the time after which it would be replaced. */
+    /** The delay of a slow primary as a fraction of the request timeout. */
     private static final double DELAY_SHARE = 0.9;
 
     private static final double PATIENT_DELAY_SHARE = 1 / 3.0;
 
-    /** A primary that is not replaced within this time is measured in office. */
+    /** If the primary is not replaced within this time, the attack is measured with it still in place. */
     private static final int OFFICE_SECONDS_MAX = 40;
 
     private final Path directory;
@@ -93,22 +93,22 @@ final class Trial implements AutoCloseable {
     }
 
     /**
-     * What came of one attack.
+     * The result of one attack.
      *
-     * @param calm operations a second with {@value #OUTSTANDING} outstanding, the mean of the times when nobody attacked
-     * @param during the same while somebody did
-     * @param costCalm microseconds that a correct replica works for an operation at a fixed rate when nobody attacks
-     * @param costDuring the same while it lasts: the difference is what an attacker can draw from it
-     * @param compilersCalm the part of all processors that the replicas' compilers took when nobody attacked: what is new to a
-     *     cluster, an attack too, keeps them busy for a while
-     * @param compilersDuring the same while it lasts
-     * @param appetite the part of all processors that the attackers took themselves
-     * @param attacked latencies at a fixed rate, while it lasts
-     * @param spared the same after it
-     * @param views how often the primary was replaced
-     * @param office of a primary that attacks; all else is measured after it, while the liar goes on as a backup
-     * @param failed operations of honest clients that ended with an error
-     * @param named what {@code pbft doctor} says meanwhile, and did not say before
+     * @param calm the mean operations per second without the attack, with {@value #OUTSTANDING} outstanding
+     * @param during the mean operations per second during the attack
+     * @param costCalm a correct replica's CPU microseconds per operation at a fixed rate, without the attack
+     * @param costDuring the same during the attack; the difference is the work that the attacker causes
+     * @param compilersCalm the fraction of all CPUs that the replicas' JIT compilers used without the attack
+     * @param compilersDuring the same during the attack, which can trigger further compilation
+     * @param appetite the fraction of all CPUs that the attackers used
+     * @param attacked the latencies at a fixed rate during the attack
+     * @param spared the latencies at a fixed rate after the attack
+     * @param views the number of view changes
+     * @param office the tenure of a Byzantine primary; the other values are measured afterwards, while that replica
+     *     continues as a backup
+     * @param failed the number of failed operations of correct clients
+     * @param named the findings that {@code pbft doctor} reported during the attack but not before it
      */
     record Outcome(
             Attack attack,
@@ -131,16 +131,16 @@ final class Trial implements AutoCloseable {
     }
 
     /**
-     * Until a primary was replaced.
+     * The period until a Byzantine primary was replaced.
      *
-     * @param seconds to the end of the measurement in which it was
-     * @param perSecond operations, in the first measurement
+     * @param seconds the time until the end of the measurement during which it was replaced
+     * @param perSecond the operations per second in the first measurement
      */
     record Office(double seconds, double perSecond) {
         static final Office NONE = new Office(0, 0);
     }
 
-    /** At a fixed rate. */
+    /** Latencies at a fixed request rate. */
     record Latencies(double p50Millis, double p99Millis, double maxMillis) {
         static Latencies of(JsonNode measured) {
             return new Latencies(
@@ -154,7 +154,7 @@ final class Trial implements AutoCloseable {
         List<Load> spared = new ArrayList<>();
         List<Load> attacked = new ArrayList<>();
         long view = view();
-        // A primary may be replaced for what it does, and then the attack is over.
+        // An attack by the primary may cause a view change, which ends the attack.
         boolean lasts = attack.who() != Attack.Who.PRIMARY;
         int liar = lasts ? BYZANTINE_BACKUP : (int) (view % REPLICAS);
         List<Child> outsiders = new ArrayList<>();
@@ -221,7 +221,7 @@ final class Trial implements AutoCloseable {
         return loads;
     }
 
-    /** Keeps up the load until {@code view} has ended. */
+    /** Applies load until {@code view} ends or the time limit expires. */
     private Office sitOut(long view) throws IOException {
         long begun = System.nanoTime();
         double perSecond = peak(List.of(), WARM_UP_SECONDS).perSecond();
@@ -233,7 +233,7 @@ final class Trial implements AutoCloseable {
 
     private void getUsedTo(List<Child> outsiders) throws IOException {
         for (int i = 0; i < USED_TO_IT_MAX && peak(outsiders, 0).compilers() > COMPILERS_CALM; i++) {
-            // The next one has less to compile.
+            // Each measurement lets the JIT compilers make progress.
         }
     }
 
@@ -241,7 +241,7 @@ final class Trial implements AutoCloseable {
         return loads.stream().mapToDouble(of).average().orElseThrow();
     }
 
-    /** Whoever attacks from outside goes on where it was stopped. */
+    /** Starts or resumes the attack. External attackers continue from the point of suspension. */
     private void begin(Attack attack, int liar, List<Child> outsiders) throws IOException, InterruptedException {
         if (attack.who() != Attack.Who.OUTSIDER) {
             tell(liar, "attack " + way(attack));
@@ -259,11 +259,11 @@ final class Trial implements AutoCloseable {
     }
 
     /**
-     * What honest clients got, and what it took.
+     * The clients' measurements and the corresponding CPU use.
      *
-     * @param replicas how many processors each replica kept busy
-     * @param work the same without its compilers
-     * @param outsiders which part of all processors those who attack from outside took
+     * @param replicas the number of CPUs that each replica kept busy
+     * @param work the same, excluding JIT compiler threads
+     * @param outsiders the fraction of all CPUs that external attackers used
      */
     private record Load(JsonNode measured, List<Double> replicas, List<Double> work, double outsiders) {
         double perSecond() {
@@ -278,25 +278,25 @@ final class Trial implements AutoCloseable {
             return sum;
         }
 
-        /** Which part of all processors the replicas' compilers took. */
+        /** Returns the fraction of all CPUs that the replicas' JIT compilers used. */
         double compilers() {
             double all = replicas.stream().mapToDouble(Double::doubleValue).sum();
             return (all - work.stream().mapToDouble(Double::doubleValue).sum()) / PROCESSORS;
         }
 
-        /** What one operation costs a replica, leaving one out. */
+        /** Returns the mean CPU time per operation and replica, excluding replica {@code without}. */
         double costMicros(int without) {
             double sum = work.stream().mapToDouble(Double::doubleValue).sum() - work.get(without);
             return 1e6 * sum / (work.size() - 1) / perSecond();
         }
 
-        /** Which part of all processors {@code replica} took. */
+        /** Returns the fraction of all CPUs that {@code replica} used. */
         double of(int replica) {
             return replicas.get(replica) / PROCESSORS;
         }
     }
 
-    /** As many operations as there can be. */
+    /** Measures peak throughput in a closed loop. */
     private Load peak(List<Child> outsiders, int warmUp) throws IOException {
         return observe(0, outsiders, warmUp);
     }
@@ -319,7 +319,7 @@ final class Trial implements AutoCloseable {
         return new Load(measured, busy.subList(0, REPLICAS), perSecond(worked, took), byOutsiders / PROCESSORS);
     }
 
-    /** How much each number grew from the first list to the second. */
+    /** Returns the rate at which each value grew from the first list to the second. */
     private static List<Double> perSecond(List<List<Double>> ends, double seconds) {
         List<Double> grown = new ArrayList<>();
         for (int i = 0; i < ends.get(0).size(); i++) {
@@ -339,7 +339,9 @@ final class Trial implements AutoCloseable {
         return attack.ofReplica() + ":" + (int) (share * timeout) + "ms";
     }
 
-    /** As many operations as there can be, or at a rate; {@code atEnds} is called when it begins and when it ends. */
+    /**
+     * Measures at the given rate, or in a closed loop if the rate is 0. Calls {@code atEnds} at the start and the end.
+     */
     private JsonNode measure(double atRate, int warmUp, Runnable atEnds) throws IOException {
         Cell cell = new Cell(Cell.Operation.PUT, VALUE_BYTES, HONEST_CLIENTS, OUTSTANDING, atRate);
         load.say(warmUp + " " + warmUp + " " + seconds + " " + cell.encode());
@@ -356,7 +358,7 @@ final class Trial implements AutoCloseable {
         replicas.get(replica).await("DONE");
     }
 
-    /** @param client another one for each attack, so that what is said of it is of this one */
+    /** @param client a different client for each attack, so that findings can be attributed to the attack */
     private Child outsider(String way, int client) throws IOException {
         List<String> arguments =
                 List.of("rogue", "--dir", directory.toString(), "--client", Integer.toString(client), "--way", way);

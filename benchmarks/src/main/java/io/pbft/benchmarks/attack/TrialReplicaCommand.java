@@ -13,8 +13,8 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
 /**
- * A replica of a trial. Its standard input says what it does from now on, {@code attack WAY} or {@code relent}, and
- * ends it; it prints {@code DONE} after each.
+ * Runs a replica for an attack trial. It reads the commands {@code attack WAY} and {@code relent} from standard input,
+ * prints {@code DONE} after each, and exits at the end of input.
  */
 @Command(name = "trial-replica", hidden = true)
 public final class TrialReplicaCommand implements Callable<Integer> {

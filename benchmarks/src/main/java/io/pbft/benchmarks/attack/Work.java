@@ -7,19 +7,19 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 
 /**
- * What a JVM works, without its compilers: in a cluster that has just begun they take half of its processor time, and a new kind
- * of message gives them more to do for a while.
+ * Measures a JVM's CPU time excluding JIT compilation. The compilers use half of a new cluster's CPU time, and each new
+ * kind of message triggers more compilation.
  */
 final class Work {
-    /** As Linux tells all programs, whatever its own clock is. */
+    /** The tick rate that Linux exposes to user space, regardless of the kernel's own rate. */
     private static final double TICKS_PER_SECOND = 100;
 
-    /** Where in a thread's {@code stat} its time in user mode stands, behind its name; that in the kernel follows. */
+    /** The index of the user time among the {@code stat} fields after the thread name. The system time follows it. */
     private static final int USER_TIME = 11;
 
     private Work() {}
 
-    /** Processor time since its start, of the threads that live; of all where the system does not tell them apart. */
+    /** Returns the total CPU time of the live threads, or of the whole process if per-thread times are unavailable. */
     static double seconds(long pid) {
         long ticks = 0;
         try (DirectoryStream<Path> threads = Files.newDirectoryStream(Path.of("/proc", Long.toString(pid), "task"))) {
@@ -37,11 +37,11 @@ final class Work {
         try {
             stat = Files.readString(thread.resolve("stat"));
         } catch (IOException e) {
-            // It has ended since.
+            // The thread has exited.
             return 0;
         }
         int name = stat.lastIndexOf(')');
-        // Linux keeps fifteen characters: "C2 CompilerThre".
+        // Linux truncates thread names to 15 characters: "C2 CompilerThre".
         if (stat.substring(0, name).contains("Compiler")) {
             return 0;
         }

@@ -1,2 +1,2 @@
-/** What honest clients notice while others attack: {@code benchmarks/run attack}. */
+/** Measures how attacks affect correct clients ({@code benchmarks/run attack}). */
 package io.pbft.benchmarks.attack;

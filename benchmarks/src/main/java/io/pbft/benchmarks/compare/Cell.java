@@ -3,24 +3,24 @@ package io.pbft.benchmarks.compare;
 import java.util.Locale;
 
 /**
- * One point of a comparison: a load that each system gets in each round.
+ * One workload of a comparison, which is applied to every system in every round.
  *
- * @param operation what the clients do
- * @param size bytes of a value
- * @param clients identities in the one client process
- * @param outstanding operations of all clients together that are under way at the same time
- * @param rate 0: a closed loop; otherwise operations that begin every second
+ * @param operation the operation that the clients submit
+ * @param size the value size in bytes
+ * @param clients the number of client identities in the client process
+ * @param outstanding the number of operations in flight across all clients
+ * @param rate the operations started per second, or 0 for a closed loop
  */
 public record Cell(Operation operation, int size, int clients, int outstanding, double rate) {
-    /** Among whom the operations of an open loop go round; no closed loop of the presets has so many outstanding. */
+    /** The number of workers in a fixed-rate open loop. No preset uses this number for a closed loop. */
     private static final int GIVEN_RATE_WORKERS = 1_024;
 
-    /** What the clients do. */
+    /** The operation that the clients submit. */
     public enum Operation {
         PUT,
         FAST_READ,
         ORDERED_READ,
-        /** Of nodes in ZooKeeper's tree. */
+        /** Creates ZooKeeper nodes. */
         CREATE
     }
 
@@ -31,7 +31,7 @@ public record Cell(Operation operation, int size, int clients, int outstanding, 
         }
     }
 
-    /** An open loop at a rate that is the same for all services. */
+    /** Creates an open-loop workload with the same rate for all services. */
     static Cell atRate(Operation operation, int size, int clients, double rate) {
         return new Cell(operation, size, clients, Math.max(clients, GIVEN_RATE_WORKERS), rate);
     }
@@ -40,7 +40,7 @@ public record Cell(Operation operation, int size, int clients, int outstanding, 
         return rate > 0 && outstanding == Math.max(clients, GIVEN_RATE_WORKERS);
     }
 
-    /** One line for the process that makes the load. */
+    /** Encodes the cell as one line for the load generator. */
     public String encode() {
         return String.format(Locale.ROOT, "%s %d %d %d %f", operation, size, clients, outstanding, rate);
     }
@@ -55,7 +55,7 @@ public record Cell(Operation operation, int size, int clients, int outstanding, 
                 Double.parseDouble(words[4]));
     }
 
-    /** For a person. */
+    /** Returns a human-readable description. */
     String describe() {
         return operation.name().toLowerCase(Locale.ROOT).replace('_', ' ') + ", " + size + " B, "
                 + (rate > 0 ? String.format(Locale.ROOT, "%.0f/s", rate) : outstanding + " outstanding")

@@ -11,7 +11,10 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 
-/** A process of a comparison. It reads its standard input, a pipe that only this process holds, and ends at its end. */
+/**
+ * A child process of a benchmark. Only this process holds the child's standard input, and the child exits when that
+ * pipe is closed.
+ */
 public final class Child implements AutoCloseable {
     private static final int END_SECONDS_MAX = 10;
 
@@ -27,7 +30,7 @@ public final class Child implements AutoCloseable {
         this.in = new PrintStream(process.getOutputStream(), true, StandardCharsets.UTF_8);
     }
 
-    /** A server: all that it prints goes to {@code log}. */
+    /** Starts a server and redirects all its output to {@code log}. */
     public static Child server(List<String> command, Path log) throws IOException {
         ProcessBuilder.Redirect toLog = ProcessBuilder.Redirect.appendTo(log.toFile());
         return new Child(
@@ -38,13 +41,13 @@ public final class Child implements AutoCloseable {
                 log);
     }
 
-    /** A client, whose standard output is for {@link #await}. */
+    /** Starts a client whose standard output is read with {@link #await}. */
     public static Child client(List<String> command, Path log) throws IOException {
         ProcessBuilder.Redirect toLog = ProcessBuilder.Redirect.appendTo(log.toFile());
         return new Child(new ProcessBuilder(command).redirectError(toLog).start(), log);
     }
 
-    /** The command line of another process of this program. */
+    /** Returns the command line that runs this program in a new JVM. */
     public static List<String> java(List<String> jvmOptions, List<String> arguments) {
         List<String> command = new ArrayList<>();
         command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
@@ -67,25 +70,25 @@ public final class Child implements AutoCloseable {
         in.println(line);
     }
 
-    /** The next line of its standard output that begins with {@code word}: what follows the word. */
+    /** Waits for an output line that starts with {@code word}, and returns the rest of that line. */
     public String await(String word) throws IOException {
         for (String line = out.readLine(); line != null; line = out.readLine()) {
             if (line.startsWith(word)) {
                 return line.substring(word.length()).strip();
             }
         }
-        throw new IOException("a process of the comparison ended before it said " + word + "; see " + log);
+        throw new IOException("A child process exited before printing " + word + "; see " + log);
     }
 
-    /** @param name as {@code kill} takes it: STOP, CONT */
+    /** @param name a signal name for {@code kill}, such as STOP or CONT */
     public void signal(String name) throws IOException, InterruptedException {
         int code = new ProcessBuilder("kill", "-" + name, Long.toString(pid()))
                 .inheritIO()
                 .start()
                 .waitFor();
         if (code != 0) {
-            // What is measured next would be called what it is not.
-            throw new IOException("a process of the comparison cannot be sent " + name + "; see " + log);
+            // Continuing would mislabel the next measurement.
+            throw new IOException("Cannot send " + name + " to a child process; see " + log);
         }
     }
 
@@ -93,12 +96,12 @@ public final class Child implements AutoCloseable {
         return process.isAlive();
     }
 
-    /** SIGTERM; it ends when it likes. */
+    /** Sends SIGTERM without waiting for the process to exit. */
     public void stop() {
         process.destroy();
     }
 
-    /** SIGKILL. */
+    /** Sends SIGKILL and waits for the process to exit. */
     public void kill() {
         process.toHandle().destroyForcibly();
         process.onExit().join();
@@ -117,11 +120,11 @@ public final class Child implements AutoCloseable {
         }
     }
 
-    /** The program at the root of this checkout. */
+    /** Returns the path of the {@code pbft} launcher in this checkout. */
     public static String launcher() {
         String path = System.getProperty("pbft.launcher");
         if (path == null) {
-            throw new IllegalStateException("run this by benchmarks/run, which knows where ./pbft is");
+            throw new IllegalStateException("pbft.launcher is not set. Start this program with benchmarks/run.");
         }
         return new File(path).getAbsolutePath();
     }

@@ -8,24 +8,24 @@ import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** {@code benchmarks/run compare}. */
+/** Implements {@code benchmarks/run compare}. */
 @Command(
         name = "compare",
         mixinStandardHelpOptions = true,
         description = {
-            "Runs services in turn under the same load and reports medians over the rounds.",
+            "Run each service under the same load and report the medians of all rounds.",
             "Services: pbft (this project, 4 replicas), zookeeper and ratis (3 servers each), floor (the same service",
-            "on one server); pbft-nN (N replicas), pbft-liar (one lies), pbft-dead (f are killed), pbft-transferM (one",
-            "fetches a state of M MB, 200 if nothing is said), pbft-followed (a client follows all events),",
-            "pbft-no-events (replicas keep none); front-end and front-end-liar (pbft zookeeper in front of such",
-            "clusters, spoken to like zookeeper).",
-            "What was measured is in OUT/raw.jsonl, a line a cell; a run that is cut short goes on there.",
+            "on one server); pbft-nN (N replicas), pbft-liar (one Byzantine replica), pbft-dead (f killed),",
+            "pbft-transferM (state transfer of M MB, default 200), pbft-followed (a client receives all events),",
+            "pbft-no-events (no events stored); front-end and front-end-liar (pbft zookeeper in front of such",
+            "clusters, accessed with the ZooKeeper client).",
+            "OUT/raw.jsonl has one line per cell (workload). An interrupted run resumes from that file.",
             "OUT/report.json and OUT/report.html have the medians."
         },
         footer = {
             "Examples:",
             "  benchmarks/run compare --out report                        everything: about an hour",
-            "  benchmarks/run compare --quick --out report                a look: some minutes",
+            "  benchmarks/run compare --quick --out report                a sample: a few minutes",
             "  benchmarks/run compare --preset identities --out report    see --preset",
         })
 public final class CompareCommand implements Callable<Integer> {
@@ -33,21 +33,21 @@ public final class CompareCommand implements Callable<Integer> {
 
     /** The workloads reported in benchmarks/README.md. Explicit options override the values of a preset. */
     enum Preset {
-        /** 100 clients with a key of their own and one operation outstanding each. */
+        /** 100 clients, each with its own key and one outstanding operation. */
         IDENTITIES,
-        /** One shared client against as many identities as operations are outstanding: 1, 10, 100, 1,000. Two rounds. */
+        /** One shared client versus one client per outstanding operation (1, 10, 100 and 1,000), in two rounds. */
         SHARING,
-        /** With f replicas dead. */
+        /** Throughput with f crashed replicas. */
         DEAD,
-        /** While a replica that lost its disk fetches a state of 200 MB. */
+        /** Throughput while a replica that lost its disk fetches 200 MB of state. */
         TRANSFER,
-        /** Fast reads against ordered operations. */
+        /** Fast reads versus ordered operations. */
         READS,
         /** Latencies at half of the saturation rate. */
         LATENCY,
-        /** What it costs with more replicas. */
+        /** Throughput with larger clusters. */
         GROWTH,
-        /** Half an hour of load: memory. */
+        /** Memory use after half an hour of load. */
         MEMORY
     }
 
@@ -55,49 +55,49 @@ public final class CompareCommand implements Callable<Integer> {
             names = "--out",
             required = true,
             paramLabel = "DIR",
-            description = "Where the report is, and what it is made from.")
+            description = "Directory for the report and the raw results.")
     private Path out;
 
     @Option(names = "--preset", description = "One of: ${COMPLETION-CANDIDATES}.")
     private @Nullable Preset preset;
 
-    @Option(names = "--services", split = ",", description = "What to compare (pbft,zookeeper,ratis,floor).")
+    @Option(names = "--services", split = ",", description = "Services to compare (pbft,zookeeper,ratis,floor).")
     private @Nullable List<String> services;
 
-    @Option(names = "--rounds", paramLabel = "N", description = "Every service has its turn so many times (5).")
+    @Option(names = "--rounds", paramLabel = "N", description = "Number of runs per service (5).")
     private @Nullable Integer rounds;
 
-    @Option(names = "--sizes", split = ",", paramLabel = "B", description = "Bytes of a value (0,100,1024,4096).")
+    @Option(names = "--sizes", split = ",", paramLabel = "B", description = "Value sizes in bytes (0,100,1024,4096).")
     private @Nullable List<Integer> sizes;
 
     @Option(
             names = "--outstanding",
             split = ",",
             paramLabel = "O",
-            description = "Operations outstanding, of all clients together (1,10,50,100,200,1000).")
+            description = "Outstanding operations across all clients (1,10,50,100,200,1000).")
     private @Nullable List<Integer> outstanding;
 
     @Option(names = "--clients", paramLabel = "C", description = "Identities in the client process (1).")
     private @Nullable Integer clients;
 
-    @Option(names = "--operations", split = ",", description = "Some of: ${COMPLETION-CANDIDATES} (PUT).")
+    @Option(names = "--operations", split = ",", description = "Any of: ${COMPLETION-CANDIDATES} (PUT).")
     private @Nullable List<Cell.Operation> operations;
 
-    @Option(names = "--seconds", paramLabel = "S", description = "Seconds that are measured of a cell (5).")
+    @Option(names = "--seconds", paramLabel = "S", description = "Seconds to measure per cell (5).")
     private @Nullable Integer seconds;
 
     @Option(
             names = "--at-share",
             paramLabel = "P",
             description =
-                    "And an open loop at this share of the last cell's throughput: latencies from the intended start.")
+                    "Add an open loop at this fraction of the last cell's throughput, timed from each scheduled start.")
     private @Nullable Double atShare;
 
     @Option(
             names = "--rates",
             split = ",",
             paramLabel = "R",
-            description = "And open loops at so many operations a second, the same for all services.")
+            description = "Add open loops at these operations per second, the same for all services.")
     private List<Integer> rates = List.of();
 
     @Option(
@@ -107,13 +107,13 @@ public final class CompareCommand implements Callable<Integer> {
             description = "Seconds after which a load is measured even if it is not steady (${DEFAULT-VALUE}).")
     private int warmUpMax;
 
-    @Option(names = "--budget", paramLabel = "S", description = "Begin no cell that would end after so many seconds.")
+    @Option(names = "--budget", paramLabel = "S", description = "Do not start a cell that would end after S seconds.")
     private @Nullable Integer budget;
 
     @Option(names = "--quick", description = "One round, 100 B, 1 and 100 outstanding, 3 s each.")
     private boolean quick;
 
-    @Option(names = "--report-only", description = "Make the report from what has been measured.")
+    @Option(names = "--report-only", description = "Generate the report from existing results.")
     private boolean reportOnly;
 
     @Override
@@ -125,16 +125,16 @@ public final class CompareCommand implements Callable<Integer> {
         new Report(results.outcomes()).write(out);
         System.err.println("report: " + out.resolve("report.html"));
         if (!complete) {
-            System.err.println("not all of it is measured yet; the same command goes on");
+            System.err.println("The comparison is incomplete. Run the same command again to resume it.");
         }
         return 0;
     }
 
     /**
-     * What to measure.
+     * The measurements to run.
      *
-     * @param atShare 0: no open loop
-     * @param budgetSeconds how long a run may take
+     * @param atShare the open-loop rate as a fraction of the measured throughput, or 0 for no open loop
+     * @param budgetSeconds the time limit of the run
      */
     record Plan(
             List<String> services,

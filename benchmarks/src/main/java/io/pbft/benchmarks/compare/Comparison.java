@@ -17,22 +17,22 @@ import java.util.Optional;
 import java.util.function.Consumer;
 
 /**
- * Rounds in turn: in each of them every service is started anew, warmed up until its throughput is steady, put through all cells,
- * and stopped. So what changes on the machine in the course of an hour meets all of them alike.
+ * Runs the rounds of a comparison. In each round, every service is started, warmed up to a steady throughput, measured
+ * in all cells and stopped. Interleaving the services exposes them equally to drift in machine performance.
  */
 final class Comparison {
     private static final ObjectMapper JSON = new ObjectMapper();
 
-    /** Before the first cell, with a load that makes everything hot: compilers are at work for so long at least. */
+    /** The minimum warm-up before the first cell, which gives the JIT compilers time to finish. */
     private static final int PRIMING_SECONDS_MIN = 45;
 
     private static final int CELL_WARM_UP_SECONDS_MIN = 3;
     private static final int CELL_WARM_UP_SECONDS_MAX = 10;
 
-    /** What a cell takes besides: the last operations, the counting. */
+    /** The allowance per cell for completing the last operations and collecting the results. */
     private static final int CELL_SECONDS_SLACK = 3;
 
-    /** Starting servers and client. */
+    /** The allowance for starting the servers and the client. */
     private static final int START_SECONDS = 10;
 
     private final CompareCommand.Plan plan;
@@ -46,7 +46,7 @@ final class Comparison {
         this.progress = progress;
     }
 
-    /** Whether everything is measured: false when the time was up. */
+    /** Returns true if all measurements are complete, or false if the time budget ran out. */
     boolean run() throws Exception {
         for (int round = 1; round <= plan.rounds(); round++) {
             for (String service : plan.services()) {
@@ -177,14 +177,14 @@ final class Comparison {
         results.add(outcome);
         progress.accept(String.format(
                 Locale.ROOT,
-                "  %s: %.0f/s, p50 %.2f ms, p99 %.2f ms, %.0f us a server and operation%s%s",
+                "  %s: %.0f/s, p50 %.2f ms, p99 %.2f ms, %.0f us CPU per server and operation%s%s",
                 cell.describe(),
                 outcome.perSecond(),
                 outcome.p50Millis(),
                 outcome.p99Millis(),
                 outcome.serverMicrosPerOperation(),
                 outcome.steady() ? "" : ", not steady",
-                outcome.foreignShare() > Report.FOREIGN_SHARE_MAX ? ", not alone on the machine" : ""));
+                outcome.foreignShare() > Report.FOREIGN_SHARE_MAX ? ", disturbed by other processes" : ""));
         said.ifPresent(words -> progress.accept("  " + words));
     }
 }

@@ -5,7 +5,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 
-/** A cluster of this project with {@code pbft zookeeper} in front, for programs that speak ZooKeeper's protocol. */
+/** A pbft cluster behind {@code pbft zookeeper}, for ZooKeeper clients. */
 final class FrontEndService implements Service {
     private final PbftService cluster;
     private final Child frontEnd;
@@ -20,8 +20,8 @@ final class FrontEndService implements Service {
     /**
      * Starts a front end.
      *
-     * @param cluster is closed with it
-     * @param directory the cluster's
+     * @param cluster the cluster, which is closed together with the front end
+     * @param directory the cluster directory
      */
     static FrontEndService of(PbftService cluster, Path directory) throws IOException, InterruptedException {
         int port = Ports.free(1).get(0);
@@ -31,7 +31,7 @@ final class FrontEndService implements Service {
         Child frontEnd = Child.server(command, log);
         FrontEndService service = new FrontEndService(cluster, frontEnd, port);
         try {
-            PbftService.awaitLine(log, "connect to 127.0.0.1:" + port);
+            PbftService.awaitLine(log, "ZooKeeper clients on 127.0.0.1:" + port);
             return service;
         } catch (IOException | InterruptedException | RuntimeException e) {
             service.close();
@@ -39,7 +39,7 @@ final class FrontEndService implements Service {
         }
     }
 
-    /** The replicas and the front end. */
+    /** Returns the process IDs of the replicas and the front end. */
     @Override
     public List<Long> pids() throws IOException {
         List<Long> pids = new ArrayList<>(cluster.pids());

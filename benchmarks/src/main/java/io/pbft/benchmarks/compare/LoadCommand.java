@@ -27,21 +27,22 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
 /**
- * The client process of a comparison, the same for all services. It reads cells from its standard input, one a line behind
- * how long to warm up and to measure, and talks to whoever started it:
+ * The load generator, which is the same for all services. It reads one cell per line from standard input and uses this
+ * protocol with its parent process:
  *
  * <pre>
- *   in:   min max seconds cell      warm up until steady, from min to max seconds
- *   out:  STEADY true|false s       false: not within max; the load goes on
- *   in:   (any line)                 now measure
- *   out:  END                        as soon as the time is over
- *   out:  RESULT {...}
+ * in:   min max seconds cell      warm up until steady, for min to max seconds
+ * out:  STEADY true|false s       false if not steady within max; the load continues
+ * in:   (any line)                start measuring
+ * out:  END                       the measurement time is over
+ * out:  RESULT {...}
  * </pre>
  */
 @Command(name = "load", hidden = true)
 public final class LoadCommand implements Callable<Integer> {
     /**
-     * Steady: so many seconds, or a fifth of the least warm-up, gave as much as the same time before, but for a share.
+     * The load is steady if the throughput of two consecutive windows differs by at most {@link #STEADY_SHARE}. A
+     * window lasts this many seconds or a fifth of the minimum warm-up, whichever is longer.
      */
     static final int STEADY_SECONDS = 3;
 
@@ -84,7 +85,7 @@ public final class LoadCommand implements Callable<Integer> {
             case "zookeeper" -> new ZooKeeperDriver(ports, clients);
             case "floor" -> new FloorDriver(dir, clients);
             case "pbft" -> new PbftDriver(dir);
-            default -> throw new IllegalArgumentException("--service: there is no " + service);
+            default -> throw new IllegalArgumentException("--service: unknown service " + service);
         };
     }
 
@@ -127,7 +128,7 @@ public final class LoadCommand implements Callable<Integer> {
         };
     }
 
-    /** Whether the load became steady. */
+    /** Returns whether the load became steady. */
     private static boolean warmUp(Load load, int min, int max) throws InterruptedException {
         Deque<Long> answered = new ArrayDeque<>(List.of(load.answered()));
         int window = Math.max(STEADY_SECONDS, min / 5);
@@ -145,7 +146,7 @@ public final class LoadCommand implements Callable<Integer> {
         return false;
     }
 
-    /** @param answered a count for every second, growing */
+    /** @param answered the cumulative number of completed operations, sampled every second */
     static boolean isSteady(long[] answered) {
         int middle = answered.length / 2;
         double before = answered[middle] - answered[0];

@@ -4,19 +4,18 @@ import com.fasterxml.jackson.annotation.JsonIgnoreProperties;
 import java.util.Map;
 
 /**
- * What one service made of one cell in one round: a line of {@code raw.jsonl}.
+ * The result of one service for one cell in one round, stored as a line of {@code raw.jsonl}.
  *
- * @param started ISO 8601, UTC
- * @param steady whether the throughput was steady before it was measured, after {@code warmUpSeconds}
- * @param servers how many server processes were measured
- * @param serverCpuSeconds of all of them together, in the measured time
- * @param serverResidentBytes of the one that has most, at the end
- * @param contextSwitches of all threads of the servers
- * @param writtenBytes that the servers gave to the disk
- * @param clientCpuSeconds of the client process
- * @param foreignShare of the machine's processors, busy with what is neither server nor client: a measurement was alone when this
- *     is small
- * @param errors failed operations, by kind
+ * @param started the start time in ISO 8601, UTC
+ * @param steady whether the throughput was steady after {@code warmUpSeconds}
+ * @param servers the number of measured server processes
+ * @param serverCpuSeconds the total CPU time of the servers during the measurement
+ * @param serverResidentBytes the largest resident set of any server at the end
+ * @param contextSwitches the total for all server threads
+ * @param writtenBytes the bytes that the servers wrote to disk
+ * @param clientCpuSeconds the CPU time of the client process
+ * @param foreignShare the fraction of all CPUs used by unrelated processes, which is small in an undisturbed run
+ * @param errors the number of failed operations by kind
  */
 @JsonIgnoreProperties(ignoreUnknown = true)
 record Outcome(
@@ -47,7 +46,7 @@ record Outcome(
         errors = Map.copyOf(errors);
     }
 
-    /** Microseconds of processor time that one operation costs one server. */
+    /** Returns the CPU microseconds per operation and server. */
     double serverMicrosPerOperation() {
         return operations == 0 || servers == 0 ? 0 : 1e6 * serverCpuSeconds / servers / operations;
     }

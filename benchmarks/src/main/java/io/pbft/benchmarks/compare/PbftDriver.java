@@ -14,9 +14,12 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 
-/** Clients of this project, with their default settings. An identity connects when it is first needed. */
+/** Drives pbft clients. Each identity connects when it is first needed. */
 final class PbftDriver implements Driver {
-    /** Identities that connect together: a thousand with four connections each would be a minute of handshakes here. */
+    /**
+     * Limits how many identities connect concurrently, because the handshakes of a thousand clients with four
+     * connections each can take a minute.
+     */
     private static final int AT_ONCE = 32;
 
     private final ClientThreads threads =

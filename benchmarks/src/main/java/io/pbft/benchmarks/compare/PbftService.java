@@ -39,7 +39,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
-/** This project as its users run it: {@code pbft up}, which runs each replica in a process of its own. */
+/** Runs pbft with {@code pbft up}, which starts one process per replica. */
 public final class PbftService implements Service {
     private static final int START_SECONDS_MAX = 120;
     private static final long POLL_MILLIS = 50;
@@ -50,21 +50,21 @@ public final class PbftService implements Service {
     private static final ObjectMapper JSON = new ObjectMapper();
 
     /**
-     * What is particular about a run of this project.
+     * The configuration of a pbft run.
      *
-     * @param liar the last replica lies about results, reads and events
-     * @param dead f replicas, none of them the primary, are killed before the load begins
-     * @param transferMegabytes a replica that lost its disk comes back, and fetches a state of this size, while the
-     *     load is measured; 0: none
+     * @param liar whether the last replica falsifies results, reads and events
+     * @param dead whether f backups are killed before the load starts
+     * @param transferMegabytes the size of the state that a replica with a lost disk fetches during the measurement, or
+     *     0 for no state transfer
      */
     record Variant(int replicas, boolean liar, boolean dead, int transferMegabytes, Events events) {
-        /** What becomes of the events of what is written. */
+        /** How the events of write operations are handled. */
         enum Events {
-            /** Replicas keep them, and nobody follows. */
+            /** Replicas store events, but no client subscribes. */
             KEPT,
-            /** Replicas keep none. */
+            /** Replicas do not store events. */
             NONE,
-            /** A client follows all of them. */
+            /** A client subscribes to all events. */
             FOLLOWED
         }
 
@@ -103,10 +103,10 @@ public final class PbftService implements Service {
     private final ClusterConfig cluster;
     private final Child up;
 
-    /** Replicas that were started again. */
+    /** Replicas that were restarted. */
     private final List<Child> others = new ArrayList<>();
 
-    /** Follows all events, where somebody does. */
+    /** The client that subscribes to all events, if any. */
     private Optional<PbftClient> follower = Optional.empty();
 
     private final AtomicLong followed = new AtomicLong();
@@ -165,12 +165,12 @@ public final class PbftService implements Service {
 
             @Override
             public void onEnd(PbftException why) {
-                System.err.println("  nobody follows any more: " + why.getMessage());
+                System.err.println("  the event subscription ended: " + why.getMessage());
             }
         });
     }
 
-    /** Writes so much, in values of so many bytes. */
+    /** Writes the given amount of data in values of {@code valueBytes} each. */
     static void fill(Path directory, int megabytes, int valueBytes) {
         byte[] bytes = new byte[valueBytes];
         new SplittableRandom(megabytes).nextBytes(bytes);
@@ -203,7 +203,7 @@ public final class PbftService implements Service {
         }
     }
 
-    /** SIGKILL. */
+    /** Sends SIGKILL and waits for the replica to exit. */
     void kill(int id) throws IOException {
         ProcessHandle.of(pid(id)).ifPresent(process -> {
             process.destroyForcibly();
@@ -215,7 +215,7 @@ public final class PbftService implements Service {
         return AdminEndpoint.locate(ReplicaFolder.of(directory, id).admin()).pid();
     }
 
-    /** Of those that take part all the time. */
+    /** Returns only the replicas that run for the whole measurement. */
     @Override
     public List<Long> pids() throws IOException {
         List<Long> pids = new ArrayList<>();
@@ -251,7 +251,7 @@ public final class PbftService implements Service {
         }
     }
 
-    /** A replica that was killed, in a process of its own. */
+    /** Restarts a killed replica in a new process. */
     Child startAgain(int id, List<String> options, String log) throws IOException {
         List<String> command = new ArrayList<>(List.of(
                 Child.launcher(),
@@ -265,12 +265,12 @@ public final class PbftService implements Service {
         return Child.server(command, directory.resolve(log));
     }
 
-    /** Its start alone takes as long as a short measurement. */
+    /** Returns whether the transfer has started. Process startup can take as long as a short measurement. */
     private static boolean fetches(ReplicaStatus status) {
         return status.transfer() != null || status.lastExecuted() > 0;
     }
 
-    /** How far the transfer came. */
+    /** Reports the progress of the state transfer or event subscription. */
     @Override
     public Optional<String> afterMeasuring() {
         if (variant.events() == Variant.Events.FOLLOWED) {
@@ -283,13 +283,13 @@ public final class PbftService implements Service {
         String far = status(directory, id)
                 .map(status -> status.state() + ", executed up to " + status.lastExecuted() + ", "
                         + (status.transfer() == null
-                                ? "fetches nothing any more"
+                                ? "no transfer in progress"
                                 : "fetched " + status.transfer().bytesReceived() / 1_000_000 + " MB"))
                 .orElse("does not answer yet");
         return Optional.of("replica " + id + ": " + far);
     }
 
-    /** What a replica says of itself; empty where it does not answer. */
+    /** Returns a replica's status, or empty if the replica does not respond. */
     public static Optional<ReplicaStatus> status(Path directory, int id) {
         try {
             AdminEndpoint.Address address =
@@ -301,7 +301,7 @@ public final class PbftService implements Service {
             connection.setReadTimeout(STATUS_MILLIS_MAX);
             return Optional.of(JSON.readValue(connection.getInputStream(), ReplicaStatus.class));
         } catch (IOException e) {
-            // It is not there yet.
+            // The replica is not running yet.
             return Optional.empty();
         }
     }
@@ -329,7 +329,7 @@ public final class PbftService implements Service {
     public void close() {
         follower.ifPresent(PbftClient::close);
         others.forEach(Child::kill);
-        // The replicas would end with the standard input that "up" holds, but in their own time.
+        // The replicas would exit when "up" closes their standard input, but not immediately.
         List<ProcessHandle> replicas = up.children();
         up.kill();
         replicas.forEach(replica -> {

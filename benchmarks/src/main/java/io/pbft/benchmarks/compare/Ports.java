@@ -7,11 +7,11 @@ import java.util.List;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.stream.IntStream;
 
-/** Ports for servers on this machine. */
+/** Allocates ports for local servers. */
 public final class Ports {
     private Ports() {}
 
-    /** Ports side by side that nobody listens on now, below those that systems give to outgoing connections. */
+    /** Returns consecutive free ports below the ephemeral port range. */
     public static List<Integer> free(int count) {
         for (int i = 0; i < 1_000; i++) {
             int base = ThreadLocalRandom.current().nextInt(10_000, 32_000 - count);
@@ -19,7 +19,7 @@ public final class Ports {
                 return IntStream.range(base, base + count).boxed().toList();
             }
         }
-        throw new IllegalStateException("there are no " + count + " free ports side by side from 10000 to 32000");
+        throw new IllegalStateException("Cannot find " + count + " consecutive free ports from 10000 to 32000");
     }
 
     private static boolean reserve(int port) {

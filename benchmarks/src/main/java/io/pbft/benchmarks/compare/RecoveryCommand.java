@@ -14,15 +14,15 @@ import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** {@code benchmarks/run recovery}. */
+/** Implements {@code benchmarks/run recovery}. */
 @Command(
         name = "recovery",
         mixinStandardHelpOptions = true,
         description = {
-            "How long a replica takes from its start after SIGKILL, as its journal grows: a cluster of four",
-            "processes is filled, one of them killed and started again, and timed from the start of its process",
-            "until it answers, and until it has a vote and has executed as much as the others. Medians of the",
-            "rounds. A journal holds what was ordered since the last stable checkpoint: 40 MiB at most."
+            "Measure recovery time after SIGKILL for several journal sizes. Writes data to four replicas, then",
+            "kills and restarts one. Reports the median time from process start until the replica responds,",
+            "and until it is voting and has caught up with its peers.",
+            "A journal contains the requests ordered since the last stable checkpoint, at most 40 MiB."
         },
         footer = {"Example:", "  benchmarks/run recovery --dir /tmp/recovery --megabytes 0,10,20,35"})
 public final class RecoveryCommand implements Callable<Integer> {
@@ -34,7 +34,7 @@ public final class RecoveryCommand implements Callable<Integer> {
             names = "--dir",
             required = true,
             paramLabel = "DIR",
-            description = "An empty or missing directory for the clusters, on the disk that is meant.")
+            description = "An empty or missing directory for the clusters, on the disk to measure.")
     private Path directory;
 
     @Option(
@@ -42,17 +42,17 @@ public final class RecoveryCommand implements Callable<Integer> {
             split = ",",
             paramLabel = "MB",
             defaultValue = "0,10,20,35",
-            description = "Bytes of values that are written before it is killed (${DEFAULT-VALUE}).")
+            description = "Megabytes to write before killing the replica (${DEFAULT-VALUE}).")
     private List<Integer> megabytes;
 
     @Option(
             names = "--rounds",
             paramLabel = "N",
             defaultValue = "5",
-            description = "How often it is killed and started (${DEFAULT-VALUE}).")
+            description = "Number of restarts (${DEFAULT-VALUE}).")
     private int rounds;
 
-    /** Of one start: milliseconds until it answered, and until it was as far as the others. */
+    /** The milliseconds from a restart until the replica responded, and until it had caught up. */
     private record Start(double answers, double level) {}
 
     @Override
@@ -84,7 +84,7 @@ public final class RecoveryCommand implements Callable<Integer> {
             }
             System.out.printf(
                     Locale.ROOT,
-                    "%d MB written, %.1f MB of journal: answers after %.0f ms, as far as the others after %.0f ms%n",
+                    "%d MB written, %.1f MB of journal: responds after %.0f ms, caught up after %.0f ms%n",
                     many,
                     journalBytes / 1e6,
                     median(starts.stream().map(Start::answers).toList()),
@@ -122,12 +122,12 @@ public final class RecoveryCommand implements Callable<Integer> {
 
     private static void await(long begin) throws IOException, InterruptedException {
         if (System.nanoTime() - begin > TimeUnit.SECONDS.toNanos(SECONDS_MAX)) {
-            throw new IOException("replica " + REPLICA + " was not as far as the others within " + SECONDS_MAX + " s");
+            throw new IOException("replica " + REPLICA + " did not catch up within " + SECONDS_MAX + " s");
         }
         TimeUnit.MILLISECONDS.sleep(2);
     }
 
-    /** What a replica that votes has executed; -1 where it does not answer, or does not vote. */
+    /** Returns the last executed sequence number, or -1 if the replica does not respond or is not voting. */
     private static long lastExecuted(Path cluster, int id) {
         return PbftService.status(cluster, id)
                 .filter(status -> status.state().equals("NORMAL"))

@@ -13,14 +13,14 @@ import java.util.Locale;
 import java.util.Set;
 import java.util.function.ToDoubleFunction;
 
-/** Medians of the rounds, as a document and as a page that needs nothing but itself. */
+/** Writes the medians of all rounds as JSON and as a self-contained HTML page. */
 final class Report {
-    /** Where more of the machine than this was busy with something else, an outcome says little. */
+    /** A result counts as disturbed if unrelated processes used more than this fraction of all CPUs. */
     static final double FOREIGN_SHARE_MAX = 0.1;
 
     private static final ObjectMapper JSON = new ObjectMapper();
 
-    /** A median with the least and the most of what it is the median of. */
+    /** The median, minimum and maximum of a series. */
     record Spread(double median, double min, double max) {
         static Spread of(List<Outcome> outcomes, ToDoubleFunction<Outcome> value) {
             double[] sorted = outcomes.stream().mapToDouble(value).sorted().toArray();
@@ -30,7 +30,7 @@ final class Report {
         }
     }
 
-    /** What one service made of one cell, over all rounds. */
+    /** The results of one service for one cell across all rounds. */
     record Summary(
             String service,
             Cell cell,
@@ -84,7 +84,7 @@ final class Report {
         }
     }
 
-    /** Cells that are one point of the report: an open loop's rate may depend on what the round gave. */
+    /** Maps equivalent cells to one key, because an open loop's rate can depend on the throughput of its round. */
     private static Cell kind(Cell cell) {
         return cell.rate() == 0 || cell.isAtGivenRate()
                 ? cell
@@ -119,7 +119,7 @@ final class Report {
         return document;
     }
 
-    /** Throughput against the better of the rivals in the same cell; 0 where there is none. */
+    /** Returns the throughput relative to the faster of ZooKeeper and Ratis in the same cell, or 0 if neither ran. */
     double ratioToBestRival(Summary of) {
         double best = summaries.stream()
                 .filter(other -> other.cell().equals(of.cell())

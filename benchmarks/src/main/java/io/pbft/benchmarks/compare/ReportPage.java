@@ -9,7 +9,7 @@ import java.util.Set;
 import java.util.function.Function;
 import java.util.stream.Collectors;
 
-/** The page of a {@link Report}: plots in SVG and a table, without scripts and without anything from elsewhere. */
+/** Renders a {@link Report} as SVG plots and a table, without scripts or external resources. */
 final class ReportPage {
     private static final int WIDTH = 460;
     private static final int HEIGHT = 260;
@@ -43,7 +43,7 @@ final class ReportPage {
     String html() {
         StringBuilder page = new StringBuilder("<!doctype html><html lang=\"en\"><meta charset=\"utf-8\">");
         page.append("<title>pbft: comparison</title><style>").append(STYLE).append("</style>");
-        page.append("<h1>Comparison</h1><p>Medians of the rounds; bars reach from the least to the most. ")
+        page.append("<h1>Comparison</h1><p>Medians of the rounds; bars span the minimum to the maximum. ")
                 .append(escape(machine))
                 .append(".</p><p class=\"key\">");
         for (String service : services) {
@@ -76,7 +76,7 @@ final class ReportPage {
         return COLOURS.get(services.indexOf(service) % COLOURS.size());
     }
 
-    /** Both axes logarithmic: outstanding operations to the right, {@code value} upwards. */
+    /** Plots {@code value} against the number of outstanding operations on logarithmic axes. */
     private void plot(StringBuilder page, String kind, String title, Function<Report.Summary, Report.Spread> value) {
         List<Report.Summary> points = summaries.stream()
                 .filter(summary -> summary.cell().rate() == 0
@@ -159,7 +159,7 @@ final class ReportPage {
     }
 
     private void table(StringBuilder page) {
-        page.append("<h2>Numbers</h2><table><tr><th>load<th>service<th>rounds<th>per second<th>least<th>most");
+        page.append("<h2>Numbers</h2><table><tr><th>load<th>service<th>rounds<th>per second<th>min<th>max");
         page.append(
                 "<th>50 % ms<th>99 % ms<th>CPU \u00b5s a server<th>CPU \u00b5s the client<th>MiB<th>disturbed</tr>");
         for (Report.Summary summary : summaries) {
@@ -183,7 +183,7 @@ final class ReportPage {
             }
             page.append("<td>").append(summary.disturbed()).append("</tr>");
         }
-        page.append("</table><p>Disturbed: a tenth of the machine or more was busy with something else.</p>");
+        page.append("</table><p>Disturbed: rounds in which other processes used more than 10 % of the CPUs.</p>");
     }
 
     @FormatMethod

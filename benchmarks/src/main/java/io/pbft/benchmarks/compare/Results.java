@@ -8,7 +8,7 @@ import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Everything measured so far, in a file that only grows. NOT thread-safe. */
+/** Stores all results in an append-only file. Not thread-safe. */
 final class Results {
     private static final ObjectMapper JSON = new ObjectMapper();
 
@@ -50,7 +50,7 @@ final class Results {
                         && outcome.cell().equals(cell));
     }
 
-    /** The throughput of a cell, or 0 where it has not been measured. */
+    /** Returns the throughput of a cell, or 0 if it has not been measured. */
     double perSecond(int round, String service, Cell cell) {
         return outcomes.stream()
                 .filter(outcome -> outcome.round() == round

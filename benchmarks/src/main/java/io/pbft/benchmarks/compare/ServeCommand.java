@@ -14,10 +14,10 @@ import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** One server of a service that this project is compared with, in a process of its own; ends with its standard input. */
+/** Runs one server of a comparison system until standard input is closed. */
 @Command(name = "serve", hidden = true)
 public final class ServeCommand implements Callable<Integer> {
-    /** What is served. */
+    /** The system to run. */
     enum Service {
         RATIS,
         ZOOKEEPER,
@@ -64,12 +64,12 @@ public final class ServeCommand implements Callable<Integer> {
     private static void endWithInput() {
         try (InputStream in = System.in) {
             while (in.read() >= 0) {
-                // Nothing is ever said there.
+                // Only the end of input matters.
             }
         } catch (IOException e) {
             throw new IllegalStateException("standard input failed", e);
         } finally {
-            // What is on the disk is not used again: no server has to end in order.
+            // The data is never reused, so a graceful shutdown is unnecessary.
             Runtime.getRuntime().halt(0);
         }
     }

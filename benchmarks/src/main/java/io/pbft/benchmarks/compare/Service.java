@@ -5,20 +5,20 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
 
-/** A service while it runs: its servers, each in a process of its own on this machine. */
+/** A running service with one local process per server. */
 interface Service extends AutoCloseable {
-    /** The processes of its servers. */
+    /** Returns the process IDs of the servers. */
     List<Long> pids() throws IOException;
 
-    /** What the client process has to be told to find it. */
+    /** Returns the arguments that the load generator needs to connect. */
     List<String> clientArguments();
 
-    /** Called when the load is steady, right before it is measured. */
+    /** Called when the load is steady, immediately before the measurement. */
     default void beforeMeasuring() throws Exception {
-        // Most services are measured as they are.
+        // Most services need no preparation.
     }
 
-    /** Called right after it was measured: what there is to say of it. */
+    /** Called immediately after the measurement. Returns an optional note for the progress output. */
     default Optional<String> afterMeasuring() {
         return Optional.empty();
     }
@@ -29,9 +29,9 @@ interface Service extends AutoCloseable {
     /**
      * Starts a service in an empty directory.
      *
-     * @param name one of {@link Services#NAMES}, or a variant of this project: {@code pbft-n7}, {@code pbft-dead}, {@code
+     * @param name one of {@link Services#NAMES}, or a pbft variant such as {@code pbft-n7}, {@code pbft-dead} or {@code
      *     pbft-transfer}
-     * @param clients identities that its clients will have
+     * @param clients the number of client identities
      */
     static Service start(String name, Path directory, int clients) throws IOException, InterruptedException {
         return switch (name) {

@@ -7,19 +7,19 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.IntStream;
 
-/** The services that this project is compared with, with their default settings. */
+/** Starts the comparison systems with their default settings. */
 public final class Services {
     static final List<String> NAMES = List.of("pbft", "zookeeper", "ratis", "floor");
 
-    /** Servers of a system that survives the crash of one. */
+    /** The number of servers that a crash-tolerant system needs to survive one failure. */
     static final int SERVERS = 3;
 
     private static final int ZOOKEEPER_PORTS = 3;
 
-    /** Rivals choose their collector themselves and get more memory than a replica of this project has. */
+    /** ZooKeeper and Ratis use the JVM's default collector and get more heap than a pbft replica. */
     private static final List<String> RIVAL_JVM = List.of("-Xmx1g");
 
-    /** As {@code pbft up} runs a replica. */
+    /** The heap size and collector that {@code pbft up} uses for a replica. */
     private static final List<String> FLOOR_JVM = List.of("-Xmx256m", "-XX:+UseSerialGC");
 
     private Services() {}
@@ -37,7 +37,7 @@ public final class Services {
         return servers("ratis", SERVERS, ports, ports, directory);
     }
 
-    /** One server by the key of replica 0 of a cluster. */
+    /** Starts a single unreplicated server with the key of replica 0. */
     static Service floor(Path directory, int clients) throws IOException {
         initCluster(directory, 4, clients);
         List<String> arguments = List.of("serve", "--service", "floor", "--dir", directory.toString());
@@ -69,7 +69,7 @@ public final class Services {
         return String.join(",", ports.stream().map(String::valueOf).toList());
     }
 
-    /** Keys and {@code cluster.json} for so many replicas on this machine. */
+    /** Generates the keys and {@code cluster.json} for a local cluster. */
     public static void initCluster(Path directory, int replicas, int clients) {
         int exit = Main.run(
                 "init",
@@ -82,7 +82,7 @@ public final class Services {
                 "--base-port",
                 Integer.toString(Ports.free(replicas).get(0)));
         if (exit != 0) {
-            throw new IllegalStateException("no cluster could be made in " + directory);
+            throw new IllegalStateException("Cannot create a cluster in " + directory);
         }
     }
 

@@ -20,14 +20,14 @@ import java.util.regex.Pattern;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** {@code benchmarks/run sessions}. */
+/** Implements {@code benchmarks/run sessions}. */
 @Command(
         name = "sessions",
         mixinStandardHelpOptions = true,
         description = {
-            "What a session takes of memory: a cluster of four processes, and as many identities as are asked for in",
-            "this process, each with its connections and one session, in which it writes once. Heap after a full",
-            "collection with them, less that before, divided by their number; once more after all have gone."
+            "Measure the memory per session. Connects N clients in this process to four replica processes, and",
+            "each client writes once. Reports the growth of the live heap per session, both while the clients",
+            "are connected and after they have disconnected."
         },
         footer = {"Example:", "  benchmarks/run sessions --dir /tmp/sessions --count 200"})
 public final class SessionsCommand implements Callable<Integer> {
@@ -44,7 +44,7 @@ public final class SessionsCommand implements Callable<Integer> {
     @Option(names = "--count", paramLabel = "N", defaultValue = "200", description = "Sessions (${DEFAULT-VALUE}).")
     private int count;
 
-    /** Bytes of live objects: of this process, and of a replica on average. */
+    /** The live heap bytes of this process and of the average replica. */
     private record Heaps(long here, long replica) {
         static Heaps measure(List<Long> replicas) throws IOException, InterruptedException {
             long all = 0;
@@ -61,7 +61,7 @@ public final class SessionsCommand implements Callable<Integer> {
             return ManagementFactory.getMemoryMXBean().getHeapMemoryUsage().getUsed();
         }
 
-        /** A histogram of another JVM begins with a full collection. */
+        /** Requesting a class histogram triggers a full collection in the target JVM. */
         private static long live(long pid) throws IOException, InterruptedException {
             String jcmd =
                     Path.of(System.getProperty("java.home"), "bin", "jcmd").toString();
@@ -72,7 +72,7 @@ public final class SessionsCommand implements Callable<Integer> {
             process.waitFor();
             Matcher total = TOTAL.matcher(said);
             if (!total.find()) {
-                throw new IOException(jcmd + " says nothing of the heap of process " + pid + ": " + said.strip());
+                throw new IOException(jcmd + " reported no heap total for process " + pid + ": " + said.strip());
             }
             return Long.parseLong(total.group(1));
         }
@@ -84,7 +84,7 @@ public final class SessionsCommand implements Callable<Integer> {
             ClusterConfig cluster = ClusterConfig.read(directory.resolve("cluster.json"), new Ed25519());
             List<PbftClient> clients = new ArrayList<>();
             try (ClientThreads threads = ClientThreads.of(1)) {
-                // The first one brings what is there once, however many follow.
+                // The first client allocates shared structures, so it is part of the baseline.
                 clients.add(begin(cluster, count, threads));
                 Heaps before = Heaps.measure(service.pids());
                 for (int id = 0; id < count; id++) {
@@ -111,7 +111,7 @@ public final class SessionsCommand implements Callable<Integer> {
     private void print(String when, Heaps before, Heaps now) {
         System.out.printf(
                 Locale.ROOT,
-                "%d sessions, of one %s: %.1f KB in the client's process, %.1f KB in a replica%n",
+                "%d sessions, per session %s: %.1f KB in the client's process, %.1f KB in a replica%n",
                 count,
                 when,
                 (now.here() - before.here()) / 1e3 / count,

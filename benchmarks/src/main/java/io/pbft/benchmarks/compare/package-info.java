@@ -1,2 +1,2 @@
-/** Runs services in turn under the same load and reports what came out: see {@code docs/explanation/performance.md}. */
+/** Compares services under the same load and generates a report. See {@code docs/explanation/performance.md}. */
 package io.pbft.benchmarks.compare;

@@ -39,8 +39,8 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Clients of a {@link FloorServer}. Like a client of the replicated service each of them has a few signed requests in flight,
- * lets operations gather for the next one meanwhile, and believes a reply only with a valid signature.
+ * Drives clients of a {@link FloorServer}. Like a pbft client, each client keeps a few signed requests in flight,
+ * batches waiting operations into the next request, and verifies the signature of every reply.
  */
 public final class FloorDriver implements Driver {
     private static final int CONNECT_SECONDS_MAX = 60;
@@ -79,7 +79,7 @@ public final class FloorDriver implements Driver {
         clients.forEach(Client::close);
     }
 
-    /** An operation and what is told of its end. */
+    /** An operation and the future for its result. */
     private record Call(Bytes operation, CompletableFuture<Bytes> done) {}
 
     private static final class Client implements FrameHandler {
@@ -95,7 +95,7 @@ public final class FloorDriver implements Driver {
         });
         private final long epoch = System.currentTimeMillis() << 20;
 
-        // The thread's own.
+        // Accessed only by the client's thread.
         private final Deque<Call> waiting = new ArrayDeque<>();
         private final Map<Long, Call> inFlight = new HashMap<>();
         private final TreeMap<Long, Integer> bundles = new TreeMap<>();
@@ -159,10 +159,10 @@ public final class FloorDriver implements Driver {
             try {
                 verdict = verifier.verify(from, Codec.decode(frame));
             } catch (MalformedMessage e) {
-                throw new IllegalStateException("a server of this program sent what is no message", e);
+                throw new IllegalStateException("The server sent a malformed message", e);
             }
             if (!(verdict instanceof Verdict.Accepted accepted)) {
-                throw new IllegalStateException("a server of this program sent a reply that does not hold: " + verdict);
+                throw new IllegalStateException("The server sent an invalid reply: " + verdict);
             }
             for (Reply.Item item : accepted.message().message(Reply.class).items()) {
                 long number = item.leaf().number();

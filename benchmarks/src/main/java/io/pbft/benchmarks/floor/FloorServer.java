@@ -46,14 +46,14 @@ import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The key-value service on one server that is not replicated: the floor under what replication costs. All else is as in a
- * replica: TLS, signed and verified requests, a synchronous journal with group commit, the state with its checkpoints, one
- * signature for the replies of a batch. There is no agreement, and no protection against a request that comes twice.
+ * An unreplicated key-value server, which is the baseline for the cost of replication. Like a replica, it uses TLS,
+ * verifies signed requests, fsyncs a journal with group commit, takes checkpoints, and signs the replies of a batch
+ * once. It runs no agreement protocol and does not detect duplicate requests.
  *
- * <p>It goes by the keys and the address of replica 0.
+ * <p>It uses the key and address of replica 0.
  *
  * <pre>
- *   network -> verify -> core: gather, append -> journal -> core: apply -> replies: sign -> network
+ * network -> verify -> core: gather, append -> journal -> core: apply -> replies: sign -> network
  * </pre>
  */
 public final class FloorServer implements FrameHandler, AutoCloseable {
@@ -74,15 +74,15 @@ public final class FloorServer implements FrameHandler, AutoCloseable {
     private final LmdbStateStore store;
     private final Transport transport;
 
-    // The core thread's own.
+    // Accessed only by the core thread.
     private final Deque<Signed<Request>> waiting = new ArrayDeque<>();
     private long seq;
     private int inFlight;
 
     /**
-     * Starts it.
+     * Starts the server.
      *
-     * @param folder with the private key of replica 0; journal and state are made in it
+     * @param folder the directory that contains the private key of replica 0 and receives the journal and state
      */
     public FloorServer(ClusterConfig cluster, Path folder) {
         Bytes privateKey = KeyFiles.readPrivate(folder.resolve("key.pem"));
@@ -95,7 +95,7 @@ public final class FloorServer implements FrameHandler, AutoCloseable {
         this.pipelineDepth = cluster.parameters().pipelineDepth();
         this.journal = SegmentJournal.open(folder, this::onCore, failure::set);
         if (!journal.load().isEmpty()) {
-            throw new IllegalStateException("this server begins with an empty folder");
+            throw new IllegalStateException("This server requires an empty journal");
         }
         this.store = LmdbStateStore.open(folder, this::onCore, failure::set);
         Map<NodeId, PublicKey> keys = new TreeMap<>();
@@ -110,7 +110,7 @@ public final class FloorServer implements FrameHandler, AutoCloseable {
         transport.start();
     }
 
-    /** Why it stopped serving, if it did. */
+    /** Returns the failure that stopped the server, or null. */
     public @Nullable Throwable failure() {
         return failure.get();
     }
@@ -139,7 +139,7 @@ public final class FloorServer implements FrameHandler, AutoCloseable {
 
     @Override
     public void onPeer(NodeId peer, boolean up) {
-        // Replies to a client that is gone are dropped by the transport.
+        // The transport drops replies to disconnected clients.
     }
 
     private void verify(NodeId from, Bytes frame) {
@@ -152,12 +152,12 @@ public final class FloorServer implements FrameHandler, AutoCloseable {
                 });
             }
         } catch (MalformedMessage e) {
-            // What is not a message is not answered.
+            // Malformed frames are ignored.
             return;
         }
     }
 
-    /** Everything that waits becomes one batch, unless as many are under way as a primary would have. */
+    /** Batches the waiting requests, unless the pipeline depth of a primary has been reached. */
     private void propose() {
         if (waiting.isEmpty() || inFlight == pipelineDepth) {
             return;

@@ -1,2 +1,2 @@
-/** The service without replication: what of the cost is not the protocol's. */
+/** An unreplicated baseline service, which shows the costs that are unrelated to the agreement protocol. */
 package io.pbft.benchmarks.floor;

@@ -28,17 +28,17 @@ import org.apache.zookeeper.ZooKeeper;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** {@code benchmarks/run kafka}: Apache Kafka runs on pbft, while servers lie and die. */
+/** Implements {@code benchmarks/run kafka}, which runs Apache Kafka on pbft with Byzantine and crash faults. */
 @Command(
         name = "kafka",
         mixinStandardHelpOptions = true,
         description = {
-            "Runs Apache Kafka 3.9 as it is, with pbft in the place of ZooKeeper, and looks whether a message is lost.",
-            "Of 7 replicas one lies about all results, reads and events. While a producer and a consumer are at work,"
-                    + " the primary is stopped, and Kafka's own controller killed; topics are made before and after.",
-            "The replicas run in this process, with their disks and connections; each program of Kafka's in its own."
+            "Run unmodified Apache Kafka 3.9 with pbft instead of ZooKeeper, and check that no message is lost.",
+            "One of 7 replicas falsifies all results, reads and events. While a producer and a consumer run,"
+                    + " the primary is stopped, then Kafka's controller is killed. Topics are created throughout.",
+            "The replicas run in this process with real disks and sockets. Kafka runs in separate processes."
         })
-@SuppressWarnings("try") // ZooKeeper's close() can be interrupted, and the command with it.
+@SuppressWarnings("try") // ZooKeeper.close() throws InterruptedException.
 public final class KafkaCommand implements Callable<Integer> {
     private static final int REPLICAS = 7;
     private static final int LIAR = REPLICAS - 1;
@@ -46,20 +46,19 @@ public final class KafkaCommand implements Callable<Integer> {
     private static final int SESSION_MILLIS = 10_000;
     private static final int POLL_MILLIS = 100;
 
-    /** Messages that are produced after the last of the troubles. */
+    /** The number of messages to produce after the last fault. */
     private static final int AFTERWARDS = 200;
 
     private static final ObjectMapper JSON = new ObjectMapper();
 
-    @Option(names = "--rate", paramLabel = "R", description = "Messages a second (${DEFAULT-VALUE}).")
+    @Option(names = "--rate", paramLabel = "R", description = "Messages per second (${DEFAULT-VALUE}).")
     private int rate = 200;
 
-    @Option(names = "--seconds", paramLabel = "S", description = "How long each step may take (${DEFAULT-VALUE}).")
+    @Option(names = "--seconds", paramLabel = "S", description = "Timeout of each step (${DEFAULT-VALUE}).")
     private int seconds = 180;
 
     private final long begun = System.nanoTime();
 
-    /** Something that is waited for. */
     private interface Condition {
         boolean holds() throws Exception;
     }
@@ -67,7 +66,7 @@ public final class KafkaCommand implements Callable<Integer> {
     @Override
     public Integer call() throws Exception {
         Path folder = Files.createTempDirectory("pbft-kafka-");
-        say("what Kafka's programs print is in " + folder);
+        say("Kafka's output is in " + folder);
         InetSocketAddress anyPort = new InetSocketAddress(InetAddress.getLoopbackAddress(), 0);
         try (TestCluster replicas = TestCluster.of(
                                 () -> Services.of(new KvStateMachine()).with(TreeRequest.SERVICE, new TreeMachine()))
@@ -154,7 +153,7 @@ public final class KafkaCommand implements Callable<Integer> {
         }
     }
 
-    /** Which broker is the controller, as Kafka writes it into ZooKeeper; -1 while there is none, or no answer. */
+    /** Returns the controller's broker ID from ZooKeeper, or -1 if there is no controller or the read fails. */
     private static int controller(ZooKeeper zookeeper) throws IOException, InterruptedException {
         try {
             return JSON.readTree(zookeeper.getData("/controller", false, null))
@@ -165,7 +164,7 @@ public final class KafkaCommand implements Callable<Integer> {
         }
     }
 
-    /** What a tool of Kafka's says of each message: a JSON object a line. */
+    /** Returns the message values of the named events in a Kafka tool's JSON lines output. */
     private static TreeSet<String> values(Path output, String name) throws IOException {
         TreeSet<String> values = new TreeSet<>();
         List<String> lines = new ArrayList<>(
@@ -183,7 +182,7 @@ public final class KafkaCommand implements Callable<Integer> {
         long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(seconds);
         while (!condition.holds()) {
             if (System.nanoTime() > deadline) {
-                throw new IOException("waited " + seconds + " s in vain: " + what);
+                throw new IOException("Timed out after " + seconds + " s waiting until: " + what);
             }
             TimeUnit.MILLISECONDS.sleep(POLL_MILLIS);
         }

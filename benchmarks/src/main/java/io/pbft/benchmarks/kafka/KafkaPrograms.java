@@ -10,7 +10,7 @@ import java.util.List;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
 
-/** Brokers of Apache Kafka, and its own tools, each in a process of its own. */
+/** Runs Apache Kafka brokers and tools as separate processes. */
 final class KafkaPrograms implements AutoCloseable {
     private static final List<String> BROKER_JVM = List.of("-Xmx512m", "-XX:+UseSerialGC");
     private static final List<String> TOOL_JVM = List.of("-Xmx128m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1");
@@ -21,8 +21,8 @@ final class KafkaPrograms implements AutoCloseable {
     private final TreeMap<Integer, Child> brokers = new TreeMap<>();
 
     /**
-     * @param zookeeper where the brokers find ZooKeeper
-     * @param ports one for each broker
+     * @param zookeeper the ZooKeeper connection string
+     * @param ports one port per broker
      */
     KafkaPrograms(Path folder, String zookeeper, List<Integer> ports) {
         this.folder = folder;
@@ -30,7 +30,7 @@ final class KafkaPrograms implements AutoCloseable {
         this.ports = ports;
     }
 
-    /** Starts a broker; it serves later. */
+    /** Starts a broker without waiting for it to become ready. */
     void startBroker(int id) throws IOException {
         Path logging = folder.resolve("log4j.properties");
         Files.writeString(logging, """
@@ -62,7 +62,7 @@ final class KafkaPrograms implements AutoCloseable {
         return Files.readString(log(id), StandardCharsets.UTF_8).contains("started (kafka.server.KafkaServer)");
     }
 
-    /** SIGKILL. */
+    /** Sends SIGKILL. */
     void killBroker(int id) {
         Child broker = brokers.remove(id);
         if (broker != null) {
@@ -70,7 +70,7 @@ final class KafkaPrograms implements AutoCloseable {
         }
     }
 
-    /** Starts one of Kafka's own tools, which finds the brokers by itself. What it prints goes to {@code output}. */
+    /** Starts a Kafka tool that connects to the brokers and writes to {@code output}. */
     Child tool(String name, Path output, String... arguments) throws IOException {
         List<String> all = new ArrayList<>(List.of("--bootstrap-server", addresses()));
         all.addAll(List.of(arguments));
@@ -84,7 +84,7 @@ final class KafkaPrograms implements AutoCloseable {
     private static List<String> command(List<String> jvm, String main, List<String> arguments) throws IOException {
         String file = System.getProperty("kafka.class.path");
         if (file == null) {
-            throw new IllegalStateException("run this by benchmarks/run, which fetches Kafka");
+            throw new IllegalStateException("Start this program with benchmarks/run, which downloads Kafka.");
         }
         List<String> command = new ArrayList<>();
         command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());

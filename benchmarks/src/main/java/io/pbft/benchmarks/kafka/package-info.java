@@ -1,2 +1,2 @@
-/** Apache Kafka on a cluster of this project. */
+/** Runs Apache Kafka with pbft as a replacement for ZooKeeper. */
 package io.pbft.benchmarks.kafka;

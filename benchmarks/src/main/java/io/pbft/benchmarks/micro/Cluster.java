@@ -23,7 +23,7 @@ import io.pbft.protocol.message.client.Request;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Four replicas and a client, with keys, who sign what benchmarks need. */
+/** Creates signed benchmark messages with the keys of four replicas and one client. */
 final class Cluster {
     static final int REPLICAS = 4;
     static final long TIME_MILLIS = 1_700_000_000_000L;
@@ -34,7 +34,7 @@ final class Cluster {
     private final Sealer client;
     private final ClusterConfig config;
 
-    /** @param signs false: signatures are constants, for benchmarks of what does not look at them */
+    /** @param signs false to use constant signatures, for benchmarks that do not verify them */
     Cluster(boolean signs) {
         Digest id = Digest.of(Bytes.utf8("benchmarks"));
         List<ClusterConfig.ReplicaInfo> infos = new ArrayList<>();
@@ -66,7 +66,7 @@ final class Cluster {
         return config;
     }
 
-    /** A request of so many puts of 100 bytes. */
+    /** Returns a request with the given number of 100-byte puts. */
     Verified<Signed<Request>> request(long first, int operations) {
         List<Bytes> puts = new ArrayList<>();
         for (int i = 0; i < operations; i++) {

@@ -18,7 +18,7 @@ import org.openjdk.jmh.annotations.Scope;
 import org.openjdk.jmh.annotations.Setup;
 import org.openjdk.jmh.annotations.State;
 
-/** The wire: a vote, and a proposal of 100 operations of 100 bytes, in one request or in a request each. */
+/** Benchmarks the wire format with a vote and a proposal of 100 puts of 100 bytes, in 1 or 100 requests. */
 @State(Scope.Benchmark)
 @BenchmarkMode(Mode.AverageTime)
 @OutputTimeUnit(TimeUnit.MICROSECONDS)
@@ -68,7 +68,7 @@ public class CodecBench {
         return Codec.decode(proposalFrame);
     }
 
-    /** A batch keeps its digest, so each time it is another one. */
+    /** Creates a new batch each time, because a batch caches its digest. */
     @Benchmark
     public Digest batchDigest() {
         return new Batch(Cluster.TIME_MILLIS, proposal.batch().requests()).digest();

@@ -27,10 +27,10 @@ import org.openjdk.jmh.annotations.Setup;
 import org.openjdk.jmh.annotations.State;
 
 /**
- * The core of a backup alone: one sequence number from the proposal to the replies, and a checkpoint where one is due.
- * Promises are kept at once and signatures are constants, so what remains is the protocol, and the making and hashing of its
- * messages. One sequence number takes {@value #INPUTS} inputs: the proposal, three PREPAREs and four COMMITs with its own, the
- * execution.
+ * Benchmarks a backup's protocol core for one sequence number, from the proposal to the replies, including periodic
+ * checkpoints. Journal writes complete immediately and signatures are constant, so only the protocol logic and the
+ * creation and hashing of messages are measured. A sequence number consumes {@value #INPUTS} inputs: the proposal,
+ * three PREPAREs and four COMMITs (including the backup's own), and the execution result.
  */
 @State(Scope.Benchmark)
 @BenchmarkMode(Mode.AverageTime)
@@ -63,7 +63,7 @@ public class CoreBench {
         take(new Input.Tick(Cluster.TIME_MILLIS));
     }
 
-    /** The last sequence number executed, so that a benchmark that came to a halt is noticed. */
+    /** Returns the last executed sequence number, and fails if the core has stalled. */
     @Benchmark
     public long sequenceNumber() {
         Batch batch = cluster.batch(number, operations);
@@ -120,7 +120,7 @@ public class CoreBench {
                         vouch.checkpoint().seq(), vouch.checkpoint().state(), replica));
             }
         } else {
-            throw new IllegalStateException("nothing here gives rise to a " + promise);
+            throw new IllegalStateException("Unexpected promise: " + promise);
         }
     }
 

@@ -8,25 +8,25 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code benchmarks/run micro}: JMH. */
+/** Implements {@code benchmarks/run micro}, which runs the JMH benchmarks. */
 @Command(
         name = "micro",
         mixinStandardHelpOptions = true,
         description = {
-            "What is hot, one piece at a time, by JMH: signatures, encoding, digests, Merkle trees, a step of the",
-            "core, the journal, checkpoints. Options that are not known here go to JMH itself."
+            "Run JMH microbenchmarks of signatures, encoding, digests, Merkle trees, the protocol",
+            "core, the journal and checkpoints. Unknown options are forwarded to JMH."
         },
         footer = {
             "Examples:",
-            "  benchmarks/run micro --brief              all of them in some minutes",
-            "  benchmarks/run micro SignatureBench       one of them, with JMH's own times",
+            "  benchmarks/run micro --brief              all benchmarks in a few minutes",
+            "  benchmarks/run micro SignatureBench       one benchmark with JMH's default timing",
             "  benchmarks/run micro CoreBench -prof gc"
         })
 public final class MicroCommand implements Callable<Integer> {
     @Option(names = "--brief", description = "One fork, two warm-ups and three iterations of half a second.")
     private boolean brief;
 
-    @Parameters(paramLabel = "ARG", description = "For JMH: names of benchmarks, options.")
+    @Parameters(paramLabel = "ARG", description = "Benchmark names and options for JMH.")
     private @Nullable List<String> arguments;
 
     @Override

@@ -19,12 +19,12 @@ import org.openjdk.jmh.annotations.Scope;
 import org.openjdk.jmh.annotations.Setup;
 import org.openjdk.jmh.annotations.State;
 
-/** Signatures, digests and Merkle trees: what {@code io.pbft.crypto} costs. */
+/** Benchmarks signatures, digests and Merkle trees. */
 @State(Scope.Benchmark)
 @BenchmarkMode(Mode.AverageTime)
 @OutputTimeUnit(TimeUnit.MICROSECONDS)
 public class SignatureBench {
-    /** What is signed is a digest with a tag before it, whatever the size of the message. */
+    /** The signed payload is a tag followed by a digest, regardless of the message size. */
     private static final int PAYLOAD_BYTES = 64;
 
     @Param({"1", "100", "1000"})

@@ -30,8 +30,8 @@ import org.openjdk.jmh.annotations.State;
 import org.openjdk.jmh.annotations.TearDown;
 
 /**
- * The disk, in the directory for temporary files: {@code java.io.tmpdir} of the forked JVM chooses another one
- * ({@code -jvmArgsAppend -Djava.io.tmpdir=...}).
+ * Benchmarks storage in the temporary directory. To measure a different disk, pass {@code -jvmArgsAppend
+ * -Djava.io.tmpdir=...}.
  */
 @State(Scope.Benchmark)
 @BenchmarkMode(Mode.AverageTime)
@@ -73,14 +73,16 @@ public class StorageBench {
         checkpoint();
     }
 
-    /** One record, waited for: what a lone vote costs. */
+    /** Appends one record and waits until it is durable, which is the cost of a single vote. */
     @Benchmark
     public void journalSynchronised() throws InterruptedException {
         append();
         awaitDurable();
     }
 
-    /** A hundred records that become durable together; divide by {@value #GROUP}. */
+    /**
+     * Appends a group of records and waits until all are durable. Divide by {@value #GROUP} for the cost per record.
+     */
     @Benchmark
     public void journalGroupOfHundred() throws InterruptedException {
         for (int i = 0; i < GROUP; i++) {
@@ -89,7 +91,7 @@ public class StorageBench {
         awaitDurable();
     }
 
-    /** As many bytes as a record into a file, without waiting for the disk: the part of it that is not the disk's. */
+    /** Writes a record-sized buffer without fsync, as a baseline that excludes disk latency. */
     @Benchmark
     public int fileNotSynchronised() throws IOException {
         if (file.position() > RAW_BYTES_MAX) {
@@ -99,7 +101,7 @@ public class StorageBench {
         return file.write(raw);
     }
 
-    /** A checkpoint of a state of {@value #KEYS} keys of which some changed, until it is durable. */
+    /** Changes some of {@value #KEYS} keys and waits for a durable checkpoint. */
     @Benchmark
     public long checkpointOfChangedKeys() throws InterruptedException {
         for (int i = 0; i < changed; i++) {
@@ -119,7 +121,7 @@ public class StorageBench {
         }
     }
 
-    /** What becomes durable together may be told in one callback. */
+    /** A single callback may complete several writes. */
     private void awaitDurable() throws InterruptedException {
         while (awaited > 0) {
             callbacks.take().run();

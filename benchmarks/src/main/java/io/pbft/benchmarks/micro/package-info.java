@@ -1,2 +1,2 @@
-/** Benchmarks of single pieces, by JMH. */
+/** JMH microbenchmarks of individual components. */
 package io.pbft.benchmarks.micro;

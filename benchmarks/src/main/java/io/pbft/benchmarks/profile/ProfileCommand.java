@@ -7,20 +7,20 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code benchmarks/run profile}: what flight recordings say of where processor time went. */
+/** Implements {@code benchmarks/run profile}, which summarizes CPU use from flight recordings. */
 @Command(
         name = "profile",
         mixinStandardHelpOptions = true,
         description = {
-            "Reads flight recordings (JFR) of replicas or clients, and prints the shares of threads and methods.",
+            "Print the CPU share of threads and methods from flight recordings (JFR) of replicas or clients.",
             "See benchmarks/README.md for how to record a profile."
         },
         footer = {"Example:", "  benchmarks/run profile recordings/*.jfr"})
 public final class ProfileCommand implements Callable<Integer> {
-    @Parameters(arity = "1..*", paramLabel = "FILE", description = "Recordings; they are added up.")
+    @Parameters(arity = "1..*", paramLabel = "FILE", description = "Recordings to aggregate.")
     private List<Path> files;
 
-    @Option(names = "--top", defaultValue = "12", description = "Lines a table (${DEFAULT-VALUE}).")
+    @Option(names = "--top", defaultValue = "12", description = "Rows per table (${DEFAULT-VALUE}).")
     private int top;
 
     @Override

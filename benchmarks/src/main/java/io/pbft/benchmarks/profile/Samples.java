@@ -15,11 +15,11 @@ import jdk.jfr.consumer.RecordedFrame;
 import jdk.jfr.consumer.RecordedThread;
 import jdk.jfr.consumer.RecordingFile;
 
-/** Execution samples of flight recordings, counted by thread and by method. NOT thread-safe. */
+/** Counts the execution samples of flight recordings by thread and method. Not thread-safe. */
 final class Samples {
     private static final String OURS = "io.pbft.";
 
-    /** Samples of the threads of one name: by the method that ran, and by those of this project that were on the stack. */
+    /** The sample counts of one thread name, by executing method and by pbft methods on the stack. */
     private static final class Counts {
         int all;
         final Map<String, Integer> running = new TreeMap<>();
@@ -47,7 +47,7 @@ final class Samples {
         }
         RecordedThread thread = event.getThread("sampledThread");
         String name = thread == null || thread.getJavaName() == null ? "?" : thread.getJavaName();
-        // Threads that differ by a number do the same work.
+        // Group threads whose names differ only in a number, because they do the same work.
         Counts counts = byThread.computeIfAbsent(name.replaceAll("\\d+", "N"), any -> new Counts());
         all++;
         counts.all++;
@@ -69,7 +69,7 @@ final class Samples {
         return all;
     }
 
-    /** A table: shares are of all samples. */
+    /** Formats a table with percentages relative to all samples. */
     String describe(int top) {
         StringBuilder out = new StringBuilder();
         out.append(all).append(" samples\n");

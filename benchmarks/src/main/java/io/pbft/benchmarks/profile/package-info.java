@@ -1,2 +1,2 @@
-/** Where processor time goes, from flight recordings. */
+/** Summarizes CPU use from flight recordings. */
 package io.pbft.benchmarks.profile;

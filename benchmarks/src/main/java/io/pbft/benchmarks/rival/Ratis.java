@@ -7,7 +7,7 @@ import org.apache.ratis.protocol.RaftGroup;
 import org.apache.ratis.protocol.RaftGroupId;
 import org.apache.ratis.protocol.RaftPeer;
 
-/** What servers and clients of Apache Ratis have in common here. */
+/** The group configuration shared by the Apache Ratis servers and clients. */
 final class Ratis {
     private static final UUID GROUP = new UUID(0x7062_6674, 1);
 

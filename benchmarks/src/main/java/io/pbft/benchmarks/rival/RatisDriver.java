@@ -15,7 +15,7 @@ import org.apache.ratis.protocol.Message;
 import org.apache.ratis.protocol.RaftClientReply;
 import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
 
-/** Clients of Apache Ratis, through its asynchronous interface. */
+/** Drives Apache Ratis clients through the asynchronous API. */
 public final class RatisDriver implements Driver {
     private static final int OUTSTANDING_MAX = 32_768;
 
@@ -24,7 +24,7 @@ public final class RatisDriver implements Driver {
 
     public RatisDriver(List<Integer> ports, int identities) {
         RaftProperties properties = new RaftProperties();
-        // By default a client has 100 outstanding at most, and a caller waits for room.
+        // By default, a client blocks its caller once 100 requests are outstanding.
         RaftClientConfigKeys.Async.setOutstandingRequestsMax(properties, OUTSTANDING_MAX);
         for (int i = 0; i < identities; i++) {
             clients.add(RaftClient.newBuilder()

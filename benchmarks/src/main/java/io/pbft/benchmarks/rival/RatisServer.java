@@ -19,13 +19,13 @@ import org.apache.ratis.statemachine.TransactionContext;
 import org.apache.ratis.statemachine.impl.BaseStateMachine;
 
 /**
- * A server of Apache Ratis with its default settings, which replicates a map of keys to values: the same operations as the
- * key-value service of this project, in the same encoding. Its log is on the disk and is synchronised before it counts.
+ * An Apache Ratis server with default settings that replicates a key-value map. It uses the same operation encoding as
+ * pbft's key-value service, and fsyncs its log before it acknowledges an entry.
  */
 public final class RatisServer {
     private RatisServer() {}
 
-    /** Starts server {@code id} of those that listen on {@code ports} of the loopback address. */
+    /** Starts server {@code id} of the group whose members use {@code ports} on the loopback address. */
     public static RaftServer start(int id, List<Integer> ports, Path folder) throws IOException {
         RaftProperties properties = new RaftProperties();
         RaftServerConfigKeys.setStorageDir(properties, List.<File>of(folder.toFile()));
@@ -40,7 +40,7 @@ public final class RatisServer {
         return server;
     }
 
-    /** Kept in memory alone: after a restart Ratis applies its log anew. */
+    /** Stores the map only in memory, because Ratis replays its log after a restart. */
     private static final class MapStateMachine extends BaseStateMachine {
         private static final Message DONE = Message.valueOf("done");
         private final Map<Bytes, Bytes> map = new ConcurrentSkipListMap<>();

@@ -15,7 +15,7 @@ import org.apache.zookeeper.Watcher;
 import org.apache.zookeeper.ZooDefs;
 import org.apache.zookeeper.ZooKeeper;
 
-/** Sessions with Apache ZooKeeper, through its asynchronous interface. Every worker has a node of its own. */
+/** Drives Apache ZooKeeper sessions through the asynchronous API, with one node per worker. */
 public final class ZooKeeperDriver implements Driver {
     private static final int SESSION_MILLIS = 60_000;
     private static final int CONNECT_SECONDS_MAX = 60;
@@ -24,7 +24,7 @@ public final class ZooKeeperDriver implements Driver {
     private int prepared;
     private volatile int identities = 1;
 
-    /** @param ports of the servers, for clients */
+    /** @param ports the client ports of the servers */
     public ZooKeeperDriver(List<Integer> ports, int identities) throws IOException, InterruptedException {
         String servers =
                 String.join(",", ports.stream().map(port -> "127.0.0.1:" + port).toList());
@@ -62,11 +62,11 @@ public final class ZooKeeperDriver implements Driver {
         return done;
     }
 
-    /** As ZooKeeper reads: from the server that the session is at. */
+    /** Reads from the server that the session is connected to, which is ZooKeeper's only read mode. */
     @Override
     public CompletableFuture<?> read(int worker, Mode mode) {
         if (mode != Mode.FAST) {
-            throw new UnsupportedOperationException("ZooKeeper orders no reads");
+            throw new UnsupportedOperationException("ZooKeeper does not support ordered reads");
         }
         CompletableFuture<Void> done = new CompletableFuture<>();
         sessions.get(worker % identities)

@@ -12,16 +12,16 @@ import org.apache.zookeeper.server.admin.AdminServer;
 import org.apache.zookeeper.server.quorum.QuorumPeerConfig;
 import org.apache.zookeeper.server.quorum.QuorumPeerMain;
 
-/** A server of Apache ZooKeeper with its default settings: its log is on the disk and is synchronised before it counts. */
+/** An Apache ZooKeeper server with default settings. It fsyncs its log before it acknowledges a write. */
 public final class ZooKeeperServer {
     private static final int PORTS_PER_SERVER = 3;
 
     private ZooKeeperServer() {}
 
     /**
-     * Runs server {@code id} until the process ends.
+     * Runs server {@code id} until the process exits.
      *
-     * @param ports three for each server: for clients, for its peers, for elections
+     * @param ports the client, peer and election port of each server
      */
     public static void run(int id, List<Integer> ports, Path folder) throws Exception {
         Files.createDirectories(folder);

@@ -1,2 +1,2 @@
-/** The systems that this project is compared with, as their users run them. Nothing else in this project sees them. */
+/** Servers and clients of the systems that pbft is compared with. Only the benchmarks depend on these classes. */
 package io.pbft.benchmarks.rival;

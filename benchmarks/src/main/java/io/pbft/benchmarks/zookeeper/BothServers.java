@@ -16,7 +16,7 @@ import org.apache.zookeeper.server.NIOServerCnxnFactory;
 import org.apache.zookeeper.server.ServerCnxnFactory;
 import org.apache.zookeeper.server.ZooKeeperServer;
 
-/** A server of Apache ZooKeeper, and a cluster of pbft with a front end, both in this process and with an empty tree. */
+/** Runs an Apache ZooKeeper server and a pbft cluster with a front end in this process, each with an empty tree. */
 final class BothServers implements AutoCloseable {
     private static final int TICK_MILLIS = 2_000;
     private static final int CONNECTIONS_MAX = 100;
@@ -46,14 +46,14 @@ final class BothServers implements AutoCloseable {
         return "127.0.0.1:" + factory.getLocalPort();
     }
 
-    /** Where ZooKeeper's client connects to pbft. */
+    /** Returns the connection string of the pbft front end. */
     String ours() {
         return address(ours);
     }
 
     /**
-     * Makes the same random calls to both, and tells {@code shown} of each. Empty where all that came of them is equal;
-     * otherwise the first difference.
+     * Makes the same random calls to both servers and reports each call to {@code shown}. Returns the first difference,
+     * or empty if all results match.
      */
     Optional<String> difference(long seed, int calls, Consumer<String> shown) throws IOException, InterruptedException {
         List<String> expected = RandomCalls.run(address(theirs), seed, calls);

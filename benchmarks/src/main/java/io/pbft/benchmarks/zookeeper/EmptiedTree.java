@@ -10,9 +10,9 @@ import io.pbft.zookeeper.tree.TreeMachine;
 import io.pbft.zookeeper.tree.TreeRequest;
 import java.util.List;
 
-/** The tree, and one operation more: it begins anew. So many tests can follow each other on one cluster. */
+/** Extends the ZooKeeper tree with a reset operation, so that consecutive tests can reuse one cluster. */
 final class EmptiedTree implements StateMachine {
-    /** The operation as a client submits it. */
+    /** The encoded reset operation. */
     static final Bytes EMPTY_IT = Service.prefix(TreeRequest.SERVICE).concat(Bytes.utf8("empty"));
 
     private static final int ENTRIES = 100;

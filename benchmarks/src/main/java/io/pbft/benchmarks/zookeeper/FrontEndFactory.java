@@ -18,9 +18,11 @@ import org.apache.zookeeper.server.ZooKeeperServer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Puts pbft in the place of ZooKeeper's own connections: ZooKeeper's tests start its server as usual, and their clients reach
- * a front end of a cluster of four replicas. The server itself runs beside it with nobody to talk to. It is named by the system
- * property {@code zookeeper.serverCnxnFactory}. A server that starts again on the data of another finds that one's cluster.
+ * Redirects ZooKeeper's own tests to pbft. The tests start a ZooKeeper server as usual, but their clients connect to
+ * the front end of a four-replica cluster, and the ZooKeeper server stays idle.
+ *
+ * <p>The system property {@code zookeeper.serverCnxnFactory} selects this class. The tree is preserved if a server
+ * restarts with the same data directory.
  */
 public final class FrontEndFactory extends ServerCnxnFactory {
     private static @Nullable TestCluster cluster;
@@ -119,26 +121,26 @@ public final class FrontEndFactory extends ServerCnxnFactory {
 
     @Override
     public void setMaxClientCnxnsPerHost(int max) {
-        // The front end has a limit for all together.
+        // The front end has only a global connection limit.
     }
 
     @Override
     public void start() {
-        // It serves from startup on.
+        // The front end is already started by startup().
     }
 
     @Override
     public void join() {
-        // Its thread has ended when shutdown returns.
+        // shutdown() already waits for the front end's thread.
     }
 
     @Override
     public void closeAll(ServerCnxn.DisconnectReason reason) {
-        // Connections end with the front end.
+        // Connections are closed together with the front end.
     }
 
     @Override
     public void resetAllConnectionStats() {
-        // It counts for each connection, from its beginning.
+        // The front end's per-connection statistics cannot be reset.
     }
 }

@@ -15,7 +15,7 @@ import java.util.Optional;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 
-/** Sessions that do nothing but say that they are there, as ZooKeeper's client does: three times in their timeout. */
+/** Idle sessions that only send pings, three per session timeout like the ZooKeeper client. */
 final class Heartbeats implements AutoCloseable {
     private static final int TIMEOUT_MILLIS = 30_000;
     private static final int PING_XID = -2;
@@ -29,7 +29,7 @@ final class Heartbeats implements AutoCloseable {
     private volatile boolean closed;
     private volatile @Nullable Exception failure;
 
-    /** Opens so many; they have their sessions once {@link #answered} says so. */
+    /** Opens {@code count} connections. {@link #answered} reports how many sessions are established. */
     Heartbeats(InetSocketAddress frontEnd, int count) throws IOException {
         ByteBuffer greeting = new JuteWriter()
                 .i32(0)
@@ -50,9 +50,9 @@ final class Heartbeats implements AutoCloseable {
     }
 
     /**
-     * Sessions that were answered at least once.
+     * Returns the number of sessions that have received a response.
      *
-     * @throws IOException where one was lost
+     * @throws IOException if a session was lost
      */
     int answered() throws IOException {
         Exception lost = failure;

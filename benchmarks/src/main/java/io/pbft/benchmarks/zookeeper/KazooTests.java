@@ -18,36 +18,36 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
-/** The tests of kazoo, a client of ZooKeeper in Python: its three servers are front ends of one cluster. */
+/** Runs the tests of kazoo, a Python ZooKeeper client, against three front ends of one cluster. */
 final class KazooTests {
-    /** The name of these tests, beside those of classes. */
+    /** Selects this suite wherever a test class name is accepted. */
     static final String NAME = "kazoo";
 
     private static final int FRONT_ENDS = 3;
 
-    /** The line in which pytest counts. Clients that tests have left behind may write behind it. */
+    /** Matches pytest's summary line. It may not be the last line, because leaked clients can still print. */
     private static final Pattern SUMMARY = Pattern.compile("=+ .* in [\\d.]+s.* =+");
 
     private static final Pattern COUNT = Pattern.compile("(?<count>\\d+) (?<what>passed|failed|errors?|skipped)\\b");
 
     /**
-     * What came out.
+     * The result of a run.
      *
-     * @param skipped tests that left themselves out, as something is missing here that they need
-     * @param failures a line each
+     * @param skipped the number of tests that skipped themselves because of a missing dependency
+     * @param failures one line per failure
      */
     record Outcome(int passed, int failed, int skipped, List<String> failures) {}
 
     private final String python;
     private final int seconds;
 
-    /** @param python runs Python, where kazoo's tests and pytest are */
+    /** @param python a Python interpreter that has kazoo's tests and pytest installed */
     KazooTests(String python, int seconds) {
         this.python = python;
         this.seconds = seconds;
     }
 
-    /** Whether Python has what is needed. */
+    /** Returns whether the required Python modules are installed. */
     boolean isPossible() throws InterruptedException {
         try {
             Process process = new ProcessBuilder(python, "-c", "import kazoo.tests, pytest, mock, objgraph")
@@ -105,7 +105,7 @@ final class KazooTests {
         return Files.readString(file);
     }
 
-    /** What pytest said, counted. */
+    /** Parses pytest's output. */
     static Outcome read(String said) {
         int passed = 0;
         int failed = 0;

@@ -24,16 +24,16 @@ import org.apache.zookeeper.data.Stat;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Random calls of ZooKeeper's client, and what came of each as a line of text: result, error, Stat, and the events that were
- * seen since. The same seed makes the same calls, so two servers can be compared line by line. Zxids are counted from the first
- * call's, times are left out.
+ * Makes random ZooKeeper client calls and records one line per call with its result, error, Stat and watch events. The
+ * same seed produces the same calls, so two servers can be compared line by line. Zxids are relative to the first call,
+ * and timestamps are omitted.
  */
 final class RandomCalls {
     private static final int SESSION_MILLIS = 30_000;
     private static final int CONNECT_SECONDS_MAX = 30;
     private static final int SESSIONS = 2;
 
-    /** More than one operation of pbft takes. */
+    /** Exceeds the size limit of a single pbft operation. */
     private static final int LARGE_BYTES = 600_000;
 
     private static final String[] NAMES = {"a", "b", "c"};
@@ -45,7 +45,6 @@ final class RandomCalls {
         CreateMode.EPHEMERAL_SEQUENTIAL
     };
 
-    /** What one call does. */
     private interface Call {
         String run() throws KeeperException, InterruptedException;
     }
@@ -62,7 +61,7 @@ final class RandomCalls {
         this.root = "/r" + seed;
     }
 
-    /** Runs {@code calls} calls on the node {@code /rSEED} of a server, which must not be there before. */
+    /** Makes {@code calls} calls under the node {@code /rSEED}, which must not exist yet. */
     static List<String> run(String server, long seed, int calls) throws IOException, InterruptedException {
         RandomCalls run = new RandomCalls(seed);
         try {
@@ -72,7 +71,7 @@ final class RandomCalls {
             }
             return run.lines;
         } catch (KeeperException e) {
-            throw new IOException(server + " has no place for random calls: " + e.getMessage(), e);
+            throw new IOException("Cannot create the root node on " + server + ": " + e.getMessage(), e);
         } finally {
             run.end();
         }
@@ -121,7 +120,9 @@ final class RandomCalls {
         lines.add(line.toString());
     }
 
-    /** An answer comes behind all events of what was before it; the event thread runs them in order. */
+    /**
+     * Waits for pending watch events. A response follows all earlier events, and the event thread runs them in order.
+     */
     private static void settle(ZooKeeper session) throws InterruptedException {
         CountDownLatch answered = new CountDownLatch(1);
         session.exists("/", false, (code, path, context, stat) -> answered.countDown(), null);
@@ -263,7 +264,7 @@ final class RandomCalls {
                     .append(", ");
             byte @Nullable [] data = what == 0 || what == 2 ? data() : null;
             if (data != null && data.length == LARGE_BYTES) {
-                // Two large ones are no packet any more: the server would close the connection.
+                // Two large values would exceed the packet limit, and the server would close the connection.
                 data = hasLarge ? new byte[0] : data;
                 hasLarge = true;
             }
@@ -279,7 +280,7 @@ final class RandomCalls {
             try {
                 return text(zk.multi(parts));
             } catch (KeeperException e) {
-                // None where the connection was lost.
+                // The results are null if the connection was lost.
                 List<OpResult> results = e.getResults();
                 return e.code() + " " + (results == null ? "without results" : text(results));
             }

@@ -15,18 +15,18 @@ import javax.management.MBeanServer;
 import javax.management.ObjectName;
 
 /**
- * ZooKeeper's tests look into its server by JMX to see whether a client has its session. Here are beans with the names of the
- * sessions that a front end says it has.
+ * Registers an MBean for each session of a front end, because ZooKeeper's tests use JMX to check whether a client has a
+ * session.
  */
 final class SessionBeans implements AutoCloseable {
     private static final Pattern SESSION = Pattern.compile("sid=(0x[1-9a-f][0-9a-f]*)");
     private static final int LOOK_MILLIS = 25;
     private static final int ANSWER_MILLIS_MAX = 2_000;
 
-    /** What JMX wants to see of a bean: an interface with its name and this ending. */
+    /** JMX requires an interface named after the bean class with the suffix {@code MBean}. */
     public interface NameMBean {}
 
-    /** A bean that has nothing but its name. */
+    /** A bean without attributes. */
     public static final class Name implements NameMBean {}
 
     private final MBeanServer beans = ManagementFactory.getPlatformMBeanServer();

@@ -21,35 +21,34 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code benchmarks/run zookeeper-tests}: ZooKeeper's own tests of its client, on pbft. */
+/** Implements {@code benchmarks/run zookeeper-tests}, which runs ZooKeeper's own client tests against pbft. */
 @Command(
         name = "zookeeper-tests",
         mixinStandardHelpOptions = true,
         description = {
-            "Runs the tests that ZooKeeper's authors wrote for its client, with a front end of pbft as the server.",
-            "Tests that look into ZooKeeper's server, or want what is not offered, are left out. Each class runs in a"
-                    + " process of its own."
+            "Run ZooKeeper's own client tests against a pbft front end.",
+            "Tests that need server internals or unsupported features are excluded. Each class runs in its own JVM."
         })
 public final class SuiteCommand implements Callable<Integer> {
     private static final String BASE = "org.apache.zookeeper.test.ClientBase";
 
-    /** All of kazoo's tests run in one process, and may take so many times as long as a class. */
+    /** The timeout for kazoo's tests, which all run in one process, as a multiple of the timeout per class. */
     private static final int KAZOO_TIMES = 2;
 
     private static final Pattern SUMMARY = Pattern.compile("\\[\\s*(?<count>\\d+) tests (?<what>successful|failed)");
     private static final Pattern FAILURE =
             Pattern.compile("JUnit Jupiter:(?<test>.*)\\R(\\s+MethodSource.*\\R)?\\s+=> (?<why>.*)");
 
-    @Parameters(paramLabel = "CLASS", description = "Only these, such as MultiOperationTest; all where none is named.")
+    @Parameters(paramLabel = "CLASS", description = "Classes to run, such as MultiOperationTest (default: all).")
     private final List<String> chosen = new ArrayList<>();
 
-    @Option(names = "--python", paramLabel = "PROGRAM", description = "Runs the tests of kazoo (${DEFAULT-VALUE}).")
+    @Option(names = "--python", paramLabel = "PROGRAM", description = "Interpreter for kazoo tests (${DEFAULT-VALUE}).")
     private String python = "/usr/bin/python3";
 
-    @Option(names = "--seconds", paramLabel = "S", description = "For how long one class may run (${DEFAULT-VALUE}).")
+    @Option(names = "--seconds", paramLabel = "S", description = "Timeout per test class (${DEFAULT-VALUE}).")
     private int seconds = 900;
 
-    @Option(names = "--server", description = "On ZooKeeper's own server, to compare.")
+    @Option(names = "--server", description = "Use a real ZooKeeper server, for comparison.")
     private boolean theirs;
 
     private final List<SuitePlan.LeftOut> leftOut = new ArrayList<>();
@@ -59,7 +58,7 @@ public final class SuiteCommand implements Callable<Integer> {
     @Override
     public Integer call() throws Exception {
         Path log = Files.createTempDirectory("zookeeper-tests-");
-        System.out.println("what the tests say is in " + log);
+        System.out.println("The test output is in " + log);
         SuitePlan plan = SuitePlan.read();
         for (String name : classes(plan)) {
             List<SuitePlan.LeftOut> tests = plan.ofTestsIn(simple(name));
@@ -78,10 +77,10 @@ public final class SuiteCommand implements Callable<Integer> {
         for (SuitePlan.Why why : SuitePlan.Why.values()) {
             List<SuitePlan.LeftOut> these =
                     leftOut.stream().filter(each -> each.why() == why).toList();
-            System.out.println("left out, as they " + why.text + (these.isEmpty() ? ": none" : ":"));
+            System.out.println("excluded because they " + why.text + (these.isEmpty() ? ": none" : ":"));
             these.forEach(each -> System.out.println("  " + each.name() + ": " + each.what()));
         }
-        System.out.println(passed + " passed, " + failed + " failed, left out " + summary());
+        System.out.println(passed + " passed, " + failed + " failed, excluded " + summary());
         return failed == 0 ? 0 : 1;
     }
 
@@ -92,14 +91,14 @@ public final class SuiteCommand implements Callable<Integer> {
         System.out.println(name + ": "
                 + (ended
                         ? good + " passed, " + bad + " failed"
-                        : "did not begin, or did not end within " + seconds + " s"));
+                        : "did not start, or did not finish within " + seconds + " s"));
         failures.forEach(failure -> System.out.println("  " + failure));
     }
 
     private void kazoo(SuitePlan plan, Path log) throws IOException, InterruptedException {
         KazooTests kazoo = new KazooTests(python, KAZOO_TIMES * seconds);
         if (!kazoo.isPossible()) {
-            System.out.println("kazoo: does not run, as " + python + " has not all that they need;"
+            System.out.println("kazoo: skipped because " + python + " lacks required modules;"
                     + " Debian: apt install python3-kazoo python3-pytest python3-mock python3-objgraph");
             return;
         }
@@ -108,7 +107,7 @@ public final class SuiteCommand implements Callable<Integer> {
         KazooTests.Outcome outcome = kazoo.run(tests, log);
         count(KazooTests.NAME, outcome.passed(), outcome.failed(), outcome.failures());
         if (outcome.skipped() > 0) {
-            System.out.println("  " + outcome.skipped() + " left themselves out: they need what is not installed here");
+            System.out.println("  " + outcome.skipped() + " skipped because of missing dependencies");
         }
     }
 
@@ -164,7 +163,7 @@ public final class SuiteCommand implements Callable<Integer> {
                 Path.of(System.getProperty("java.home"), "bin", "java").toString(),
                 "-XX:+IgnoreUnrecognizedVMOptions",
                 "--sun-misc-unsafe-memory-access=allow",
-                // A class takes some seconds, too few for the best code to pay.
+                // A test class runs for only a few seconds, which is too short to benefit from full JIT optimization.
                 "-XX:TieredStopAtLevel=1",
                 "-XX:+UseSerialGC",
                 "-Dbuild.test.dir=" + folder,

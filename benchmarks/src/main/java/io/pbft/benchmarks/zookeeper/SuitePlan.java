@@ -7,13 +7,13 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
 
-/** What of ZooKeeper's tests runs: {@code zookeeper-tests.txt}, read. */
+/** The parsed {@code zookeeper-tests.txt}, which selects the ZooKeeper tests to run. */
 final class SuitePlan {
-    /** Why a test is left out. */
+    /** The reason for excluding a test. */
     enum Why {
-        INSIDE("look into ZooKeeper's own server or set it up"),
-        NOT_OFFERED("want what docs/how-to/zookeeper.md says is not offered"),
-        NO_SERVER("have no server in them");
+        INSIDE("inspect or configure ZooKeeper's own server"),
+        NOT_OFFERED("need unsupported features (see docs/how-to/zookeeper.md)"),
+        NO_SERVER("use no server");
 
         final String text;
 
@@ -23,10 +23,10 @@ final class SuitePlan {
     }
 
     /**
-     * Tests that are left out.
+     * An exclusion.
      *
-     * @param name a class, or Class.test
-     * @param what it does or wants there
+     * @param name a class name, or {@code Class.test}
+     * @param what the internals or features that the tests need
      */
     record LeftOut(Why why, String name, String what) {
         private String pattern() {
@@ -41,7 +41,7 @@ final class SuitePlan {
             return name.contains(".") && name.startsWith(simpleName + ".");
         }
 
-        /** Matches the full name of a test. */
+        /** Returns a pattern that matches the fully qualified test name. */
         String test() {
             return ".*\\." + pattern();
         }
@@ -75,7 +75,7 @@ final class SuitePlan {
         }
     }
 
-    /** Whether a class runs that is not on ZooKeeper's base of its clients' tests. */
+    /** Returns whether a class is included even though it does not extend ZooKeeper's {@code ClientBase}. */
     boolean isAlsoMeant(String simpleName) {
         return rows.stream().anyMatch(row -> row[0].equals("also") && row[1].equals(simpleName));
     }

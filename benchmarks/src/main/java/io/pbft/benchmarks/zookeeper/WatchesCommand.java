@@ -21,17 +21,17 @@ import org.apache.zookeeper.ZooKeeper;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** {@code benchmarks/run watches}. */
+/** Implements {@code benchmarks/run watches}. */
 @Command(
         name = "watches",
         mixinStandardHelpOptions = true,
         description = {
-            "Measures how long a watch takes, from the call that writes to the call of the watcher: where both"
-                    + " programs are at the same front end, and at two. Then what sessions cost that only send"
+            "Measure the latency from a write to its watch notification, with both"
+                    + " clients on one front end and on two. Then measure the CPU cost of sessions that only send"
                     + " heartbeats.",
-            "4 replicas, the front ends and the programs are in this process."
+            "The four replicas, the front ends and the clients all run in this process."
         })
-@SuppressWarnings("try") // ZooKeeper's close() can be interrupted, and the command with it.
+@SuppressWarnings("try") // ZooKeeper.close() throws InterruptedException.
 public final class WatchesCommand implements Callable<Integer> {
     private static final int SESSION_MILLIS = 40_000;
     private static final String PATH = "/watched";
@@ -42,10 +42,10 @@ public final class WatchesCommand implements Callable<Integer> {
     @Option(
             names = "--sessions",
             paramLabel = "N",
-            description = "With heartbeats; each takes two open files (${DEFAULT-VALUE}).")
+            description = "Idle sessions; each uses two file descriptors (${DEFAULT-VALUE}).")
     private int sessions = 9_000;
 
-    @Option(names = "--seconds", paramLabel = "S", description = "For how long they are measured (${DEFAULT-VALUE}).")
+    @Option(names = "--seconds", paramLabel = "S", description = "Duration of the idle measurement (${DEFAULT-VALUE}).")
     private int seconds = 20;
 
     @Override
@@ -75,7 +75,7 @@ public final class WatchesCommand implements Callable<Integer> {
                 System.out.printf(
                         Locale.ROOT, "%d sessions began within %.1f s%n", sessions, (System.nanoTime() - begun) / 1e9);
                 idle(sessions + " sessions", seconds);
-                // Fails where one was lost meanwhile.
+                // Throws if a session was lost during the measurement.
                 heartbeats.answered();
             }
         }

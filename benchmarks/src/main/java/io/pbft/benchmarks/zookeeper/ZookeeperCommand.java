@@ -5,24 +5,24 @@ import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** {@code benchmarks/run zookeeper}: random calls to both. */
+/** Implements {@code benchmarks/run zookeeper}, a differential test of pbft against ZooKeeper. */
 @Command(
         name = "zookeeper",
         mixinStandardHelpOptions = true,
         description =
-                "Makes the same random calls of ZooKeeper's client to ZooKeeper and to pbft, and compares what came of"
+                "Send the same random client calls to ZooKeeper and to pbft, and compare the outcome of"
                         + " each: result, error, Stat, watch events.")
 public final class ZookeeperCommand implements Callable<Integer> {
     @Option(names = "--seed", paramLabel = "S", description = "The first seed (${DEFAULT-VALUE}).")
     private long seed;
 
-    @Option(names = "--seeds", paramLabel = "N", description = "How many (${DEFAULT-VALUE}).")
+    @Option(names = "--seeds", paramLabel = "N", description = "Number of seeds (${DEFAULT-VALUE}).")
     private int seeds = 10;
 
-    @Option(names = "--calls", paramLabel = "N", description = "Calls of each (${DEFAULT-VALUE}).")
+    @Option(names = "--calls", paramLabel = "N", description = "Calls per seed (${DEFAULT-VALUE}).")
     private int calls = 1_000;
 
-    @Option(names = "--show", description = "Print each call and what came of it.")
+    @Option(names = "--show", description = "Print each call and its outcome.")
     private boolean show;
 
     @Override

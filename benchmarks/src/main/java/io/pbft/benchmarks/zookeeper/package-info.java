@@ -1,2 +1,2 @@
-/** Whether programs for ZooKeeper find on pbft what they find on ZooKeeper. */
+/** Checks that ZooKeeper clients observe the same behavior on pbft as on ZooKeeper. */
 package io.pbft.benchmarks.zookeeper;

@@ -18,7 +18,7 @@ import org.apache.ratis.server.RaftServer;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Each part of the comparison that can run in one process, with something tiny. */
+/** Smoke tests for the parts of the comparison that can run in one process. */
 class HarnessTest {
     private static final int OPERATIONS = 50;
 
@@ -63,7 +63,7 @@ class HarnessTest {
     }
 
     @Test
-    void steadyIsWhatGivesAsMuchAsBefore() {
+    void loadIsSteadyWhenThroughputStopsChanging() {
         assertThat(LoadCommand.isSteady(new long[] {0, 100, 200, 300, 400, 500, 600}))
                 .isTrue();
         assertThat(LoadCommand.isSteady(new long[] {0, 100, 200, 300, 410, 520, 640}))
@@ -72,14 +72,14 @@ class HarnessTest {
     }
 
     @Test
-    void aCellIsOneLine() {
+    void cellEncodingRoundTrips() {
         Cell cell = new Cell(Cell.Operation.FAST_READ, 1_024, 3, 300, 1234.5);
         assertThat(Cell.decode(cell.encode())).isEqualTo(cell);
         assertThatThrownBy(() -> new Cell(Cell.Operation.PUT, 0, 2, 1, 0)).hasMessageContaining("every client");
     }
 
     @Test
-    void variantsOfThisProject() {
+    void parsesVariantNames() {
         assertThat(PbftService.Variant.of("pbft"))
                 .isEqualTo(new PbftService.Variant(4, false, false, 0, PbftService.Variant.Events.KEPT));
         assertThat(PbftService.Variant.of("pbft-liar"))

@@ -18,7 +18,7 @@ class ReportTest {
     private Path temp;
 
     @Test
-    void whatWasMeasuredSurvivesARestartAndIsSummarisedByMedians() throws IOException {
+    void resultsSurviveARestartAndAreSummarisedByMedians() throws IOException {
         Results results = Results.in(temp);
         results.add(outcome(1, "pbft", 1_000, 0));
         results.add(outcome(1, "ratis", 400, 0));
@@ -45,7 +45,7 @@ class ReportTest {
     }
 
     @Test
-    void openLoopsAtGivenRatesArePointsOfTheirOwnAndThoseAtAShareAreOne() throws IOException {
+    void fixedRatesStaySeparateAndRelativeRatesAreMerged() throws IOException {
         Results results = Results.in(temp);
         for (int rate : new int[] {100, 200}) {
             results.add(outcome(1, "pbft", Cell.atRate(Cell.Operation.PUT, 100, 1, rate), rate, 0));
@@ -60,7 +60,7 @@ class ReportTest {
     }
 
     @Test
-    void thePageNeedsNothingButItself() throws IOException {
+    void pageIsSelfContained() throws IOException {
         Results results = Results.in(temp);
         results.add(outcome(1, "pbft", 1_000, 0));
         results.add(outcome(1, "ratis", 400, 0));

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import org.junit.jupiter.api.Test;
 
-/** Each benchmark once, so that none of them measures an error. */
+/** Runs each benchmark briefly to check that it does not measure an error path. */
 class MicroTest {
     @Test
     void signatures() {
@@ -30,9 +30,9 @@ class MicroTest {
         assertThat(bench.batchDigest()).isNotNull();
     }
 
-    /** Past two checkpoints, so that the window moves. */
+    /** Runs past two checkpoints, so that the log window advances. */
     @Test
-    void theCoreGoesOnForEver() {
+    void coreKeepsExecutingAcrossCheckpoints() {
         CoreBench bench = new CoreBench();
         bench.operations = 2;
         bench.setUp();
@@ -42,7 +42,7 @@ class MicroTest {
     }
 
     @Test
-    void theDisk() throws Exception {
+    void storage() throws Exception {
         StorageBench bench = new StorageBench();
         bench.changed = 10;
         bench.setUp();

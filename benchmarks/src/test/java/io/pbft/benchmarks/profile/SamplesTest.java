@@ -15,7 +15,7 @@ class SamplesTest {
     private Path temp;
 
     @Test
-    void whatRanIsInTheTable() throws Exception {
+    void tableListsSampledMethods() throws Exception {
         Path file = temp.resolve("busy.jfr");
         Digest digest = Digest.ZERO;
         try (Recording recording = new Recording()) {

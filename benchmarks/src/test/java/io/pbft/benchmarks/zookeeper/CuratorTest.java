@@ -28,7 +28,7 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** The recipes of Apache Curator, between two programs on pbft. */
+/** Tests Apache Curator recipes with two clients on pbft. */
 class CuratorTest {
     private static final int PATIENCE_SECONDS = 120;
     private static final int SESSION_MILLIS = 40_000;
@@ -68,7 +68,7 @@ class CuratorTest {
     }
 
     @Test
-    void oneLeadsAndThenTheOther() throws Exception {
+    void leaderLatchTransfersLeadership() throws Exception {
         LeaderLatch first = new LeaderLatch(one, "/leader", "first");
         LeaderLatch second = new LeaderLatch(two, "/leader", "second");
         first.start();
@@ -81,7 +81,7 @@ class CuratorTest {
     }
 
     @Test
-    void aLockIsHeldByOne() throws Exception {
+    void mutexIsExclusive() throws Exception {
         InterProcessMutex held = new InterProcessMutex(one, "/mutex");
         InterProcessMutex wanted = new InterProcessMutex(two, "/mutex");
         held.acquire();
@@ -92,7 +92,7 @@ class CuratorTest {
     }
 
     @Test
-    void manyReadWhileNobodyWrites() throws Exception {
+    void readLocksAreSharedAndExcludeWriters() throws Exception {
         InterProcessReadWriteLock here = new InterProcessReadWriteLock(one, "/read-write");
         InterProcessReadWriteLock there = new InterProcessReadWriteLock(two, "/read-write");
         here.readLock().acquire();
@@ -106,7 +106,7 @@ class CuratorTest {
     }
 
     @Test
-    void aSemaphoreLetsTwoIn() throws Exception {
+    void semaphoreLimitsLeases() throws Exception {
         InterProcessSemaphoreV2 here = new InterProcessSemaphoreV2(one, "/semaphore", 2);
         InterProcessSemaphoreV2 there = new InterProcessSemaphoreV2(two, "/semaphore", 2);
         var first = here.acquire();
@@ -119,7 +119,7 @@ class CuratorTest {
     }
 
     @Test
-    void aCacheSeesWhatOthersWrite() throws Exception {
+    void cacheObservesWritesOfAnotherClient() throws Exception {
         BlockingQueue<String> seen = new LinkedBlockingQueue<>();
         one.create().forPath("/cached");
         try (CuratorCache cache = CuratorCache.build(one, "/cached")) {
@@ -166,7 +166,7 @@ class CuratorTest {
     }
 
     @Test
-    void countersCountForBoth() throws Exception {
+    void countersAreSharedBetweenClients() throws Exception {
         DistributedAtomicLong here = new DistributedAtomicLong(one, "/atomic", new RetryOneTime(100));
         DistributedAtomicLong there = new DistributedAtomicLong(two, "/atomic", new RetryOneTime(100));
         Set<Long> values = new TreeSet<>();

@@ -24,9 +24,9 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** ZooKeeper's client at two front ends of one cluster, of which one replica lies. */
+/** Tests ZooKeeper clients on two front ends of a cluster with one Byzantine replica. */
 @Timeout(300)
-@SuppressWarnings("try") // ZooKeeper's close() can be interrupted, and the test with it.
+@SuppressWarnings("try") // ZooKeeper.close() throws InterruptedException.
 class FrontEndsTest {
     private static final int SESSION_MILLIS = 40_000;
     private static final int LIAR = 3;
@@ -70,7 +70,7 @@ class FrontEndsTest {
     }
 
     @Test
-    void aWatchHearsOfWhatIsWrittenAtTheOther() throws Exception {
+    void watchFiresForAWriteThroughAnotherFrontEnd() throws Exception {
         try (ZookeeperFrontEnd first = frontEnd(0);
                 ZooKeeper one = connect(address(first));
                 ZooKeeper other = connect(address(second))) {
@@ -87,13 +87,13 @@ class FrontEndsTest {
     }
 
     @Test
-    void aSessionGoesOnAtTheOther() throws Exception {
+    void sessionSurvivesTheLossOfAFrontEnd() throws Exception {
         ZookeeperFrontEnd first = frontEnd(0);
         try (ZooKeeper client = connect(address(first) + "," + address(second))) {
             long session = client.getSessionId();
             create(client, "/mine", CreateMode.EPHEMERAL);
             first.close();
-            // The client may be at either of the two; whatever call was under way when it lost one is made again.
+            // The client may be connected to either front end, so it may have to reconnect.
             while (client.getState() != ZooKeeper.States.CONNECTED) {
                 Thread.onSpinWait();
             }
@@ -106,7 +106,7 @@ class FrontEndsTest {
     }
 
     @Test
-    void readsAndSyncsGoOnWhereOneLiesAndAnotherIsSlow() throws Exception {
+    void readsAndSyncsSucceedWithAByzantineAndAPausedReplica() throws Exception {
         try (ZooKeeper one = connect(address(second))) {
             String path = create(one, "/read", CreateMode.PERSISTENT);
             cluster.pause(2);
@@ -122,7 +122,7 @@ class FrontEndsTest {
     }
 
     @Test
-    void theNumberOfALockKeepsOutWhoHeldItBefore() throws Exception {
+    void fencingTokenRejectsThePreviousLockHolder() throws Exception {
         FencedValue value = new FencedValue(new KvClient(cluster.client(2)), Bytes.utf8("written under /lock"));
         long before;
         try (ZooKeeper holder = connect(address(second))) {

@@ -5,10 +5,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** How the outcome of kazoo's tests is read. */
+/** Tests the parsing of pytest's output. */
 class KazooTestsTest {
     @Test
-    void whatPytestCountsIsFoundThoughClientsWriteBehindIt() {
+    void summaryIsParsedDespiteTrailingOutput() {
         assertThat(KazooTests.read("""
                         test_barrier.py ..F
                         =========================== short test summary info ============================

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.io.IOException;
 import org.junit.jupiter.api.Test;
 
-/** Which of ZooKeeper's tests are left out. */
+/** Tests the exclusion list for ZooKeeper's tests. */
 class SuitePlanTest {
     @Test
     void classesAndTestsAreLeftOutByTheirNames() throws IOException {

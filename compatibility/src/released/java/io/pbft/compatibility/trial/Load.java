@@ -15,11 +15,11 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
- * A client that works without a pause until its standard input ends, and knows what each answer has to be. Its workers count
- * in keys of their own, where an increment that was lost or done twice shows at once, and all clients together in one key. For
- * each line that it reads it says how long the slowest answer took since the one before.
+ * A client that submits operations and checks every result until standard input is closed. Each worker increments its
+ * own key, which immediately exposes a lost or duplicated increment, and a key shared by all clients. For each input
+ * line, the client prints the highest latency since the previous line.
  *
- * <p>It is written for version 0.1.0, and {@code RollingUpgrade} runs it with that version's jar and with today's.
+ * <p>It is written against version 0.1.0. {@code RollingUpgrade} runs it with both the released and the current jar.
  */
 public final class Load {
     private static final int WORKERS = 4;
@@ -37,7 +37,7 @@ public final class Load {
         this.name = name;
     }
 
-    /** Ends with 1 where an operation failed, or had another result than it must. */
+    /** Exits with status 1 if an operation failed or returned an incorrect result. */
     public static void main(String[] args) throws Exception {
         ClientConfig config = ClientConfig.fromDirectory(Path.of(args[0]), Integer.parseInt(args[1]))
                 .withDeadline(Duration.ofMinutes(5));

@@ -51,7 +51,7 @@ final class RollingUpgrade {
     private static final Pattern IN_FORCE = Pattern.compile("\"inForce\":([0-9]+),\"newest\":([0-9]+)");
     private static final Pattern ROUNDS = Pattern.compile("([0-9]+) rounds in all");
 
-    /** Their standard output is what they say to this trial. */
+    /** Sends client logs to standard error, because this trial parses their standard output. */
     private static final String CLIENT_LOG = """
             <configuration>
               <appender name="err" class="ch.qos.logback.core.ConsoleAppender">
@@ -78,7 +78,7 @@ final class RollingUpgrade {
         this.cluster = work.resolve("cluster");
     }
 
-    /** One that works all the time. */
+    /** A client process that generates continuous load. */
     private static final class Client {
         private final String version;
         private final Process process;
@@ -91,7 +91,7 @@ final class RollingUpgrade {
             this.said = said;
         }
 
-        /** Waits until it has done some more; returns the longest time that an answer took meanwhile, in milliseconds. */
+        /** Waits for further rounds to complete and returns their highest latency in milliseconds. */
         long goOn() throws Exception {
             long end = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(STEP_MILLIS_MAX);
             long before = rounds;
@@ -99,7 +99,7 @@ final class RollingUpgrade {
             while (rounds < before + ROUNDS_A_STEP) {
                 require(
                         System.nanoTime() < end,
-                        "the " + version + " client stands still after " + rounds + " rounds: see its log");
+                        "the " + version + " client stalled after " + rounds + " rounds: see its log");
                 Thread.sleep(500);
                 OutputStream in = process.getOutputStream();
                 in.write('\n');
@@ -281,7 +281,7 @@ final class RollingUpgrade {
         List<String> command = new ArrayList<>(List.of(
                 Path.of(System.getProperty("java.home"), "bin", "java").toString(),
                 "-XX:+UseSerialGC",
-                // What the released jar asks for in its manifest, which counts for "java -jar" alone.
+                // The released jar's manifest requests these flags, but a manifest only applies to "java -jar".
                 "--add-opens=java.base/java.nio=ALL-UNNAMED",
                 "--add-opens=java.base/sun.nio.ch=ALL-UNNAMED",
                 "-cp",
@@ -324,7 +324,7 @@ final class RollingUpgrade {
         return out;
     }
 
-    /** The clients go on for a while. */
+    /** Waits for each client to make progress and prints its highest latency. */
     private void step(String what) throws Exception {
         StringBuilder text = new StringBuilder(what + ":");
         for (Client client : clients) {
@@ -337,7 +337,7 @@ final class RollingUpgrade {
         System.out.println(text);
     }
 
-    /** Before another one is stopped, this one has to be back. */
+    /** Waits for the replica to become ready, which must happen before the next replica is stopped. */
     private void awaitReady(int id) throws Exception {
         long end = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(READY_MILLIS_MAX);
         while (!isReady(id)) {
@@ -358,7 +358,7 @@ final class RollingUpgrade {
         }
         String address = "http://127.0.0.1:" + port.group(1);
         int health = ask(address + "/health/ready");
-        // Version 0.1.0 says only whether it runs.
+        // Version 0.1.0 has no readiness endpoint, so only check that it is running.
         return health == HttpURLConnection.HTTP_OK
                 || (health == HttpURLConnection.HTTP_NOT_FOUND
                         && ask(address + "/status") == HttpURLConnection.HTTP_OK);

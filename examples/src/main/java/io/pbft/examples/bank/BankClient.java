@@ -9,8 +9,8 @@ import io.pbft.examples.bank.BankOperation.Transfer;
 import java.nio.file.Path;
 
 /**
- * Asks the bank as client 0: {@code BankClient DIRECTORY open ACCOUNT AMOUNT}, {@code ... transfer FROM TO AMOUNT}, or
- * {@code ... balance ACCOUNT}. Prints what is on the account.
+ * Sends one request to the bank as client 0 and prints the resulting balance. Usage: {@code BankClient DIRECTORY open
+ * ACCOUNT AMOUNT}, {@code ... transfer FROM TO AMOUNT} or {@code ... balance ACCOUNT}.
  */
 public final class BankClient {
     private BankClient() {}

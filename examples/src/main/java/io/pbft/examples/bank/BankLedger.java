@@ -10,8 +10,10 @@ import io.pbft.replica.Operation;
 import io.pbft.replica.service.TypedStateMachine;
 
 /**
- * Accounts that no operation can overdraw, and that pay out at most {@link #DAILY_LIMIT} a day. Everything lives in the state
- * that it is handed; "today" is the agreed time, equal on all replicas. An exception undoes the operation and reaches the client.
+ * The bank's state machine. An account cannot be overdrawn and can pay out at most {@link #DAILY_LIMIT} per day.
+ *
+ * <p>All data lives in the replicated {@link State}. The current day is derived from the operation's timestamp, which
+ * is identical on all replicas. Throwing an exception rolls back the operation and returns the message to the client.
  */
 public final class BankLedger extends TypedStateMachine<BankOperation, Long> {
     public static final long DAILY_LIMIT = 1_000;
@@ -26,7 +28,7 @@ public final class BankLedger extends TypedStateMachine<BankOperation, Long> {
     protected Long apply(BankOperation asked, Operation operation, State state) {
         if (asked instanceof Open open) {
             if (state.get(balance(open.account())).isPresent()) {
-                throw new IllegalArgumentException("there is an account " + open.account() + " already");
+                throw new IllegalArgumentException("account " + open.account() + " already exists");
             }
             return set(balance(open.account()), open.amount(), state);
         } else if (asked instanceof Transfer transfer) {
@@ -51,7 +53,7 @@ public final class BankLedger extends TypedStateMachine<BankOperation, Long> {
         }
         long left = balanceOf(transfer.from(), state) - transfer.amount();
         if (left < 0) {
-            throw new IllegalArgumentException(transfer.from() + " has too little");
+            throw new IllegalArgumentException(transfer.from() + " has insufficient funds");
         }
         set(paidKey, paid, state);
         set(balance(transfer.from()), left, state);

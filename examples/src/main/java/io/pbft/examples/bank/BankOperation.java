@@ -3,7 +3,10 @@ package io.pbft.examples.bank;
 import io.pbft.protocol.service.Format;
 import io.pbft.protocol.service.Service;
 
-/** What the bank is asked to do. Client and replicas share this class; what its constructors refuse is never executed. */
+/**
+ * The operations of the bank, shared by clients and replicas. Replicas run the constructors when they decode an
+ * operation, so an operation that a constructor rejects is never executed.
+ */
 public sealed interface BankOperation {
     Service<BankOperation, Long> BANK = Service.of(Format.json(BankOperation.class), Format.json(Long.class));
 
@@ -23,7 +26,7 @@ public sealed interface BankOperation {
 
     private static void requireAmount(long amount) {
         if (amount < 0) {
-            throw new IllegalArgumentException("an amount is 0 or more, not " + amount);
+            throw new IllegalArgumentException("amount must not be negative: " + amount);
         }
     }
 }

@@ -8,8 +8,8 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Runs replicas of the bank: {@code BankReplica DIRECTORY ID...}. The directory is one that {@code pbft init} made. They
- * stop when standard input ends.
+ * Runs replicas of the bank until standard input is closed. Usage: {@code BankReplica DIRECTORY ID...}, with a cluster
+ * directory created by {@code pbft init}.
  */
 public final class BankReplica {
     private BankReplica() {}

@@ -1,5 +1,5 @@
 /**
- * A replicated service of one's own: its operations ({@link io.pbft.examples.bank.BankOperation}), what is replicated
- * ({@link io.pbft.examples.bank.BankLedger}), and programs that run its replicas and ask them.
+ * An example of a custom replicated service: its operations ({@link io.pbft.examples.bank.BankOperation}), its state
+ * machine ({@link io.pbft.examples.bank.BankLedger}), and programs that run the replicas and a client.
  */
 package io.pbft.examples.bank;

@@ -3,7 +3,7 @@ package io.pbft.examples.shop;
 import io.pbft.protocol.service.Format;
 import io.pbft.protocol.service.Service;
 
-/** What the shop is asked. */
+/** The operations of the shop. */
 public sealed interface Order {
     Service<Order, Integer> SHOP = Service.of(Format.json(Order.class), Format.json(Integer.class));
 

@@ -6,7 +6,7 @@ import io.pbft.crypto.Bytes;
 import io.pbft.replica.Operation;
 import io.pbft.replica.service.TypedStateMachine;
 
-/** Counts what was sold. */
+/** Counts the units sold of each item. */
 public final class Till extends TypedStateMachine<Order, Integer> {
     public Till() {
         super(Order.SHOP);

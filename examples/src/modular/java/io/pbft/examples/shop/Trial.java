@@ -13,7 +13,10 @@ import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.nio.charset.StandardCharsets;
 
-/** Runs the shop on simulated replicas and on real ones, beside ZooKeeper's tree, and prints what it hears. */
+/**
+ * Runs the shop on a simulated cluster, then on a real cluster together with the ZooKeeper service, and prints the
+ * results.
+ */
 public final class Trial {
     private Trial() {}
 
@@ -42,7 +45,7 @@ public final class Trial {
         }
     }
 
-    /** It serves as soon as it has read the tree. */
+    /** Sends a health check. The front end replies {@code imok} once it has loaded the tree. */
     private static String ask(ZookeeperFrontEnd frontEnd) throws IOException {
         try (Socket socket =
                 new Socket(frontEnd.address().getAddress(), frontEnd.address().getPort())) {

@@ -27,11 +27,11 @@ import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** The example on a real cluster: four servers in this process, real connections, real signatures. */
+/** Tests the example on four in-process replicas with real connections and signatures. */
 @Timeout(180)
 class BankTest {
     @Test
-    void moneyMovesAndIsNeitherMadeNorLost() {
+    void transfersConserveMoney() {
         try (TestCluster cluster = TestCluster.start(BankLedger::new)) {
             ServiceClient<BankOperation, Long> bank = new ServiceClient<>(cluster.client(), BANK);
             bank.call(new Open("alice", 600));
@@ -50,19 +50,19 @@ class BankTest {
 
             assertThatThrownBy(() -> bank.call(new Transfer("alice", "bob", 101)))
                     .isInstanceOf(OperationFailedException.class)
-                    .hasMessage("alice has too little");
+                    .hasMessage("alice has insufficient funds");
             assertThatThrownBy(() -> bank.call(new Open("bob", 7))).hasMessageContaining("already");
             assertThatThrownBy(() -> bank.query(new Balance("carol"))).hasMessageContaining("no account carol");
             assertThatThrownBy(() -> cluster.client().call(Bytes.utf8("rob a bank")))
                     .hasMessage("this is no BankOperation");
             Bytes negative = Bytes.utf8("{\"type\":\"Transfer\",\"from\":\"bob\",\"to\":\"alice\",\"amount\":-5}");
-            assertThatThrownBy(() -> cluster.client().call(negative)).hasMessage("an amount is 0 or more, not -5");
+            assertThatThrownBy(() -> cluster.client().call(negative)).hasMessage("amount must not be negative: -5");
             assertThat(bank.query(new Balance("alice"))).isEqualTo(100);
         }
     }
 
     @Test
-    void theAgreedDayLimitsWhatAnAccountPays() {
+    void dailyLimitUsesTheAgreedTime() {
         try (TestCluster cluster = TestCluster.start(BankLedger::new)) {
             ServiceClient<BankOperation, Long> bank = new ServiceClient<>(cluster.client(), BANK);
             bank.call(new Open("alice", 10_000));
@@ -76,7 +76,7 @@ class BankTest {
     }
 
     @Test
-    void theClientDoesNotNoticeThatTheFirstPrimaryStops() {
+    void primaryFailureIsTransparentToTheClient() {
         try (TestCluster cluster = TestCluster.start(BankLedger::new)) {
             ServiceClient<BankOperation, Long> bank = new ServiceClient<>(cluster.client(), BANK);
             bank.call(new Open("alice", 600));
@@ -89,9 +89,9 @@ class BankTest {
         }
     }
 
-    /** The key-value service goes on beside it, and neither sees what is the other's. */
+    /** The bank and the key-value service cannot see each other's keys. */
     @Test
-    void aBankStandsBesideAnotherServiceOnOneCluster() {
+    void bankSharesAClusterWithAnotherService() {
         StateMachine both = Services.of(new KvStateMachine()).with("bank", new BankLedger());
         try (TestCluster cluster = TestCluster.start(() -> both)) {
             ServiceClient<BankOperation, Long> bank = new ServiceClient<>(cluster.client(), BANK.named("bank"));

@@ -34,19 +34,19 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** An authorised client that asks for large results and never says that it has one. */
+/** Tests an authorized client that requests large results and never acknowledges them. */
 @Timeout(180)
 class HoardingClientTest {
     private static final int HOARDER = 1;
     private static final int VALUE_BYTES = 64 << 10;
 
-    /** Each of two clients may keep a quarter of it. */
+    /** With two clients, each client may retain a quarter of this limit. */
     private static final int RESULT_BYTES_MAX = 16 * VALUE_BYTES;
 
     private static final Bytes KEY = Bytes.utf8("large");
 
     @Test
-    void itsRoomEndsAndTheOthersGoOn() throws Exception {
+    void exhaustedResultQuotaDoesNotAffectOtherClients() throws Exception {
         try (TestCluster cluster = TestCluster.of(KvStateMachine::new)
                         .withClients(2)
                         .withParameters(ProtocolParameters.builder()
@@ -64,7 +64,7 @@ class HoardingClientTest {
                 assertThat(honest.increment(Bytes.utf8("count"), 1)).isEqualTo(i + 1L);
                 assertThat(honest.get(KEY)).contains(large);
             }
-            // A result is a little larger than the value in it.
+            // A result is slightly larger than the value that it contains.
             int room = RESULT_BYTES_MAX / 4 / VALUE_BYTES - 1;
             assertThat(outcomes)
                     .containsOnlyKeys(Outcome.EXECUTED, Outcome.RESULTS_FULL)
@@ -72,7 +72,7 @@ class HoardingClientTest {
         }
     }
 
-    /** Speaks for a client without the library, which acknowledges what it has. */
+    /** Implements the client protocol directly, because the client library always acknowledges results. */
     private static final class Hoarder implements AutoCloseable {
         private final ClusterConfig cluster;
         private final Verifier verifier;
@@ -100,13 +100,16 @@ class HoardingClientTest {
 
                 @Override
                 public void onPeer(NodeId peer, boolean up) {
-                    // What is not answered is sent again.
+                    // Connection changes need no handling, because unanswered requests are retransmitted.
                 }
             });
             transport.start();
         }
 
-        /** What f + 1 replicas made of one operation more, with all before still said to be wanted. */
+        /**
+         * Submits another operation without acknowledging earlier results, and returns the outcome that f + 1 replicas
+         * report.
+         */
         Outcome ask() throws InterruptedException {
             number++;
             Request request = new Request(HOARDER, epoch, 1, number, -1, List.of(new KvOperation.Get(KEY).encode()));

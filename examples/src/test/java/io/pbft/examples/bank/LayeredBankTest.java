@@ -31,7 +31,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** The bank beside the key-value service, in layers that it knows nothing of. */
+/** Runs the unmodified bank and the key-value service under the bundle, timer and guard layers. */
 @Timeout(180)
 class LayeredBankTest {
     private static final Service<BankOperation, Long> OURS = BANK.named("bank");
@@ -46,7 +46,7 @@ class LayeredBankTest {
             ClusterExtension.of(TestCluster.of(LayeredBankTest::layers).withClients(2));
 
     @Test
-    void operationsOfSeveralServicesAreExecutedTogetherOrNotAtAll(PbftClient client) {
+    void bundleIsAtomicAcrossServices(PbftClient client) {
         ServiceClient<BankOperation, Long> bank = new ServiceClient<>(client, OURS);
         KvClient kv = new KvClient(client);
         assertThat(bank.callAll(List.of(new Open("alice", 600), new Open("bob", 0), new Transfer("alice", "bob", 5))))
@@ -54,7 +54,7 @@ class LayeredBankTest {
 
         Bytes paid = new KvOperation.Put(Bytes.utf8("invoice/7"), Bytes.utf8("paid")).encode();
         assertThatThrownBy(() -> client.call(Bundle.of(List.of(paid, OURS.encode(new Transfer("bob", "alice", 9))))))
-                .hasMessage("bob has too little");
+                .hasMessage("bob has insufficient funds");
         assertThat(kv.get(Bytes.utf8("invoice/7"))).isEmpty();
         client.call(Bundle.of(List.of(paid, OURS.encode(new Transfer("alice", "bob", 9)))));
         assertThat(kv.get(Bytes.utf8("invoice/7"))).isPresent();
@@ -62,9 +62,9 @@ class LayeredBankTest {
                 .containsExactly(586L, 14L);
     }
 
-    /** A lease: whoever holds the lock puts off its end again and again, until it is silent. */
+    /** Models a lease: the lock holder renews a timer, and the timer releases the lock when the renewals stop. */
     @Test
-    void aLockIsFreeAgainWhenItsHolderIsSilent(TestCluster cluster) {
+    void lockIsReleasedWhenItsLeaseExpires(TestCluster cluster) {
         ServiceClient<Timer, Timer.Standing> holder = new ServiceClient<>(cluster.client(0), Timer.SERVICE);
         Bytes free = new KvOperation.Delete(LOCK).encode();
         Timer renewal = new Timer.Set("lock", Duration.ofMillis(500), free);

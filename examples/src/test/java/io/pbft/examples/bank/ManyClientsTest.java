@@ -16,7 +16,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** Many identities in one process, and one that wants everything for itself. */
+/** Tests fairness between many clients in one process when one client floods the cluster. */
 @Timeout(180)
 class ManyClientsTest {
     private static final int MODEST = 60;
@@ -24,7 +24,7 @@ class ManyClientsTest {
     private static final int GREEDY_OUTSTANDING = 2_000;
 
     @Test
-    void aGreedyClientStarvesNobody() throws Exception {
+    void greedyClientDoesNotStarveOtherClients() throws Exception {
         try (TestCluster cluster = TestCluster.of(KvStateMachine::new)
                         .withClients(MODEST + 1)
                         .start();
@@ -37,15 +37,15 @@ class ManyClientsTest {
                 KvClient client = new KvClient(PbftClient.connect(cluster.clientConfig(i), threads));
                 modest.add(increments(client, Bytes.utf8("modest/" + i), EACH));
             }
-            // The greedy one goes on until the others are done: were they starved, this would never end.
+            // The greedy client runs until all other clients finish, so starvation would make the test time out.
             for (CompletableFuture<Long> one : modest) {
                 assertThat(one.join()).isEqualTo(EACH);
             }
-            assertThat(greedy.stop()).as("it was served as well").isPositive();
+            assertThat(greedy.stop()).as("operations completed by the greedy client").isPositive();
         }
     }
 
-    /** One after the other. */
+    /** Submits the increments one at a time. */
     private static CompletableFuture<Long> increments(KvClient client, Bytes key, int count) {
         CompletableFuture<Long> last = CompletableFuture.completedFuture(0L);
         for (int i = 0; i < count; i++) {
@@ -54,7 +54,7 @@ class ManyClientsTest {
         return last;
     }
 
-    /** Keeps as much outstanding as it may. */
+    /** Keeps a large number of operations outstanding. */
     private static final class Greedy {
         private final KvClient client;
         private final AtomicBoolean stopping = new AtomicBoolean();

@@ -1,0 +1,2 @@
+/** An application written against the first release, which must keep compiling and running unchanged. */
+package io.pbft.compatibility;
