@@ -469,7 +469,9 @@ public final class ReplicaDriver {
                 .orElse(0);
     }
 
-    /** Returns the cost in bytes: the operation, and either its result or the state that it read, whichever is larger. */
+    /**
+     * Returns the cost in bytes: the operation, and either its result or the state that it read, whichever is larger.
+     */
     private int answer(Effect.Query query) {
         Input.Result result = queries.query(query);
         Digest digest = Digest.of(result.content());

@@ -30,9 +30,9 @@ public interface StateMachine {
     Bytes query(Operation operation, StateView state);
 
     /**
-     * Returns the {@link Releases} in this state machine, so that administrators can activate their versions. Only layers
-     * override this method. A layer returns the services of the state machine that it wraps, mapped with
-     * {@link VersionedService#within} if it passes on a different view of the state.
+     * Returns the {@link Releases} in this state machine, so that administrators can activate their versions. Only
+     * layers override this method. A layer returns the services of the state machine that it wraps, mapped with {@link
+     * VersionedService#within} if it passes on a different view of the state.
      */
     default List<VersionedService> versionedServices() {
         return List.of();

@@ -69,7 +69,9 @@ public final class TimerAdministration {
         return new AdminResult.Timers(page, Bytes.EMPTY);
     }
 
-    /** Cancels matching timers up to the limits of one operation and returns their number, which is 0 if none is left. */
+    /**
+     * Cancels matching timers up to the limits of one operation and returns their number, which is 0 if none is left.
+     */
     public int cancel(TimerCancellation order) {
         Bytes keys = TimerTable.key(order.client(), order.name());
         int cancelled = 0;

@@ -17,8 +17,8 @@ public final class BuildVersion {
     private BuildVersion() {}
 
     /**
-     * Prefers Maven's descriptor to the manifest. The manifest's version is unavailable on the module path, and it is the
-     * application's own version if the application bundles pbft into its jar.
+     * Prefers Maven's descriptor to the manifest. The manifest's version is unavailable on the module path, and it is
+     * the application's own version if the application bundles pbft into its jar.
      */
     static String of(ClassLoader loader, @Nullable String manifestVersion) {
         Properties descriptor = new Properties();

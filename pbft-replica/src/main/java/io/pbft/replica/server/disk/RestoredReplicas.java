@@ -121,8 +121,8 @@ public final class RestoredReplicas implements AutoCloseable {
 
     /**
      * Returns a sequence number that no cluster can have reached by now. The original cluster may have run long after
-     * the backup was taken. If its numbers were used again, a subscriber that resumes at one of them would silently skip
-     * changes. The number depends on the time alone, so it also exceeds those of an earlier restore.
+     * the backup was taken. If its numbers were used again, a subscriber that resumes at one of them would silently
+     * skip changes. The number depends on the time alone, so it also exceeds those of an earlier restore.
      */
     private static long beyondAllClusters() {
         return (System.currentTimeMillis() - NUMBERING_ORIGIN_MILLIS) * BATCHES_PER_MILLI_MAX;

@@ -14,12 +14,15 @@ import java.util.concurrent.ThreadLocalRandom;
 /**
  * Finds free TCP ports for a local cluster. Thread-safe.
  *
- * <p>A chosen port is unbound until its replica starts, and again whenever the replica is down. To keep concurrent callers,
- * such as tests in parallel JVMs, from choosing it too, this class holds the UDP port of the same number as a reservation.
- * The operating system releases the reservation when the process exits.
+ * <p>A chosen port is unbound until its replica starts, and again whenever the replica is down. To keep concurrent
+ * callers, such as tests in parallel JVMs, from choosing it too, this class holds the UDP port of the same number as a
+ * reservation. The operating system releases the reservation when the process exits.
  */
 public final class FreePorts {
-    /** The range lies below the ephemeral ports, because an outgoing connection could occupy the port of a stopped replica. */
+    /**
+     * The range lies below the ephemeral ports, because an outgoing connection could occupy the port of a stopped
+     * replica.
+     */
     private static final int PORT_MIN = 10_000;
 
     private static final int PORT_MAX = 32_000;

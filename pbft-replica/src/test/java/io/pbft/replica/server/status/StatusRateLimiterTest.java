@@ -81,7 +81,7 @@ class StatusRateLimiterTest {
         while (!tasks.isEmpty()) {
             tasks.remove().run();
         }
-        assertThat(answered).as("responses including the queued requests").hasSize(10 + StatusRateLimiter.WAITING_MAX - 1);
+        assertThat(answered).as("all responses").hasSize(10 + StatusRateLimiter.WAITING_MAX - 1);
     }
 
     @Test
