@@ -34,6 +34,8 @@
         <version>${surefire.version}</version>
         <configuration>
           <argLine>@{test.jvm.coverage} ${test.jvm.flags}</argLine>
+          <!-- One cluster of processes already saturates two cores. -->
+          <forkCount>1</forkCount>
           <trimStackTrace>false</trimStackTrace>
           <systemPropertyVariables>
             <pbft.jar>${project.build.directory}/pbft.jar</pbft.jar>

@@ -33,6 +33,7 @@ class ReleasedProgramTest {
         Path output = folder.resolve("output");
         Process program = new ProcessBuilder(
                         Path.of(System.getProperty("java.home"), "bin", "java").toString(),
+                        "-XX:TieredStopAtLevel=1",
                         "-cp",
                         folder.resolve("classes") + File.pathSeparator + System.getProperty("java.class.path"),
                         "io.pbft.compatibility.Program",

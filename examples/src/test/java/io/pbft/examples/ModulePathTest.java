@@ -1,5 +1,6 @@
 package io.pbft.examples;
 
+import org.junit.jupiter.api.Tag;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.replica.server.NewCluster;
@@ -94,6 +95,7 @@ class ModulePathTest {
 
     @ParameterizedTest
     @MethodSource("jdks")
+    @Tag("slow")
     void modularClientCallsModularReplicas(Jdk jdk) throws Exception {
         Path cluster = folder.resolve("cluster");
         NewCluster.local(4).in(cluster);

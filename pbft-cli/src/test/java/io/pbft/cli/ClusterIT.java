@@ -1,5 +1,11 @@
 package io.pbft.cli;
 
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.MethodOrderer;
+import org.junit.jupiter.api.TestMethodOrder;
+import org.junit.jupiter.api.Tag;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
@@ -18,27 +24,54 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Runs client commands against a cluster of replica processes. */
+@TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 class ClusterIT {
     private static final ObjectMapper JSON = new ObjectMapper();
 
     @TempDir
+    private static Path sharedDir;
+
+    /** The cluster of all tests that leave its processes running. */
+    private static PbftProcess sharedUp;
+
+    @TempDir
     private Path temp;
 
-    private Path dir;
-    private PbftProcess up;
+    private Path dir = sharedDir;
+    private PbftProcess up = sharedUp;
 
-    @BeforeEach
-    void startCluster() throws Exception {
-        dir = temp.resolve("cluster");
-        // Create the cluster first, because the free ports need not be consecutive.
-        new ClusterFolder(dir).create(new ClusterFolder.Plan("127.0.0.1", FreePorts.on("127.0.0.1", 4), 2));
-        up = PbftProcess.start("up", "--dir", dir);
-        up.awaitErr(line -> line.startsWith("4 replicas are up"));
+    @BeforeAll
+    static void startSharedCluster() throws Exception {
+        sharedUp = start(sharedDir);
+        awaitUp(sharedUp);
+    }
+
+    @AfterAll
+    static void stopSharedCluster() {
+        sharedUp.close();
     }
 
     @AfterEach
-    void stopCluster() {
-        up.close();
+    void stopOwnCluster() {
+        if (!dir.equals(sharedDir)) {
+            up.close();
+        }
+    }
+
+    private void useOwnCluster() throws Exception {
+        dir = temp.resolve("cluster");
+        up = start(dir);
+        awaitUp(up);
+    }
+
+    private static PbftProcess start(Path dir) throws IOException {
+        // Create the cluster first, because the free ports need not be consecutive.
+        new ClusterFolder(dir).create(new ClusterFolder.Plan("127.0.0.1", FreePorts.on("127.0.0.1", 4), 2));
+        return PbftProcess.start("up", "--dir", dir);
+    }
+
+    private static void awaitUp(PbftProcess up) throws Exception {
+        up.awaitErr(line -> line.startsWith("4 replicas are up"));
     }
 
     private PbftProcess.Result run(String command, Object... words) throws Exception {
@@ -85,22 +118,23 @@ class ClusterIT {
 
     @Test
     void watchReportsEveryChange() throws Exception {
-        ok("put", "fruit/apple", "green");
+        ok("put", "shop/apple", "green");
         ok("put", "tree", "oak");
-        ok("incr", "fruit/count");
-        ok("delete", "fruit/apple");
+        ok("incr", "shop/count");
+        ok("delete", "shop/apple");
         List<String> lines =
-                ok("watch", "fruit/", "--after", 0, "--limit", 3).lines().toList();
+                ok("watch", "shop/", "--after", 0, "--limit", 3).lines().toList();
         assertThat(lines)
                 .extracting(line -> line.substring(line.indexOf('\t') + 1))
-                .containsExactly("put\tfruit/apple\tgreen", "put\tfruit/count\t1", "delete\tfruit/apple");
+                .containsExactly("put\tshop/apple\tgreen", "put\tshop/count\t1", "delete\tshop/apple");
         String second = lines.get(1).substring(0, lines.get(1).indexOf('\t'));
-        JsonNode third = JSON.readTree(ok("watch", "fruit/", "--after", second, "--limit", 1, "--json"));
-        assertThat(third.get("key").asText()).isEqualTo("fruit/apple");
+        JsonNode third = JSON.readTree(ok("watch", "shop/", "--after", second, "--limit", 1, "--json"));
+        assertThat(third.get("key").asText()).isEqualTo("shop/apple");
         assertThat(third.get("deleted").asBoolean()).isTrue();
     }
 
     @Test
+    @Order(1) // It asserts that the shared cluster has never changed its view.
     void clientsCanBeAddedAndRevokedOnline() throws Exception {
         ok("put", "k", "before");
         assertThat(ok("client add", "--name", "shop").strip()).isEqualTo("2");
@@ -115,6 +149,7 @@ class ClusterIT {
     }
 
     @Test
+    @Order(Integer.MAX_VALUE) // It stops the shared cluster.
     void receiptVerifiesOffline() throws Exception {
         Path receipt = temp.resolve("receipt");
         JsonNode cas = JSON.readTree(ok("cas", "--absent", "leader", "alice", "--receipt", receipt, "--json"));
@@ -141,7 +176,9 @@ class ClusterIT {
     }
 
     @Test
+    @Tag("slow")
     void killedReplicaIsReportedAndRecovers() throws Exception {
+        useOwnCluster();
         ok("put", "k", "before");
         JsonNode backup = status().get(2);
         assertThat(backup.get("role").asText()).isEqualTo("backup");
@@ -173,7 +210,9 @@ class ClusterIT {
     }
 
     @Test
+    @Tag("slow")
     void noReplicaOutlivesItsParent() throws Exception {
+        useOwnCluster();
         List<ProcessHandle> replicas = up.handle().children().toList();
         assertThat(replicas).hasSize(4);
         up.handle().destroyForcibly();

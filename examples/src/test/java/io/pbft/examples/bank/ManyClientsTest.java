@@ -1,5 +1,6 @@
 package io.pbft.examples.bank;
 
+import org.junit.jupiter.api.Tag;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.client.ClientThreads;
@@ -18,6 +19,7 @@ import org.junit.jupiter.api.Timeout;
 
 /** Tests fairness between many clients in one process when one client floods the cluster. */
 @Timeout(180)
+@Tag("slow")
 class ManyClientsTest {
     private static final int MODEST = 60;
     private static final int EACH = 4;

@@ -1,5 +1,6 @@
 package io.pbft.replica.server;
 
+import org.junit.jupiter.api.Tag;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -256,6 +257,7 @@ class CorruptionTest {
     }
 
     @Test
+    @Tag("slow")
     void flippedBitsAreHandledSafely() throws IOException {
         forEachFile("flip", CASES, (file, random) -> {
             try (FileChannel channel = FileChannel.open(file, StandardOpenOption.READ, StandardOpenOption.WRITE)) {

@@ -1,5 +1,6 @@
 package io.pbft.replica.server;
 
+import org.junit.jupiter.api.Tag;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.crypto.Bytes;
@@ -113,6 +114,7 @@ class LostStatesTest {
 
     /** One value is corrupt on all replicas. Nothing executes until the operator supplies an intact copy. */
     @Test
+    @Tag("slow")
     void entryLostEverywhereIsReportedAndRecoveredFromAnExtraCopy() throws Exception {
         try (TestCluster cluster = new TestCluster(directory, true)) {
             fillAndStop(cluster);

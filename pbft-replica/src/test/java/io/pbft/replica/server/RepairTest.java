@@ -1,5 +1,6 @@
 package io.pbft.replica.server;
 
+import org.junit.jupiter.api.Tag;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.checkpoint.StorageFailure;
@@ -110,6 +111,7 @@ class RepairTest {
     /** The replica halts with a remedy in its message, and that remedy is sufficient. */
     @ParameterizedTest
     @EnumSource
+    @Tag("slow")
     void corruptionThatHaltsTheReplicaIsRepairedByARestart(Damage damage) throws Exception {
         Duration scrub = damage == Damage.PAGE ? Duration.ofMillis(50) : Duration.ZERO;
         try (TestCluster cluster = new TestCluster(directory, true, scrub)) {

@@ -1,5 +1,6 @@
 package io.pbft.simulator.model;
 
+import org.junit.jupiter.api.Tag;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
@@ -49,6 +50,7 @@ class SpecificationTest {
 
     /** Equivalent models reach the same number of states, so a missing or extra rule shows up as a different count. */
     @Test
+    @Tag("slow")
     void theModelInJavaHasTheSameStates() throws IOException, InterruptedException {
         assertSame("graph", new ModelGraph.Scope(0, 2, List.of("a"), 2, 1, 2, 1, 7));
         assertSame("graph-one", new ModelGraph.Scope(0, 1, List.of("a"), 1, 1, 2, 1, 99));
