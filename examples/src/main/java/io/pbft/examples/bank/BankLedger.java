@@ -28,7 +28,7 @@ public final class BankLedger extends TypedStateMachine<BankOperation, Long> {
     protected Long apply(BankOperation asked, Operation operation, State state) {
         if (asked instanceof Open open) {
             if (state.get(balance(open.account())).isPresent()) {
-                throw new IllegalArgumentException("account " + open.account() + " already exists");
+                throw new IllegalArgumentException("there is an account " + open.account() + " already");
             }
             return set(balance(open.account()), open.amount(), state);
         } else if (asked instanceof Transfer transfer) {
@@ -53,7 +53,7 @@ public final class BankLedger extends TypedStateMachine<BankOperation, Long> {
         }
         long left = balanceOf(transfer.from(), state) - transfer.amount();
         if (left < 0) {
-            throw new IllegalArgumentException(transfer.from() + " has insufficient funds");
+            throw new IllegalArgumentException(transfer.from() + " has too little");
         }
         set(paidKey, paid, state);
         set(balance(transfer.from()), left, state);

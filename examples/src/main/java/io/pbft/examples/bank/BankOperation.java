@@ -26,7 +26,7 @@ public sealed interface BankOperation {
 
     private static void requireAmount(long amount) {
         if (amount < 0) {
-            throw new IllegalArgumentException("amount must not be negative: " + amount);
+            throw new IllegalArgumentException("an amount is 0 or more, not " + amount);
         }
     }
 }

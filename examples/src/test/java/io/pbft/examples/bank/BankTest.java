@@ -50,13 +50,13 @@ class BankTest {
 
             assertThatThrownBy(() -> bank.call(new Transfer("alice", "bob", 101)))
                     .isInstanceOf(OperationFailedException.class)
-                    .hasMessage("alice has insufficient funds");
+                    .hasMessage("alice has too little");
             assertThatThrownBy(() -> bank.call(new Open("bob", 7))).hasMessageContaining("already");
             assertThatThrownBy(() -> bank.query(new Balance("carol"))).hasMessageContaining("no account carol");
             assertThatThrownBy(() -> cluster.client().call(Bytes.utf8("rob a bank")))
                     .hasMessage("this is no BankOperation");
             Bytes negative = Bytes.utf8("{\"type\":\"Transfer\",\"from\":\"bob\",\"to\":\"alice\",\"amount\":-5}");
-            assertThatThrownBy(() -> cluster.client().call(negative)).hasMessage("amount must not be negative: -5");
+            assertThatThrownBy(() -> cluster.client().call(negative)).hasMessage("an amount is 0 or more, not -5");
             assertThat(bank.query(new Balance("alice"))).isEqualTo(100);
         }
     }

@@ -54,7 +54,7 @@ class LayeredBankTest {
 
         Bytes paid = new KvOperation.Put(Bytes.utf8("invoice/7"), Bytes.utf8("paid")).encode();
         assertThatThrownBy(() -> client.call(Bundle.of(List.of(paid, OURS.encode(new Transfer("bob", "alice", 9))))))
-                .hasMessage("bob has insufficient funds");
+                .hasMessage("bob has too little");
         assertThat(kv.get(Bytes.utf8("invoice/7"))).isEmpty();
         client.call(Bundle.of(List.of(paid, OURS.encode(new Transfer("alice", "bob", 9)))));
         assertThat(kv.get(Bytes.utf8("invoice/7"))).isPresent();
