@@ -21,8 +21,7 @@ import picocli.CommandLine.Command;
 /** The entry point of {@code benchmarks/run}. */
 @Command(
         name = "benchmarks/run",
-        description =
-                "Benchmark pbft and compare it with other systems. See docs/explanation/performance.md.",
+        description = "Benchmark pbft and compare it with other systems. See docs/explanation/performance.md.",
         mixinStandardHelpOptions = true,
         subcommands = {
             MicroCommand.class,

@@ -260,9 +260,8 @@ public final class KeyFiles {
         try (InputStream in = Files.newInputStream(file)) {
             byte[] content = in.readNBytes(FILE_BYTES_MAX + 1);
             if (content.length > FILE_BYTES_MAX) {
-                throw new KeyFileException(
-                        "the " + kind + " key file " + file + " is larger than " + FILE_BYTES_MAX
-                                + " bytes, so it cannot be a key");
+                throw new KeyFileException("the " + kind + " key file " + file + " is larger than " + FILE_BYTES_MAX
+                        + " bytes, so it cannot be a key");
             }
             return text(content);
         } catch (NoSuchFileException e) {

@@ -31,10 +31,7 @@ import picocli.CommandLine.Spec;
  * through a checkpoint and a view change. The launcher runs it after a build to create a class-data sharing archive,
  * which shortens the startup of later commands and replicas.
  */
-@Command(
-        name = "warm-up",
-        hidden = true,
-        description = "Load classes for the launcher's class-data sharing archive.")
+@Command(name = "warm-up", hidden = true, description = "Load classes for the launcher's class-data sharing archive.")
 final class WarmUpCommand implements Callable<Integer> {
     private static final Duration DEADLINE = Duration.ofSeconds(20);
 

@@ -198,8 +198,8 @@ class DiskIT {
             assertThat(found.get("promisesLost").asBoolean()).isFalse();
             assertThat(found.get("damages").get(0).asText()).contains(data.toString());
             cluster.start(3);
-            assertThat(cluster.process(3).err()).contains("is damaged", "Quarantining the state and"
-                    + " fetching it from peers");
+            assertThat(cluster.process(3).err())
+                    .contains("is damaged", "Quarantining the state and" + " fetching it from peers");
             cluster.awaitCaughtUp(3, 0);
 
             // With a second replica down, every quorum includes the repaired replica.
@@ -296,8 +296,8 @@ class DiskIT {
         CommandRun more = CommandRun.of("doctor", "--dir", cluster.dir);
         assertThat(more.out())
                 .contains(
-                        "More replicas have lost their journals than the cluster"
-                                + " tolerates", "Start none of them with --rejoin")
+                        "More replicas have lost their journals than the cluster" + " tolerates",
+                        "Start none of them with --rejoin")
                 .doesNotContain("--id 1 --rejoin");
     }
 }

@@ -117,7 +117,9 @@ class ZookeeperIT {
                         Program other = new Program(ports.get(1), 0, NO_PASSWORD)) {
                     assertThat(after.session).isEqualTo(before.session);
                     assertThat(after.find()).as("the lock still exists").isZero();
-                    assertThat(other.lock()).as("a second session cannot acquire the lock").isEqualTo(NODE_EXISTS);
+                    assertThat(other.lock())
+                            .as("a second session cannot acquire the lock")
+                            .isEqualTo(NODE_EXISTS);
                 }
                 assertThat(second.handle().isAlive()).as(second.err()).isTrue();
             }

@@ -138,7 +138,7 @@ final class Calls {
                         rejected(
                                 RejectedException.Reason.SESSION_EXPIRED,
                                 "the session was evicted, because this client's key has started too many newer sessions"
-                                    + " or another process with the same key has a clock that is ahead",
+                                        + " or another process with the same key has a clock that is ahead",
                                 proof));
             case SESSION_IN_FUTURE ->
                 fail(
@@ -161,7 +161,7 @@ final class Calls {
                         rejected(
                                 RejectedException.Reason.RESULTS_FULL,
                                 "its result does not fit next to this client's unacknowledged results."
-                                    + " Resubmit it after other operations have completed",
+                                        + " Resubmit it after other operations have completed",
                                 proof));
         }
     }

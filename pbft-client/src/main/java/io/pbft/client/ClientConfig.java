@@ -94,9 +94,8 @@ public record ClientConfig(
         }
         NodeId self = NodeId.client(clientId);
         if (clientId < 0 || !cluster.has(self)) {
-            throw new NotAuthorisedException(
-                    "client " + clientId + " is not in the cluster's configuration, which has "
-                            + cluster.clients().size() + " clients (IDs start at 0)");
+            throw new NotAuthorisedException("client " + clientId + " is not in the cluster's configuration, which has "
+                    + cluster.clients().size() + " clients (IDs start at 0)");
         }
         if (!signer(privateKey).publicKey().equals(cluster.key(self))) {
             throw new NotAuthorisedException("the private key given for client " + clientId

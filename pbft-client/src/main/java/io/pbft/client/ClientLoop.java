@@ -464,12 +464,7 @@ final class ClientLoop implements Network.Listener, Following.Loop {
     private void badFrame(int replica, String why) {
         badFrames++;
         if (Long.bitCount(badFrames) == 1) {
-            LOG.warn(
-                    "{}: replica {} sent an invalid message ({} so far): {}",
-                    config,
-                    replica,
-                    badFrames,
-                    why);
+            LOG.warn("{}: replica {} sent an invalid message ({} so far): {}", config, replica, badFrames, why);
         }
     }
 

@@ -160,8 +160,7 @@ class ReadRoomTest {
         for (int tick = 0; tick < PATIENCE_TICKS / 2; tick++) {
             room.tick(this::answer);
         }
-        assertThat(inVain).as("queued reads").isBetween(100, (int)
-                (ReadRoom.ALL_WAITING_BYTES_MAX / operation.size()));
+        assertThat(inVain).as("queued reads").isBetween(100, (int) (ReadRoom.ALL_WAITING_BYTES_MAX / operation.size()));
     }
 
     @Test

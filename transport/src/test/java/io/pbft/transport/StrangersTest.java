@@ -291,7 +291,9 @@ class StrangersTest {
         try (RawPeer old = RawPeer.accepted(address0(), R1);
                 RawPeer young = RawPeer.accepted(address0(), R1)) {
             assertThat(at0.await(R1, true)).isEmpty();
-            assertThat(at0.await(R1, true)).as("no disconnection is reported in between").isEmpty();
+            assertThat(at0.await(R1, true))
+                    .as("no disconnection is reported in between")
+                    .isEmpty();
             old.readToEnd();
             assertThat(replica0.send(R1, Lane.BULK, Bytes.utf8("x"))).isTrue();
             assertThat(frameOf(young)).isEqualTo(Bytes.utf8("x"));

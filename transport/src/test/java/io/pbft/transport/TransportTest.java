@@ -198,7 +198,9 @@ class TransportTest {
         assertThat(deaf.takeFrame().content()).isEqualTo(Bytes.utf8("first"));
         long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(Recorder.PATIENCE_SECONDS);
         while (replica0.stats().handshakes() > 0) {
-            assertThat(System.nanoTime()).as("the handshake slot is released before the deadline").isLessThan(deadline);
+            assertThat(System.nanoTime())
+                    .as("the handshake slot is released before the deadline")
+                    .isLessThan(deadline);
             LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(20));
         }
     }

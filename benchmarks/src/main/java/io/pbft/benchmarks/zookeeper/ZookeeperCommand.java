@@ -9,9 +9,8 @@ import picocli.CommandLine.Option;
 @Command(
         name = "zookeeper",
         mixinStandardHelpOptions = true,
-        description =
-                "Send the same random client calls to ZooKeeper and to pbft, and compare the outcome of"
-                        + " each: result, error, Stat, watch events.")
+        description = "Send the same random client calls to ZooKeeper and to pbft, and compare the outcome of"
+                + " each: result, error, Stat, watch events.")
 public final class ZookeeperCommand implements Callable<Integer> {
     @Option(names = "--seed", paramLabel = "S", description = "The first seed (${DEFAULT-VALUE}).")
     private long seed;

@@ -52,7 +52,9 @@ class StatesAsideTest {
         assertThat(holds("state.aside")).isTrue();
         liveAndPutAside(7, 8, 8);
         assertThat(holds("state.aside")).isTrue();
-        assertThat(holds("state.aside-2")).as("the copy at checkpoint 2 is superseded").isFalse();
+        assertThat(holds("state.aside-2"))
+                .as("the copy at checkpoint 2 is superseded")
+                .isFalse();
         liveAndPutAside(9, 10, 10);
         assertThat(holds("state.aside")).isFalse();
         assertThat(Folders.aside(LmdbStateStore.folder(replica)).keySet()).containsExactly(4, 5);
@@ -76,8 +78,6 @@ class StatesAsideTest {
             store.release(99 + Limits.WINDOW_MAX, Set.of());
             store.release(100 + Limits.WINDOW_MAX, Set.of());
         }
-        assertThat(holds("state.aside"))
-                .as("the copy is certainly superseded")
-                .isFalse();
+        assertThat(holds("state.aside")).as("the copy is certainly superseded").isFalse();
     }
 }

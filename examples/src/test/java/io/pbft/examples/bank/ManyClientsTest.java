@@ -1,6 +1,5 @@
 package io.pbft.examples.bank;
 
-import org.junit.jupiter.api.Tag;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.client.ClientThreads;
@@ -14,6 +13,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -43,7 +43,9 @@ class ManyClientsTest {
             for (CompletableFuture<Long> one : modest) {
                 assertThat(one.join()).isEqualTo(EACH);
             }
-            assertThat(greedy.stop()).as("operations completed by the greedy client").isPositive();
+            assertThat(greedy.stop())
+                    .as("operations completed by the greedy client")
+                    .isPositive();
         }
     }
 

@@ -12,9 +12,8 @@ import picocli.CommandLine.Option;
 
 /** Options shared by the commands that reconfigure a running cluster. */
 public final class AdminOptions {
-    static final String KEYS =
-            "An administrator's private key file. Repeat if several signatures are required"
-                    + " (default: D/admin-0/key.pem).";
+    static final String KEYS = "An administrator's private key file. Repeat if several signatures are required"
+            + " (default: D/admin-0/key.pem).";
 
     static final String PUBLIC_KEY = "The public key that 'pbft key generate' printed on the node's own machine, or a"
             + " PEM file with it. By default, a private key is generated in D.";

@@ -89,10 +89,9 @@ public final class AdminSession implements KeyRotation.Replicas {
     private static AdminSession connect(
             ClusterFolder folder, ClusterConfig cluster, List<Path> keyFiles, Duration timeout) {
         if (!cluster.administrators().exist()) {
-            throw CliException.usage(
-                    folder.configFile() +
-                            " lists no administrators, so the cluster serves only the clients in that file."
-                            + " See docs/how-to/reconfigure.md for how to change them");
+            throw CliException.usage(folder.configFile()
+                    + " lists no administrators, so the cluster serves only the clients in that file."
+                    + " See docs/how-to/reconfigure.md for how to change them");
         }
         List<Signer> signers = new ArrayList<>();
         int first = 0;
@@ -106,8 +105,8 @@ public final class AdminSession implements KeyRotation.Replicas {
                         "--admin: " + file + " is not the key of an administrator in " + folder.configFile());
             }
             if (signers.stream().anyMatch(other -> other.publicKey().equals(signer.publicKey()))) {
-                throw CliException.usage("--admin: " + file +
-                        " is listed twice. Each administrator can sign only once");
+                throw CliException.usage(
+                        "--admin: " + file + " is listed twice. Each administrator can sign only once");
             }
             if (signers.isEmpty()) {
                 first = place;
@@ -449,8 +448,7 @@ public final class AdminSession implements KeyRotation.Replicas {
         return CliException.failed(
                 switch (verdict) {
                     case DONE -> throw new IllegalStateException("a successful change is not a rejection");
-                    case OUTDATED ->
-                        "the change conflicts with a concurrent change. Check 'pbft config' and retry";
+                    case OUTDATED -> "the change conflicts with a concurrent change. Check 'pbft config' and retry";
                     case TOO_LATE ->
                         "the change has expired, because this machine's clock is more than an hour"
                                 + " behind the cluster's. Correct the clock and retry";
@@ -458,10 +456,10 @@ public final class AdminSession implements KeyRotation.Replicas {
                         "the change needs the signatures of " + now.needed() + " administrators, but has "
                                 + administrators.size() + ". Pass each key with --admin";
                     case KEY_IN_USE -> "the key is already in use by another client or a replica";
-                    case NOT_POSSIBLE -> "the change is not possible, because its target does not exist or the client"
-                            + " limit is reached";
-                    case BORDER_AHEAD ->
-                        "another reconfiguration is in progress. Wait for it to finish and retry";
+                    case NOT_POSSIBLE ->
+                        "the change is not possible, because its target does not exist or the client"
+                                + " limit is reached";
+                    case BORDER_AHEAD -> "another reconfiguration is in progress. Wait for it to finish and retry";
                     case TOO_FEW_STAY ->
                         "the change affects too many replicas. A quorum of the new configuration"
                                 + " must be current members with unchanged keys. Change one replica at a time";

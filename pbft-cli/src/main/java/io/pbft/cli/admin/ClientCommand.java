@@ -68,8 +68,11 @@ public final class ClientCommand implements Runnable {
         @Mixin
         private AdminOptions options;
 
-        @Option(names = "--name", paramLabel = "N", defaultValue = "", description =
-                "A label for the client, shown by 'pbft config'.")
+        @Option(
+                names = "--name",
+                paramLabel = "N",
+                defaultValue = "",
+                description = "A label for the client, shown by 'pbft config'.")
         private String name;
 
         @Option(names = "--read-only", description = "Allow only reads.")

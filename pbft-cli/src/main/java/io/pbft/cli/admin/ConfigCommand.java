@@ -34,11 +34,7 @@ import picocli.CommandLine.Spec;
             "Show the active replicas, clients, administrators, keys and permissions.",
             "The configuration is replicated, and each change increments its number."
         },
-        footer = {
-            "Examples:",
-            "  pbft config --dir D",
-            "  pbft config --dir D --at 7     show configuration number 7"
-        })
+        footer = {"Examples:", "  pbft config --dir D", "  pbft config --dir D --at 7     show configuration number 7"})
 public final class ConfigCommand implements Callable<Integer> {
     @Spec
     private CommandSpec spec;
@@ -157,8 +153,7 @@ public final class ConfigCommand implements Callable<Integer> {
         out.println("configuration " + shown.number() + "; a change needs "
                 + Failures.count(shown.needed(), "signature") + " of administrators");
         made.change().ifPresent(change -> out.println("created by a change to " + name(change.next())));
-        made.plan()
-                .ifPresent(plan -> out.println("created by the reconfiguration that started era " + plan.era()));
+        made.plan().ifPresent(plan -> out.println("created by the reconfiguration that started era " + plan.era()));
         made.approvals().forEach(approval -> out.println("  signed with the key " + approval.by()));
         if (at == 0 && standing.number() > 0) {
             out.println("era " + standing.number() + ", from sequence number " + (standing.base() + 1) + " on");
@@ -170,8 +165,8 @@ public final class ConfigCommand implements Callable<Integer> {
         if (at == 0) {
             newcomers(standing, replicas)
                     .forEach(replica -> out.println("replica-" + replica.id() + "  " + replica.address()
-                            + ", joining" + (standing.ready().contains(replica.id()) ?
-                                    ", state transfer complete" : "")));
+                            + ", joining"
+                            + (standing.ready().contains(replica.id()) ? ", state transfer complete" : "")));
         }
         shown.registered().forEach(one -> out.println(line(one)));
     }

@@ -105,9 +105,8 @@ final class EraChange {
                 if (e.exitCode() == Exit.UNREACHABLE) {
                     throw e;
                 }
-                throw CliException.failed(
-                        "the change took effect, but the pending membership change was dropped: " + e.getMessage()
-                                + ". Add the joining replicas again with 'pbft member add'");
+                throw CliException.failed("the change took effect, but the pending membership change was dropped: "
+                        + e.getMessage() + ". Add the joining replicas again with 'pbft member add'");
             }
             session.updateFile(new Configuration(number, now.needed(), now.registered()), next);
         }

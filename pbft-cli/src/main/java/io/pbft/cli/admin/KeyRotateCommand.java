@@ -116,7 +116,8 @@ final class KeyRotateCommand implements Callable<Integer> {
             Registration before = now.find(admin ? Administrators.FIRST_ID + index : index)
                     .filter(one -> one.active() && one.isAdministrator() == admin)
                     .orElseThrow(() -> CliException.usage("cannot rotate the key, because " + node
-                            + " does not exist or is revoked. See: pbft config --dir " + options.folder().path()));
+                            + " does not exist or is revoked. See: pbft config --dir "
+                            + options.folder().path()));
             session.requireSignatures(now);
             if (publicKey.equals(Optional.of(before.key()))) {
                 // A repeated command: the earlier attempt took effect.

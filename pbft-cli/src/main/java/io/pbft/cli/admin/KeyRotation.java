@@ -103,8 +103,7 @@ public final class KeyRotation {
                 Files.move(next, file, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
             }
         } catch (IOException e) {
-            throw CliException.usage(
-                    "cannot write " + file + ": " + e + ". Make it writable and retry", e);
+            throw CliException.usage("cannot write " + file + ": " + e + ". Make it writable and retry", e);
         }
     }
 }

@@ -53,8 +53,8 @@ public final class MemberCommand implements Runnable {
 
     @Override
     public void run() {
-        throw new ParameterException(spec.commandLine(),
-                "missing command: expected add, replace, remove, cancel or wait");
+        throw new ParameterException(
+                spec.commandLine(), "missing command: expected add, replace, remove, cancel or wait");
     }
 
     /** Computes and submits the next set of replicas. */
@@ -265,8 +265,11 @@ public final class MemberCommand implements Runnable {
         @Mixin
         private AdminOptions options;
 
-        @Option(names = "--host", paramLabel = "H", required = true, description =
-                "The new replica's host name or IP address.")
+        @Option(
+                names = "--host",
+                paramLabel = "H",
+                required = true,
+                description = "The new replica's host name or IP address.")
         private String host;
 
         @Option(names = "--port", paramLabel = "P", required = true, description = "The new replica's port.")

@@ -60,8 +60,10 @@ public final class ParamsCommand implements Runnable {
         @Mixin
         private ClusterDirOption dir;
 
-        @Parameters(arity = "1..*", paramLabel = "NAME=VALUE", description =
-                "A parameter name from cluster.json and its new value.")
+        @Parameters(
+                arity = "1..*",
+                paramLabel = "NAME=VALUE",
+                description = "A parameter name from cluster.json and its new value.")
         private List<String> assignments;
 
         @Option(names = "--admin", paramLabel = "FILE", description = AdminOptions.KEYS)
@@ -81,10 +83,9 @@ public final class ParamsCommand implements Runnable {
             ClusterConfig next = changed(folder.configFile(), before);
             if (next.parameters().checkpointInterval() != before.parameters().checkpointInterval()
                     || next.parameters().window() < before.parameters().window()) {
-                throw CliException.usage(
-                        "cannot change checkpointInterval or reduce window in a cluster without"
-                                + " administrators, because the replicas' journaled votes depend on them."
-                                + " Nothing was changed");
+                throw CliException.usage("cannot change checkpointInterval or reduce window in a cluster without"
+                        + " administrators, because the replicas' journaled votes depend on them."
+                        + " Nothing was changed");
             }
             long from = terms.change(folder, before, next);
             if (!terms.dryRun()) {
@@ -96,9 +97,8 @@ public final class ParamsCommand implements Runnable {
 
         private void changeWhileItRuns(ClusterFolder folder) {
             if (terms.after() != 0) {
-                throw CliException.usage(
-                        "--after does not apply to a cluster with administrators, because its"
-                                + " replicas choose the sequence number");
+                throw CliException.usage("--after does not apply to a cluster with administrators, because its"
+                        + " replicas choose the sequence number");
             }
             PrintWriter out = spec.commandLine().getOut();
             long number = 0;

@@ -44,8 +44,8 @@ final class ServiceUpgrade {
             require(sight, List.of());
             int before = session.serviceInForce(service);
             if (version <= before) {
-                throw CliException.usage("version " + before + " of " + service +
-                        " is active. Only a newer version can be activated, because the state may depend on"
+                throw CliException.usage("version " + before + " of " + service
+                        + " is active. Only a newer version can be activated, because the state may depend on"
                         + " the active version");
             }
             require(sight, IntStream.rangeClosed(before + 1, version).boxed().toList());
@@ -81,8 +81,7 @@ final class ServiceUpgrade {
 
     String done(int before, boolean dryRun) {
         return dryRun
-                ? "Version " + version + " of " + service + " can replace version " + before
-                        + ". Nothing was changed."
+                ? "Version " + version + " of " + service + " can replace version " + before + ". Nothing was changed."
                 : "Version " + version + " of " + service + " is active on all replicas and replaces version " + before
                         + ".";
     }

@@ -21,9 +21,10 @@ final class TermsOptions {
                     + " several machines.")
     private long after;
 
-    @Option(names = "--dry-run", description =
-            "Check the change without applying it. For a stopped cluster, print the lowest possible"
-            + " value of --after.")
+    @Option(
+            names = "--dry-run",
+            description = "Check the change without applying it. For a stopped cluster, print the lowest possible"
+                    + " value of --after.")
     private boolean dryRun;
 
     @Option(names = "--json", description = "Print one JSON document.")
@@ -74,7 +75,7 @@ final class TermsOptions {
             throw CliException.usage("only " + here.size() + " of "
                     + before.replicas().size() + " replicas are in "
                     + folder.path() + ". Run with --dry-run on each machine, then pass the highest number to --after"
-                            + " on all of them. The minimum for this machine is " + change.lowest());
+                    + " on all of them. The minimum for this machine is " + change.lowest());
         }
         try {
             if (dryRun) {

@@ -130,8 +130,8 @@ public final class UpgradeCommand implements Runnable {
                 return whileItRuns(folder, found, running.get());
             }
             if (found.administrators().configuration() > 1) {
-                throw CliException.usage(folder.configFile() +
-                        " shows that administrators have already changed this cluster. If a local replica"
+                throw CliException.usage(folder.configFile()
+                        + " shows that administrators have already changed this cluster. If a local replica"
                         + " missed the upgrade, copy the files 'cluster.first.json' and 'terms' into its"
                         + " directory from an upgraded replica");
             }
@@ -141,8 +141,8 @@ public final class UpgradeCommand implements Runnable {
             if (found.administrators().exist()
                     && !here.isEmpty()
                     && here.stream().allMatch(replica -> Files.exists(replica.firstCluster()))) {
-                throw CliException.usage("this cluster has administrators already. They are listed in "
-                        + folder.configFile());
+                throw CliException.usage(
+                        "this cluster has administrators already. They are listed in " + folder.configFile());
             }
             ClusterConfig next = found;
             if (!found.administrators().exist()) {

@@ -121,8 +121,7 @@ record UpgradeSight(int inForce, List<ProbeResult> replicas, Map<Integer, String
     }
 
     void print(PrintWriter out) {
-        out.println(String.format(Locale.ROOT, ROW, "replica", "build",
-                "supports", "prepared", "active", "service", "")
+        out.println(String.format(Locale.ROOT, ROW, "replica", "build", "supports", "prepared", "active", "service", "")
                 .strip());
         for (ProbeResult seen : replicas) {
             ReplicaNews news = seen.news();

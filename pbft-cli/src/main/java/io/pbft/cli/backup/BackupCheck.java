@@ -91,8 +91,7 @@ public final class BackupCheck {
                         "The backup is valid.",
                         sentence(whole.head(), whole.passed()),
                         known.isPresent()
-                                ? "Replicas " + signers(whole.head())
-                                        + " of the cluster signed this state."
+                                ? "Replicas " + signers(whole.head()) + " of the cluster signed this state."
                                 : "Replicas " + signers(whole.head())
                                         + " signed it, according to the keys in the backup itself. To check"
                                         + " that it comes from your cluster, add --config cluster.json"),

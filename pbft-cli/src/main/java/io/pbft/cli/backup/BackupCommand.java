@@ -100,9 +100,10 @@ public final class BackupCommand implements Callable<Integer> {
             }
             return Exit.OK;
         } catch (BackupFile.NotWhole e) {
-            throw CliException.failed("the state of replica " + source.replica() +
-                    " does not match its certified checkpoint: " + e.getMessage()
-                    + ". Select another replica with --id");
+            throw CliException.failed(
+                    "the state of replica " + source.replica() + " does not match its certified checkpoint: "
+                            + e.getMessage()
+                            + ". Select another replica with --id");
         }
     }
 

@@ -114,8 +114,8 @@ record BackupSource(int replica, BackupFile.Head head, StateSnapshot state, bool
                 return new BackupSource(id, head, state.get(), whole);
             }
             if (late) {
-                throw CliException.unreachable("replica " + id +
-                        " has no certified checkpoint. Run 'pbft doctor' to find the cause");
+                throw CliException.unreachable(
+                        "replica " + id + " has no certified checkpoint. Run 'pbft doctor' to find the cause");
             }
             if (!whole && !told) {
                 told = true;
@@ -153,8 +153,8 @@ record BackupSource(int replica, BackupFile.Head head, StateSnapshot state, bool
             throw CliException.failed("replica " + id + " has no certified checkpoint. Start it and retry");
         }
         StateSnapshot state = StateSnapshot.open(own.path(), false, stable.seq(), stable.state())
-                .orElseThrow(() ->
-                        new StorageFailure("replica " + id + " lacks the state of its last certified checkpoint, "
+                .orElseThrow(
+                        () -> new StorageFailure("replica " + id + " lacks the state of its last certified checkpoint, "
                                 + stable.seq() + ". Select another replica with --id"));
         err.println("pbft: warning: replica " + id + " is not running, so the backup ends at its last certified"
                 + " checkpoint, " + stable.seq() + ", and may lack acknowledged writes." + journalAfter(inspection)

@@ -166,7 +166,8 @@ public final class VerifyCommand implements Callable<Integer> {
                         "Client " + receipt.leaf().client() + " requested: " + operation,
                         "It was ordered at sequence number " + receipt.leaf().seq() + ", at the agreed time "
                                 + Instant.ofEpochMilli(receipt.leaf().timeMillis()) + ", and the result was: " + result,
-                        "Replicas " + signed + " signed the result. Signatures from " + cluster.quorum().weak() + " of "
+                        "Replicas " + signed + " signed the result. Signatures from "
+                                + cluster.quorum().weak() + " of "
                                 + cluster.quorum().replicas() + " replicas suffice, because at most "
                                 + cluster.quorum().faulty() + " may be faulty."),
                 document);
@@ -191,8 +192,7 @@ public final class VerifyCommand implements Callable<Integer> {
                                 "The evidence is valid: " + evidence.accused()
                                         + " is faulty, or its key is compromised.",
                                 "It signed: " + describe(evidence.first().statement()),
-                                "It also signed: "
-                                        + describe(evidence.second().statement()),
+                                "It also signed: " + describe(evidence.second().statement()),
                                 "No correct replica signs both."),
                         document);
             }

@@ -109,8 +109,7 @@ public final class BenchCommand implements Callable<Integer> {
             names = "--rate",
             paramLabel = "R",
             defaultValue = "0",
-            description =
-                    "Total operations to start per second, or 0 for a closed loop (${DEFAULT-VALUE}).")
+            description = "Total operations to start per second, or 0 for a closed loop (${DEFAULT-VALUE}).")
     private double rate;
 
     @Option(

@@ -241,9 +241,7 @@ public record ClusterFolder(Path path) {
             next.write(temporary);
             Files.move(temporary, configFile(), StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
         } catch (IOException e) {
-            throw CliException.usage(
-                    "cannot write " + configFile() + ": " + e + ". Make it writable and retry",
-                    e);
+            throw CliException.usage("cannot write " + configFile() + ": " + e + ". Make it writable and retry", e);
         }
     }
 

@@ -72,8 +72,8 @@ public final class InitCommand implements Callable<Integer> {
         } else {
             spec.commandLine()
                     .getOut()
-                    .println("Created a cluster of " + describe(quorum)
-                            + " in " + folder.path() + next(config, folder));
+                    .println(
+                            "Created a cluster of " + describe(quorum) + " in " + folder.path() + next(config, folder));
         }
         return Exit.OK;
     }
@@ -98,8 +98,8 @@ public final class InitCommand implements Callable<Integer> {
                 .count();
         return hosts == 1
                 ? ". Start it with: pbft up --dir " + folder.path()
-                : ". Create each machine's pack with: pbft pack --dir " + folder.path()
-                        + " --id I, for I from 0 to " + (config.replicas().size() - 1);
+                : ". Create each machine's pack with: pbft pack --dir " + folder.path() + " --id I, for I from 0 to "
+                        + (config.replicas().size() - 1);
     }
 
     /** Returns a phrase such as "4 replicas, of which 1 may be faulty,". */

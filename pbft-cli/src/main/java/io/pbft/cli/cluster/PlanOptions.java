@@ -21,8 +21,11 @@ public final class PlanOptions {
             description = "Number of replicas, at least 4 (${DEFAULT-VALUE}).")
     private int replicas;
 
-    @Option(names = "--clients", paramLabel = "N", defaultValue = "1", description =
-            "Number of clients (${DEFAULT-VALUE}).")
+    @Option(
+            names = "--clients",
+            paramLabel = "N",
+            defaultValue = "1",
+            description = "Number of clients (${DEFAULT-VALUE}).")
     private int clients;
 
     @Option(
@@ -52,8 +55,8 @@ public final class PlanOptions {
         }
         for (String other : List.of("--replicas", "--host", "--base-port")) {
             if (spec.commandLine().getParseResult().hasMatchedOption(other)) {
-                throw CliException.usage(other +
-                        " cannot be combined with --replica, which sets each replica's address");
+                throw CliException.usage(
+                        other + " cannot be combined with --replica, which sets each replica's address");
             }
         }
         return ClusterFolder.Plan.of(

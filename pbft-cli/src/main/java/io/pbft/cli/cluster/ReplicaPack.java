@@ -77,8 +77,8 @@ public final class ReplicaPack {
             if (!pack.path("replica").isInt()
                     || !(pack.path("privateKey").isTextual() || PublicPack.isPublic(pack))
                     || !pack.path("cluster").isTextual()) {
-                throw CliException.usage("--pack: " + file +
-                        " is not a pack. Create one with: pbft pack --dir D --id I");
+                throw CliException.usage(
+                        "--pack: " + file + " is not a pack. Create one with: pbft pack --dir D --id I");
             }
             int id = pack.get("replica").intValue();
             if (folder.hasConfig() && Files.exists(folder.replica(id))) {

@@ -136,9 +136,7 @@ final class Demo {
         say("%,d operations; killed replica %d, %s (SIGKILL)", after, id, what);
         awaitAnswered(load, after + operations / 6);
         double pause = load.pauses().longestMillis();
-        say(
-                "%,d operations without it; longest client wait %.0f ms; restarting it",
-                load.answered() - after, pause);
+        say("%,d operations without it; longest client wait %.0f ms; restarting it", load.answered() - after, pause);
         long goal = furthest(awaitReplicas(cluster.config().quorum().quorum()));
         long restarted = System.nanoTime();
         long pid = cluster.start(id).pid();

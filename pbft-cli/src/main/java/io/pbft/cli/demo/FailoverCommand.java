@@ -54,8 +54,11 @@ public final class FailoverCommand implements Callable<Integer> {
             description = "Number of clients, each with one operation in flight (${DEFAULT-VALUE}).")
     private int clients;
 
-    @Option(names = "--kills", paramLabel = "K", defaultValue = "20", description =
-            "Number of failovers (${DEFAULT-VALUE}).")
+    @Option(
+            names = "--kills",
+            paramLabel = "K",
+            defaultValue = "20",
+            description = "Number of failovers (${DEFAULT-VALUE}).")
     private int kills;
 
     @Option(
@@ -75,10 +78,7 @@ public final class FailoverCommand implements Callable<Integer> {
     @Option(names = "--changes", description = "Measure reconfigurations instead of failovers.")
     private boolean changes;
 
-    @Option(
-            names = "--restarts",
-            paramLabel = "R",
-            description = "Measure R rolling restarts instead of failovers.")
+    @Option(names = "--restarts", paramLabel = "R", description = "Measure R rolling restarts instead of failovers.")
     private int restarts;
 
     @Option(names = "--json", description = "Print one JSON document.")

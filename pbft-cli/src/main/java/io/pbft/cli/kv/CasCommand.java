@@ -17,8 +17,7 @@ import picocli.CommandLine.Parameters;
 /** {@code pbft cas}. */
 @Command(
         name = "cas",
-        description = {
-                "Set a key to NEW if its current value is OLD.", "Otherwise, change nothing and exit with 1."},
+        description = {"Set a key to NEW if its current value is OLD.", "Otherwise, change nothing and exit with 1."},
         customSynopsis = {"pbft cas [OPTIONS] --dir D KEY OLD NEW", "pbft cas [OPTIONS] --dir D --absent KEY NEW"},
         footer = {
             "Examples:",

@@ -13,8 +13,7 @@ import picocli.CommandLine.Parameters;
 /** {@code pbft incr}. */
 @Command(
         name = "incr",
-        description = {
-                "Increment the integer stored at a key and print the new value.", "A missing key counts as 0."},
+        description = {"Increment the integer stored at a key and print the new value.", "A missing key counts as 0."},
         footer = {"Examples:", "  pbft incr --dir D visits", "  pbft incr --dir D stock -5"})
 public final class IncrCommand extends KvCommand {
     @Parameters(index = "0", paramLabel = "KEY", description = "Up to 4096 bytes.")

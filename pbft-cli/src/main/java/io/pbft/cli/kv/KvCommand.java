@@ -98,7 +98,8 @@ public abstract class KvCommand implements Callable<Integer> {
         } catch (OutcomeUnknownException e) {
             throw CliException.unreachable(
                     notReached("The outcome is unknown. The operation may have been executed or may still be"
-                            + " executed, at most once"), e);
+                            + " executed, at most once"),
+                    e);
         }
         write(reply.receipt(), config, fromEra);
         ObjectNode document = Json.object();
@@ -128,7 +129,8 @@ public abstract class KvCommand implements Callable<Integer> {
     }
 
     private String notReached(String certain) {
-        return "too few replicas sent matching replies within " + options.timeout().toMillis() / 1000.0
+        return "too few replicas sent matching replies within "
+                + options.timeout().toMillis() / 1000.0
                 + " s. " + certain + "."
                 + options.identity().silence().map(why -> " " + why + ".").orElse("") + " See: pbft status --dir "
                 + options.directory();

@@ -79,9 +79,8 @@ public final class WatchCommand implements Callable<Integer> {
     @Override
     public Integer call() throws Exception {
         if (options.receipt().isPresent()) {
-            throw CliException.usage(
-                    "--receipt does not apply to watch. Request the receipt with the command that"
-                            + " makes the change");
+            throw CliException.usage("--receipt does not apply to watch. Request the receipt with the command that"
+                    + " makes the change");
         }
         if (limit.orElse(1L) < 1) {
             throw CliException.usage("--limit: expected at least 1, found " + limit.get());

@@ -90,8 +90,8 @@ public final class ReplicaCommand implements Callable<Integer> {
     @Option(
             names = "--admin",
             paramLabel = "HOST:PORT",
-            description = "Also serve /ui, /health/ready, /health/live, /metrics, /status and /cluster at this"
-                    + " address.")
+            description =
+                    "Also serve /ui, /health/ready, /health/live, /metrics, /status and /cluster at this" + " address.")
     private Optional<String> admin = Optional.empty();
 
     @Option(
@@ -234,8 +234,8 @@ public final class ReplicaCommand implements Callable<Integer> {
         }
         Path folder = file.toAbsolutePath().getParent();
         if (Files.isDirectory(file) || folder == null || !Files.isWritable(Files.exists(file) ? file : folder)) {
-            throw CliException.usage("--trace: cannot write to " + file +
-                    ". Specify a writable file in an existing directory");
+            throw CliException.usage(
+                    "--trace: cannot write to " + file + ". Specify a writable file in an existing directory");
         }
         return new Recording(file);
     }
@@ -246,9 +246,8 @@ public final class ReplicaCommand implements Callable<Integer> {
             return Optional.empty();
         }
         if (!test) {
-            throw CliException.usage(
-                    "--byzantine: a cluster tolerates at most f faulty replicas. If this is a test,"
-                            + " add --i-know-this-is-a-test");
+            throw CliException.usage("--byzantine: a cluster tolerates at most f faulty replicas. If this is a test,"
+                    + " add --i-know-this-is-a-test");
         }
         List<BehaviourSpec> specs = SimCommand.options(
                 words -> BehaviourSpec.ofReplica("--byzantine", words.get(0)), List.of(byzantine.get()));

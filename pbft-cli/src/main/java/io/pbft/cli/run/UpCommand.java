@@ -60,15 +60,19 @@ public final class UpCommand implements Callable<Integer> {
     @Mixin
     private ClusterDirOption dir;
 
-    @Option(names = "--replicas", paramLabel = "N", description =
-            "Number of replicas in a new cluster, at least 4 (default: 4).")
+    @Option(
+            names = "--replicas",
+            paramLabel = "N",
+            description = "Number of replicas in a new cluster, at least 4 (default: 4).")
     private @Nullable Integer replicas;
 
     @Option(names = "--clients", paramLabel = "N", description = "Number of clients in a new cluster (default: 1).")
     private @Nullable Integer clients;
 
-    @Option(names = "--base-port", paramLabel = "PORT", description =
-            "The port of replica 0 in a new cluster (default: 7000).")
+    @Option(
+            names = "--base-port",
+            paramLabel = "PORT",
+            description = "The port of replica 0 in a new cluster (default: 7000).")
     private @Nullable Integer basePort;
 
     /** An event for the command's thread: a replica that exited, or null for a shutdown request. */

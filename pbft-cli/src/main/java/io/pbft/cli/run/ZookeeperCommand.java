@@ -59,8 +59,8 @@ public final class ZookeeperCommand implements Callable<Integer> {
             names = "--listen",
             paramLabel = "HOST:PORT",
             defaultValue = "127.0.0.1:2181",
-            description = "The address for ZooKeeper clients (${DEFAULT-VALUE}). These connections are not"
-                    + " encrypted.")
+            description =
+                    "The address for ZooKeeper clients (${DEFAULT-VALUE}). These connections are not" + " encrypted.")
     private String listen;
 
     @Override

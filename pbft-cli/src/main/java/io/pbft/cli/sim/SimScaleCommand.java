@@ -31,8 +31,11 @@ final class SimScaleCommand implements Callable<Integer> {
     @Option(names = "--topology", paramLabel = "lan|wan5", description = "The network topology (default: wan5).")
     private String topology = "wan5";
 
-    @Option(names = "--replicas", split = ",", paramLabel = "N", description =
-            "Cluster sizes (default: 4,7,10,13,19,31).")
+    @Option(
+            names = "--replicas",
+            split = ",",
+            paramLabel = "N",
+            description = "Cluster sizes (default: 4,7,10,13,19,31).")
     private List<Integer> replicas = ScaleModel.SIZES;
 
     @Option(names = "--batch", split = ",", paramLabel = "B", description = "Maximum batch sizes (default: 1,8,64).")

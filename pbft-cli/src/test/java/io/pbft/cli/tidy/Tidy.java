@@ -113,8 +113,10 @@ final class Tidy {
                     "the core must not depend on the transport or its driver",
                     "\\bio\\.pbft\\.transport\\b[\\w.]*|\\bio\\.pbft\\.(replica|client)\\.[A-Z]\\w*"),
             new Rule("unfinished", "unfinished work must not be committed", Tidy::unfinished),
-            everywhere("stack-trace",
-                    "an error is reported once, by the code that handles it", "\\bprintStackTrace\\s*\\("),
+            everywhere(
+                    "stack-trace",
+                    "an error is reported once, by the code that handles it",
+                    "\\bprintStackTrace\\s*\\("),
             outside(
                     "standard-output",
                     "a library does not print",
@@ -124,10 +126,16 @@ final class Tidy {
                     "java-serialization",
                     "untrusted bytes must be decoded by a codec with limits",
                     "\\bObject(In|Out)putStream\\b"),
-            outside("netty",
-                    "only the transport module uses Netty", List.of("io.pbft.transport"), "\\bio\\.netty\\b[\\w.]*"),
-            outside("lmdb",
-                    "only the storage code uses LMDB", List.of("io.pbft.checkpoint"), "\\borg\\.lmdbjava\\b[\\w.]*"),
+            outside(
+                    "netty",
+                    "only the transport module uses Netty",
+                    List.of("io.pbft.transport"),
+                    "\\bio\\.netty\\b[\\w.]*"),
+            outside(
+                    "lmdb",
+                    "only the storage code uses LMDB",
+                    List.of("io.pbft.checkpoint"),
+                    "\\borg\\.lmdbjava\\b[\\w.]*"),
             outside(
                     "bouncy-castle",
                     "only the crypto and transport modules use Bouncy Castle",

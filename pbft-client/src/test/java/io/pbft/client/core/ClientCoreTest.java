@@ -293,7 +293,9 @@ class ClientCoreTest {
             assertThat(receive(replica, refusal(replica, request, 7 + replica))).isEmpty();
         }
         assertThat(receive(1, refusal(1, request, 20))).isEmpty();
-        assertThat(receive(0, refusal(0, request, 7))).as("a repeated rejection").isEmpty();
+        assertThat(receive(0, refusal(0, request, 7)))
+                .as("a repeated rejection")
+                .isEmpty();
 
         assertThat(completed(receive(2, refusal(2, request, 20))))
                 .extracting(answer -> answer.leaf().seq())
@@ -405,7 +407,9 @@ class ClientCoreTest {
         assertThat(ticks(1)).containsExactly(toAll);
         assertThat(ticks(4 * config.retransmitTicks())).containsExactly(toAll);
         assertThat(ticks(8 * config.retransmitTicks())).containsExactly(toAll);
-        assertThat(ticks(8 * config.retransmitTicks())).as("the backoff is capped").containsExactly(toAll);
+        assertThat(ticks(8 * config.retransmitTicks()))
+                .as("the backoff is capped")
+                .containsExactly(toAll);
     }
 
     @Test
@@ -905,7 +909,9 @@ class ClientCoreTest {
         step(new Input.Read(2, OP, true));
         Request ordered = onlyRequest(ticks(config.readTicks()));
         assertThat(step(new Input.Abandon(2))).containsExactly(new Effect.Fail(2, Failure.READ_UNANSWERED));
-        assertThat(completed(answer(ordered, 0, 1))).as("the read was abandoned").isEmpty();
+        assertThat(completed(answer(ordered, 0, 1)))
+                .as("the read was abandoned")
+                .isEmpty();
         assertThat(core.report().pending()).isZero();
     }
 

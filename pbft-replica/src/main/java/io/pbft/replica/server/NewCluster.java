@@ -94,8 +94,8 @@ public final class NewCluster {
     public ClusterConfig in(Path directory) {
         Path file = directory.resolve("cluster.json");
         if (Files.exists(file)) {
-            throw new ConfigException(file.toString(), "", "a cluster already exists here; choose a"
-                    + " different directory");
+            throw new ConfigException(
+                    file.toString(), "", "a cluster already exists here; choose a" + " different directory");
         }
         SecureRandom random = new SecureRandom();
         List<Bytes> keys = new ArrayList<>();

@@ -277,9 +277,7 @@ class NewViewTest {
             world.tick(10);
         }
         world.tick(20);
-        assertThat(world.node(0).report().view())
-                .as("no peer has followed yet")
-                .isZero();
+        assertThat(world.node(0).report().view()).as("no peer has followed yet").isZero();
         assertThat(world.node(3).executed).isEqualTo(world.node(0).executed);
         assertThat(world.node(3).report().stableCheckpoint()).isGreaterThan(0);
     }

@@ -305,7 +305,9 @@ class ViewChangeTimersTest {
         world.link = letter -> letter.to() != 0;
         world.tick(request(world) - 1);
         world.link = letter -> true;
-        assertThat(world.node(1).report().view()).as("the timer restarts when the primary connects").isZero();
+        assertThat(world.node(1).report().view())
+                .as("the timer restarts when the primary connects")
+                .isZero();
         world.submit(0, 1, "a", 0);
         world.deliver();
         world.tick(2 * request(world));

@@ -89,9 +89,7 @@ class KeptErasTest {
         assertThat(eras.links(1)).containsExactly(link);
         assertThat(eras.linksBehind(0, 1)).containsExactly(link);
         assertThat(eras.linksBehind(1, 1)).isEmpty();
-        assertThat(eras.linksBehind(Long.MIN_VALUE, 1))
-                .as("invalid era number")
-                .isEmpty();
+        assertThat(eras.linksBehind(Long.MIN_VALUE, 1)).as("invalid era number").isEmpty();
         // The file has an older era, but it supplies the clients.
         ClusterConfig newest = eras.newest(cluster(3));
         assertThat(newest.era()).isEqualTo(next.era());

@@ -50,9 +50,7 @@ class LearnersTest {
                 .message();
         for (Message message :
                 List.of(new Status(0, false, 0, 0, true), new StateFetch(4, List.of(Bytes.EMPTY)), ready)) {
-            assertThat(accepts(served, JOINING, message))
-                    .as(message.toString())
-                    .isTrue();
+            assertThat(accepts(served, JOINING, message)).as(message.toString()).isTrue();
             assertThat(accepts(Map.of(), JOINING, message))
                     .as("no plan awaits the learner")
                     .isFalse();
@@ -75,9 +73,7 @@ class LearnersTest {
                 cluster.request(0, 1, Bytes.utf8("a client's, passed on")),
                 new BatchFetch(List.of(digest)),
                 new StateNodes(4, false, List.of()))) {
-            assertThat(accepts(served, JOINING, message))
-                    .as(message.toString())
-                    .isFalse();
+            assertThat(accepts(served, JOINING, message)).as(message.toString()).isFalse();
         }
     }
 }

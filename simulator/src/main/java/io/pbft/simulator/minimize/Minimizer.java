@@ -71,8 +71,7 @@ public final class Minimizer {
         this.runsMax = runsMax;
         this.check = kind(failing)
                 .orElseThrow(() -> new IllegalArgumentException(
-                        "cannot minimize a run that passed all checks: "
-                                + failing.command()));
+                        "cannot minimize a run that passed all checks: " + failing.command()));
         this.tooManyFaulty = failing.tooManyFaulty();
         this.best = Scenario.of(failing.options());
         this.bestResult = failing;

@@ -260,8 +260,7 @@ public final class HtmlReport {
             case ACCESS ->
                 "A correct replica served a client that the log does not authorize, or used the wrong key or"
                         + " permissions.";
-            case BORDERS ->
-                "A correct replica changed eras without a valid proof, or voted outside its era.";
+            case BORDERS -> "A correct replica changed eras without a valid proof, or voted outside its era.";
             case EXACTLY_ONCE -> "An operation was executed twice.";
             case PROMISES ->
                 "A correct replica signed two votes that contradict each other,"
@@ -273,8 +272,7 @@ public final class HtmlReport {
             case PERSISTENCE ->
                 "A replica sent a vote that was neither durable nor reserved, so it could contradict the vote"
                         + " after a crash.";
-            case DURABILITY ->
-                "An operation is not in the log at the sequence number that its reply reported.";
+            case DURABILITY -> "An operation is not in the log at the sequence number that its reply reported.";
             case LINEARIZABILITY -> "No order of the operations explains the results that clients received.";
             case REPLAY -> "Replaying the log produces different results than clients received.";
             case CHECKPOINTS ->

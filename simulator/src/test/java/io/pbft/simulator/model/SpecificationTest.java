@@ -1,12 +1,12 @@
 package io.pbft.simulator.model;
 
-import org.junit.jupiter.api.Tag;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Model-checks {@code spec/Pbft.tla} with TLC and compares {@link ProtocolModel} with it. */

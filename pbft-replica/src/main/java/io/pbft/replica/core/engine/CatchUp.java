@@ -437,9 +437,8 @@ final class CatchUp {
             }
             Batch batch = quota.isLeft(from) ? batch(digest) : null;
             if (batch != null) {
-                int largeTicks = state.isLarge(LogSize.bytes(batch))
-                        ? state.ticks(state.parameters.requestTimeoutMillis())
-                        : 0;
+                int largeTicks =
+                        state.isLarge(LogSize.bytes(batch)) ? state.ticks(state.parameters.requestTimeoutMillis()) : 0;
                 peer.batchesSent.put(digest, state.tick + Math.max(intervalTicks / 2, largeTicks));
                 quota.draw(from, LogSize.bytes(batch));
                 out.add(new Effect.Send(ReplicaState.to(from), new BatchBody(batch)));

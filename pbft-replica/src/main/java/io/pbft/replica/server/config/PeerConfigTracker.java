@@ -81,8 +81,11 @@ public final class PeerConfigTracker {
         next.values().removeIf(List::isEmpty);
         differences = Collections.unmodifiableMap(next);
         if (Greeting.isOfPrograms(now) && !now.equals(before)) {
-            LOG.warn("replica {}: replica {} runs a different service"
-                    + " build: {}", self, replica, String.join("; ", now));
+            LOG.warn(
+                    "replica {}: replica {} runs a different service" + " build: {}",
+                    self,
+                    replica,
+                    String.join("; ", now));
         } else if (!now.isEmpty() && !now.equals(before)) {
             LOG.warn(
                     "replica {}: replica {} runs with a different cluster.json: {}. The file must be"

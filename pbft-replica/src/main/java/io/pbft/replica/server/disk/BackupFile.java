@@ -204,8 +204,8 @@ public final class BackupFile {
      */
     public static void requireSameCluster(Head head, ClusterConfig cluster) {
         if (!head.cluster().clusterId().equals(cluster.clusterId())) {
-            throw new NotWhole("it belongs to cluster " + head.cluster().clusterId()
-                    + ", not to " + cluster.clusterId());
+            throw new NotWhole(
+                    "it belongs to cluster " + head.cluster().clusterId() + ", not to " + cluster.clusterId());
         }
     }
 

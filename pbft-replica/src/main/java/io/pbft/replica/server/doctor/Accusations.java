@@ -197,8 +197,10 @@ final class Accusations {
 
     private void burdens() {
         burden(AbuseReport::greedy, Kind.CLIENT_THROTTLED, "paused reading from it to protect other clients");
-        burden(AbuseReport::deaf, Kind.CLIENT_NOT_READING, "had a backlog of replies that it did not"
-                + " read for several seconds");
+        burden(
+                AbuseReport::deaf,
+                Kind.CLIENT_NOT_READING,
+                "had a backlog of replies that it did not" + " read for several seconds");
     }
 
     private void burden(Function<AbuseReport, List<Integer>> clients, Kind kind, String what) {

@@ -28,8 +28,8 @@ public record ProbeResult(
     public static final String NO_MACHINE =
             "the connection timed out: the machine is down, or a firewall or network failure blocks it";
 
-    public static final String NOBODY_LISTENS = "connection refused: the replica is not running, or"
-            + " listens on a different address";
+    public static final String NOBODY_LISTENS =
+            "connection refused: the replica is not running, or" + " listens on a different address";
 
     public static final String NO_SUCH_HOST = "the host name cannot be resolved here";
 

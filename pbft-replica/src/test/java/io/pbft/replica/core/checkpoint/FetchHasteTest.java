@@ -66,7 +66,9 @@ class FetchHasteTest {
         assertThat(hurriesWithMuch(2 * SOON)).as("progress of one sixteenth").isFalse();
         haste.goesOn(3 * SOON, 1_450);
         haste.named(3 * SOON);
-        assertThat(hurriesWithMuch(3 * SOON)).as("progress of less than one sixteenth").isTrue();
+        assertThat(hurriesWithMuch(3 * SOON))
+                .as("progress of less than one sixteenth")
+                .isTrue();
         haste.goesOn(4 * SOON, 10);
         haste.named(4 * SOON);
         assertThat(hurriesWithMuch(4 * SOON))

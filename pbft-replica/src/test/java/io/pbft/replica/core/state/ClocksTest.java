@@ -83,7 +83,9 @@ class ClocksTest {
                             "the clock of replica 0 is 3600.0 s " + (off > 0 ? "ahead of" : "behind") + " the others'");
 
             tick(world, rounds(world), 0, 0, 0, 0);
-            assertThat(world.node(1).report().concerns()).as("after the correction").isEmpty();
+            assertThat(world.node(1).report().concerns())
+                    .as("after the correction")
+                    .isEmpty();
         }
     }
 
@@ -177,9 +179,7 @@ class ClocksTest {
             }
         }
         assertThat(awaited.subList(0, 6)).containsOnly(8L);
-        assertThat(awaited.subList(8, 12))
-                .as("once it reports only its clock")
-                .containsOnly(0L);
+        assertThat(awaited.subList(8, 12)).as("once it reports only its clock").containsOnly(0L);
     }
 
     @Test

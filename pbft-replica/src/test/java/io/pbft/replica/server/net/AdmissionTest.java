@@ -233,6 +233,8 @@ class AdmissionTest {
 
         admission.shutOut(NodeId.client(0));
         admission.admit(NodeId.client(0), Limits.FRAME_BYTES_MAX, caught);
-        assertThat(caught.paused).as("no further pauses after the era has ended").isEqualTo(1);
+        assertThat(caught.paused)
+                .as("no further pauses after the era has ended")
+                .isEqualTo(1);
     }
 }
