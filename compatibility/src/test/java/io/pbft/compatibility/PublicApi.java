@@ -5,7 +5,8 @@ import java.util.Set;
 import java.util.TreeMap;
 
 /**
- * The types that make up the public API. {@code docs/reference/compatibility.md} has the same list, and {@code ApiTest} compares the two.
+ * The types that make up the public API. {@code docs/reference/compatibility.md} has the same list, and
+ * {@code ApiTest} compares the two.
  * A type is protected from the first release whose baseline contains it. Never remove an entry.
  */
 final class PublicApi {

@@ -51,7 +51,7 @@ class RulesTest {
         });
         List<String> missing = new ArrayList<>();
         int found = 0;
-        for (List<String> cells : rows("# The rules")) {
+        for (List<String> cells : rows("# Protocol rules and their tests")) {
             Matcher named = TEST.matcher(cells.get(cells.size() == 2 ? 1 : 2));
             String code = "";
             while (named.find()) {
@@ -72,7 +72,7 @@ class RulesTest {
         assertThat(PAGE).contains(heading);
         return PAGE.substring(PAGE.indexOf(heading))
                 .lines()
-                .filter(line -> line.startsWith("| ") && !line.startsWith("| name |") && !line.startsWith("| rule |"))
+                .filter(line -> line.startsWith("| ") && !line.startsWith("| Name |") && !line.startsWith("| Rule |"))
                 .map(line -> List.of(line.substring(2).split("\\s*\\|\\s*", -1)))
                 .map(cells -> cells.subList(0, cells.size() - 1))
                 .toList();
