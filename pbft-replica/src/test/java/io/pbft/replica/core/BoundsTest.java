@@ -20,7 +20,7 @@ import io.pbft.protocol.message.ViewChange;
 import io.pbft.protocol.message.client.ReadRequest;
 import io.pbft.protocol.message.client.ReplyFetch;
 import io.pbft.protocol.message.client.Request;
-import io.pbft.replica.core.execution.Execution;
+import io.pbft.replica.core.execution.Replies;
 import io.pbft.replica.core.ordering.RedundantRequestMeter;
 import io.pbft.replica.core.state.AnswerQuota;
 import io.pbft.replica.core.state.VoteTable;
@@ -374,7 +374,7 @@ class BoundsTest {
             world.step(1, fetched(world, 1));
         }
         assertThat(world.node(1).effects(Effect.Reply.class).size() - before)
-                .isBetween(100, (int) (AnswerQuota.BYTES_MAX / Execution.SIGNATURE_BYTES));
+                .isBetween(100, (int) (AnswerQuota.BYTES_MAX / Replies.SIGNATURE_BYTES));
     }
 
     @Test
@@ -386,7 +386,7 @@ class BoundsTest {
         large.mail.add(new CoreWorld.Letter(NodeId.client(0), 0, request));
         large.deliver();
         int before = large.node(1).effects(Effect.Reply.class).size();
-        for (int i = 0; i < Execution.ANSWERS_AGAIN_PER_TICK; i++) {
+        for (int i = 0; i < Replies.ANSWERS_AGAIN_PER_TICK; i++) {
             large.step(1, new Input.Received(large.verified(NodeId.client(0), request)));
         }
         assertThat(large.node(1).effects(Effect.Reply.class).size() - before).isEqualTo(6);

@@ -44,6 +44,8 @@ import io.pbft.replica.core.checkpoint.Checkpoints;
 import io.pbft.replica.core.checkpoint.IdleCheckpointTrigger;
 import io.pbft.replica.core.execution.EventSubscriptions;
 import io.pbft.replica.core.execution.Execution;
+import io.pbft.replica.core.execution.ReadHandler;
+import io.pbft.replica.core.execution.Replies;
 import io.pbft.replica.core.monitor.Complaints;
 import io.pbft.replica.core.monitor.LoneVotes;
 import io.pbft.replica.core.monitor.PrimaryPace;
@@ -74,7 +76,8 @@ import java.util.Optional;
  * <ul>
  *   <li>{@link Agreement}: the normal case (PRE-PREPARE, PREPARE and COMMIT)
  *   <li>{@link Spreading}, {@link Outlines}: requests that clients broadcast to all replicas
- *   <li>{@link Execution}: execution of committed batches, replies, reads and the client table
+ *   <li>{@link Execution}: execution of committed batches and the client table
+ *   <li>{@link Replies}, {@link ReadHandler}: replies to ordered operations and to unordered reads
  *   <li>{@link Checkpoints}: checkpoints, the window and state transfer
  *   <li>{@link PrimaryWatch}: the decision to leave a view
  *   <li>{@link ViewChanger}: VIEW-CHANGE and NEW-VIEW
@@ -88,6 +91,8 @@ public final class Replica implements Core {
     private final ReplicaState state;
     private final Agreement agreement;
     private final Execution execution;
+    private final Replies replies;
+    private final ReadHandler reads;
     private final Checkpoints checkpoints;
     private final ViewChanger viewChanger;
     private final CatchUp catchUp;
@@ -118,7 +123,9 @@ public final class Replica implements Core {
         agreement = new Agreement(state, clocks, pace, padding, passingOn);
         spreading = new Spreading(state, this::onRequest);
         outlines = new Outlines(state, agreement);
-        execution = new Execution(state);
+        replies = new Replies(state);
+        execution = new Execution(state, replies);
+        reads = new ReadHandler(state, execution);
         followers = new EventSubscriptions(state);
         checkpoints = new Checkpoints(state, execution);
         viewChanger = new ViewChanger(state, agreement, checkpoints, watch, loneVotes, passingOn);
@@ -220,7 +227,7 @@ public final class Replica implements Core {
     private void settle(Effects out) {
         checkpoints.beginInstall(out);
         // Answer reads first, so that they see the state after the last executed batch, before the next batch starts.
-        execution.answerReads(out);
+        reads.answerReads(out);
         followers.answer(out);
         execution.runNext(out);
         catchUp.afterStep(out);
@@ -279,10 +286,10 @@ public final class Replica implements Core {
                 catchUp.onStableProof(from, message.message(StableProof.class).certificate(), out);
             case BATCH_FETCH -> catchUp.onBatchFetch(from, message.message(BatchFetch.class), out);
             case BATCH_BODY -> onBatch(message.message(BatchBody.class).batch(), out);
-            case READ_REQUEST -> execution.onRead(message.from(), message.message(ReadRequest.class), out);
+            case READ_REQUEST -> reads.onRead(message.from(), message.message(ReadRequest.class), out);
             case REPLY_FETCH -> {
                 ReplyFetch fetch = message.message(ReplyFetch.class);
-                execution.onReplyFetch(message.from(), fetch.epoch(), fetch.number(), out);
+                replies.onReplyFetch(message.from(), fetch.epoch(), fetch.number(), out);
             }
             case FOLLOW -> followers.onFollow(message.from(), message.message(Follow.class));
             case PRE_PREPARE -> agreement.onShownPrePrepare(message.signed(PrePrepare.class), out);
@@ -342,7 +349,7 @@ public final class Replica implements Core {
         } else if (state.clients.expired(request.statement())) {
             agreement.refuse(message.from(), request.statement(), Refusal.Reason.SESSION_EXPIRED, out);
         } else if (state.clients.settled(request.statement())) {
-            execution.answerAgain(request.statement(), out);
+            replies.answerAgain(request.statement(), out);
         } else {
             return agreement.onRequest(message.from(), request, out);
         }
@@ -380,7 +387,7 @@ public final class Replica implements Core {
 
     @Override
     public Optional<Rights> mayRead(int client) {
-        return execution.mayRead(client);
+        return reads.mayRead(client);
     }
 
     @Override

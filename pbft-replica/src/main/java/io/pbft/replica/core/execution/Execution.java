@@ -5,16 +5,10 @@ import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.Administrators;
-import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Outcome;
-import io.pbft.protocol.Rights;
-import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.message.Batch;
-import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.CommitCertificate;
-import io.pbft.protocol.message.client.ReadReply;
-import io.pbft.protocol.message.client.ReadRequest;
 import io.pbft.protocol.message.client.Request;
 import io.pbft.replica.core.CoreEvent;
 import io.pbft.replica.core.Effect;
@@ -22,11 +16,9 @@ import io.pbft.replica.core.Effects;
 import io.pbft.replica.core.ExecutionParameters;
 import io.pbft.replica.core.Input;
 import io.pbft.replica.core.InvariantViolation;
-import io.pbft.replica.core.ReplicaReport;
 import io.pbft.replica.core.ResultBudget;
 import io.pbft.replica.core.replicated.ClientTable;
 import io.pbft.replica.core.replicated.Registry;
-import io.pbft.replica.core.state.AnswerQuota;
 import io.pbft.replica.core.state.DivergenceRecovery;
 import io.pbft.replica.core.state.ReplicaState;
 import io.pbft.replica.core.state.Slot;
@@ -45,35 +37,22 @@ import org.jspecify.annotations.Nullable;
  * Not thread-safe.
  */
 public final class Execution {
-    /** The maximum number of retransmitted requests per client and tick that are answered from the reply cache. */
-    public static final int ANSWERS_AGAIN_PER_TICK = 16;
-
     /** The number of request timeouts for which null requests up to one checkpoint count as progress. */
     public static final int ROOM_TIMEOUTS = 8;
-
-    /** The approximate size of a reply without its result: the leaf, its Merkle path and a share of the signature. */
-    private static final int ANSWER_BYTES = 512;
-
-    /** The quota charge for signing a reply, which takes about as long as hashing this many bytes. */
-    public static final int SIGNATURE_BYTES = 16 << 10;
 
     /** The size of a page of registrations without its entries. */
     private static final int PAGE_HEAD_BYTES = 32;
 
-    /** Every replica sends a result of up to this size in full, because a digest would save little. */
-    private static final int SMALL_RESULT_BYTES = 2 * Digest.SIZE;
-
     static final Bytes TIME_KEY = Bytes.utf8("T");
-
-    private static final Bytes STANDING = new AdminOperation.Standing().encode();
 
     /** The batch that is currently executing. */
     private record Running(
             long seq, Digest digest, Batch batch, List<Request> requests, List<ClientTable.Planned> planned) {}
 
     private final ReplicaState state;
+    private final Replies replies;
+    private final ClientKeyChanges keyChanges;
     private @Nullable Running running;
-    private final WaitingReads reads = new WaitingReads();
     private long executedOperations;
 
     /**
@@ -84,23 +63,17 @@ public final class Execution {
     private long roomInterval;
     private long roomSinceTick;
 
-    /** Whether the verifier and the transport need an updated set of client keys. */
-    private boolean servesOthers = true;
-
-    private long answeredAgainTick;
-    private final TreeMap<Integer, Integer> answeredAgain = new TreeMap<>();
-    private final AnswerQuota quota;
-
     /** The roots of the local checkpoints at or above the stable checkpoint. */
     public final TreeMap<Long, Digest> roots = new TreeMap<>();
 
-    public Execution(ReplicaState state) {
-        this.state = state;
-        this.quota = new AnswerQuota(state);
-    }
-
     /** The checkpoints whose snapshots are not durable yet. */
     private final TreeSet<Long> snapshots = new TreeSet<>();
+
+    public Execution(ReplicaState state, Replies replies) {
+        this.state = state;
+        this.replies = replies;
+        this.keyChanges = new ClientKeyChanges(state);
+    }
 
     public boolean takesSnapshots() {
         return !snapshots.isEmpty();
@@ -114,16 +87,18 @@ public final class Execution {
         return running != null;
     }
 
+    /** Returns the sequence number of the batch that is executing, or 0 if there is none. */
+    long runningSeq() {
+        return running == null ? 0 : running.seq();
+    }
+
     public long executedOperations() {
         return executedOperations;
     }
 
     /** Starts the next batch if it is committed and available, and no batch or state transfer is running. */
     public void runNext(Effects out) {
-        if (servesOthers && state.registry.exists()) {
-            out.add(new Effect.Serve(state.registry.keys(), state.registry.successions()));
-        }
-        servesOthers = false;
+        keyChanges.publish(out);
         if (state.registry.hasBegun(state.lastExecuted)) {
             state.note(
                     out, CoreEvent.ADMINISTRATORS_BEGAN, state.lastExecuted, "clients change while the cluster runs");
@@ -222,7 +197,7 @@ public final class Execution {
         for (ClientTable.Planned planned : done.planned()) {
             Outcome refused = planned.refused();
             if (refused != null) {
-                answers.add(answer(planned, cached(done.seq(), planned, refused, Bytes.EMPTY)));
+                answers.add(replies.answer(planned, cached(done.seq(), planned, refused, Bytes.EMPTY)));
                 continue;
             }
             if (!isForService(done.seq(), planned)) {
@@ -234,7 +209,7 @@ public final class Execution {
             state.clients.executed(planned, reply);
             state.events.add(
                     done.seq(), state.agreedTimeMillis, planned.request().client(), result.events());
-            answers.add(answer(planned, reply));
+            answers.add(replies.answer(planned, reply));
             if (planned.request().client() != served) {
                 served = planned.request().client();
                 state.queue.served(served, state.tick);
@@ -243,7 +218,7 @@ public final class Execution {
         InvariantViolation.check(next == executed.results().size(), "each call has one result");
         // Administrative operations run last, because the other results were charged against a budget without them.
         for (ClientTable.Planned planned : administrators) {
-            answers.add(answer(planned, administer(done.seq(), planned)));
+            answers.add(replies.answer(planned, administer(done.seq(), planned)));
         }
         executedOperations += next + administrators.size();
         // A null request is not progress. Neither is an already settled request, unless it was in the local queue.
@@ -299,8 +274,8 @@ public final class Execution {
         long pageBytes = hasRoom ? AdminResult.Page.BYTES : room.share() - PAGE_HEAD_BYTES;
         Registry.Executed executed =
                 state.registry.execute(seq, client, planned.operation(), state.agreedTimeMillis, pageBytes);
-        executed.changed().ifPresent(this::hasAnotherKey);
-        learnersAreOthers(learners);
+        executed.changed().ifPresent(keyChanges::onClientChanged);
+        keyChanges.onLearnersChanged(learners);
         Bytes result = executed.result();
         boolean fits = room.meter().take(client, result.size());
         ClientTable.Cached reply = fits
@@ -310,211 +285,8 @@ public final class Execution {
         return reply;
     }
 
-    /**
-     * Handles a client's key change. Its queued requests were verified with the old key and must not be proposed under
-     * the new one. Revocation is permanent, so a revoked client's cached replies are discarded too.
-     */
-    private void hasAnotherKey(int client) {
-        servesOthers = true;
-        state.queue.forget(client);
-        if (!state.registry.serves(client)) {
-            state.clients.forgetClient(client);
-        }
-    }
-
-    /**
-     * Handles key changes among the learners. Their cached replies are retained, because this batch may contain more of
-     * their requests.
-     */
-    private void learnersAreOthers(Map<Integer, PublicKey> before) {
-        servesOthers(before, state.registry.learners());
-    }
-
-    /** Handles key changes that arrived with an installed state. */
-    private void registryReplaced(Map<Integer, PublicKey> before) {
-        servesOthers(before, state.registry.keys());
-        servesOthers |= !state.registry.successions().isEmpty();
-    }
-
-    private void servesOthers(Map<Integer, PublicKey> before, Map<Integer, PublicKey> after) {
-        if (!after.equals(before)) {
-            servesOthers = true;
-            before.forEach((client, key) -> {
-                if (!key.equals(after.get(client))) {
-                    state.queue.forget(client);
-                }
-            });
-        }
-    }
-
     private ClientTable.Cached cached(long seq, ClientTable.Planned planned, Outcome outcome, Bytes result) {
         return new ClientTable.Cached(seq, state.agreedTimeMillis, Digest.of(planned.operation()), outcome, result);
-    }
-
-    private Effect.UnsignedReply answer(ClientTable.Planned planned, ClientTable.Cached reply) {
-        Request request = planned.request();
-        return answer(request.client(), request.epoch(), planned.number(), reply, isFull(request, reply));
-    }
-
-    /**
-     * Returns whether this replica sends the full result instead of its digest. Every replica does so if the result is
-     * small or the designated replier is not a member.
-     */
-    private boolean isFull(Request request, ClientTable.Cached reply) {
-        return !state.members.has(request.replier())
-                || request.replier() == state.self
-                || reply.result().size() <= SMALL_RESULT_BYTES;
-    }
-
-    private static Effect.UnsignedReply answer(
-            int client, long epoch, long number, ClientTable.Cached reply, boolean full) {
-        return new Effect.UnsignedReply(
-                client,
-                epoch,
-                number,
-                reply.seq(),
-                reply.timeMillis(),
-                reply.operation(),
-                reply.outcome(),
-                reply.result(),
-                full);
-    }
-
-    /**
-     * Resends the cached replies for {@code request} (TOCS'02, section 2.3.1). This is rate-limited per client, because
-     * each reply costs a signature, whereas replaying an old request costs the sender nothing.
-     */
-    public void answerAgain(Request request, Effects out) {
-        if (answeredAgainTick != state.tick) {
-            answeredAgainTick = state.tick;
-            answeredAgain.clear();
-        }
-        if (answeredAgain.merge(request.client(), 1, Integer::sum) > ANSWERS_AGAIN_PER_TICK
-                || !quota.isLeft(request.client())) {
-            state.ignore("a settled request is repeated too often");
-            return;
-        }
-        if (state.clients.contradicts(request)) {
-            // The cached reply belongs to a different operation and would be useless to the client.
-            state.contradicts(request, out);
-            return;
-        }
-        List<Effect.UnsignedReply> answers = new ArrayList<>();
-        for (long number = request.first(); number <= request.last(); number++) {
-            ClientTable.Cached reply = state.clients.cached(request.client(), request.epoch(), number);
-            if (reply != null) {
-                boolean full = isFull(request, reply);
-                answers.add(answer(request.client(), request.epoch(), number, reply, full));
-                // The result is hashed again even if only its digest is sent.
-                quota.draw(request.client(), ANSWER_BYTES + reply.result().size());
-            }
-        }
-        if (!answers.isEmpty()) {
-            out.add(new Effect.Reply(state.view(), answers));
-        }
-    }
-
-    /** Sends the full result to a client that has received only its digest. */
-    public void onReplyFetch(NodeId client, long epoch, long number, Effects out) {
-        ClientTable.Cached reply = state.clients.cached(client.index(), epoch, number);
-        if (reply == null) {
-            state.ignore("REPLY-FETCH for what is not remembered");
-            return;
-        }
-        if (!quota.isLeft(client.index())) {
-            state.ignore("REPLY-FETCH asks for too much");
-            return;
-        }
-        quota.draw(client.index(), SIGNATURE_BYTES + reply.result().size());
-        out.add(new Effect.Reply(state.view(), List.of(answer(client.index(), epoch, number, reply, true))));
-    }
-
-    /**
-     * Handles an unordered read. An up-to-date read waits until this replica has executed every batch for which it had
-     * promised a COMMIT when the read arrived. A quorum has promised a COMMIT for every acknowledged write, so any
-     * quorum of read replies includes a correct replica that has executed the write.
-     */
-    public void onRead(NodeId client, ReadRequest request, Effects out) {
-        if (state.status() == ReplicaReport.Status.REJOINING) {
-            state.ignore("READ-REQUEST while rejoining");
-        } else if (client.index() >= Administrators.FIRST_ID) {
-            standing(client, request, out);
-        } else if (state.isAtBorder() || !state.registry.plans().mayRead(request.era())) {
-            // The client would count replies from two eras and could miss decisions of the later era.
-            state.ignore("READ-REQUEST across the border of an era");
-        } else if (running == null
-                && state.installing == null
-                && (!request.upToDate() || state.lastExecuted >= state.commitPromised)) {
-            query(client.index(), request, out);
-        } else {
-            long running = this.running == null ? 0 : this.running.seq();
-            long promised = request.upToDate() ? state.commitPromised : 0;
-            CheckpointCertificate installing = state.installing;
-            long installed = installing == null ? 0 : installing.seq();
-            long afterSeq = Math.max(installed, Math.max(running, promised));
-            if (!reads.add(new WaitingReads.Waiting(afterSeq, client.index(), request))) {
-                state.ignore("READ-REQUEST while too many wait");
-            }
-        }
-    }
-
-    /**
-     * Answers an administrator's query for the active era, which is the only unordered read that administrators may
-     * send. It must work without ordering, because a new era may be unable to order anything until its newest member is
-     * started with this response.
-     */
-    private void standing(NodeId administrator, ReadRequest request, Effects out) {
-        if (!state.registry.serves(administrator.index())
-                || !request.operation().equals(STANDING)) {
-            state.ignore("READ-REQUEST of an administrator");
-            return;
-        }
-        Bytes result = state.registry.plans().standing().encode();
-        out.add(new Effect.Send(
-                administrator,
-                new ReadReply(
-                        request.nonce(),
-                        state.lastExecuted,
-                        state.agreedTimeMillis,
-                        Outcome.EXECUTED,
-                        Digest.of(result),
-                        request.full() ? Optional.of(result) : Optional.empty())));
-    }
-
-    /**
-     * Answers the waiting reads that have become ready, in queue order. No read is answered during a state transfer,
-     * because the old state may be incorrect and only the store knows which of the two states is current.
-     */
-    public void answerReads(Effects out) {
-        if (state.installing != null) {
-            return;
-        }
-        for (var read = reads.poll(state.lastExecuted); read != null; read = reads.poll(state.lastExecuted)) {
-            query(read.client(), read.request(), out);
-        }
-    }
-
-    private void query(int reader, ReadRequest request, Effects out) {
-        // The client may have been revoked while the read was waiting.
-        if (!state.registry.serves(reader)) {
-            state.ignore("READ-REQUEST of a client that is not served");
-            return;
-        }
-        out.add(new Effect.Query(
-                reader,
-                request.nonce(),
-                state.lastExecuted,
-                state.agreedTimeMillis,
-                request.full(),
-                request.operation(),
-                state.registry.rights(reader)));
-    }
-
-    /** Implements {@link io.pbft.replica.core.Core#mayRead}, consistently with {@link #onRead} and {@link #query}. */
-    public Optional<Rights> mayRead(int client) {
-        boolean answers =
-                state.status() != ReplicaReport.Status.REJOINING && state.installing == null && !state.isAtBorder();
-        return answers && state.registry.serves(client) ? Optional.of(state.registry.rights(client)) : Optional.empty();
     }
 
     /** Returns the agreed time in the system entries of a state, or 0 if it is absent. */
@@ -539,7 +311,7 @@ public final class Execution {
         if (state.registry.exists()) {
             Map<Integer, PublicKey> before = state.registry.keys();
             state.registry.load(system);
-            registryReplaced(before);
+            keyChanges.onRegistryReplaced(before);
         }
         state.agreedTimeMillis = agreedTimeMillis(system);
         roots.tailMap(seq, false).clear();

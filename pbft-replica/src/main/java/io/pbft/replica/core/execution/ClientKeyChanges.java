@@ -1,0 +1,67 @@
+package io.pbft.replica.core.execution;
+
+import io.pbft.crypto.PublicKey;
+import io.pbft.replica.core.Effect;
+import io.pbft.replica.core.Effects;
+import io.pbft.replica.core.state.ReplicaState;
+import java.util.Map;
+
+/**
+ * Propagates changes of the client keys in the registry. It drops queued requests that were verified with an old key,
+ * and publishes the current keys to the verifier and the transport. Not thread-safe.
+ */
+final class ClientKeyChanges {
+    private final ReplicaState state;
+
+    /** Whether the verifier and the transport need an updated set of client keys. */
+    private boolean unpublished = true;
+
+    ClientKeyChanges(ReplicaState state) {
+        this.state = state;
+    }
+
+    /** Publishes the keys if they have changed since the last call. */
+    void publish(Effects out) {
+        if (unpublished && state.registry.exists()) {
+            out.add(new Effect.Serve(state.registry.keys(), state.registry.successions()));
+        }
+        unpublished = false;
+    }
+
+    /**
+     * Handles a client's key change. Its queued requests were verified with the old key and must not be proposed under
+     * the new one. Revocation is permanent, so a revoked client's cached replies are discarded too.
+     */
+    void onClientChanged(int client) {
+        unpublished = true;
+        state.queue.forget(client);
+        if (!state.registry.serves(client)) {
+            state.clients.forgetClient(client);
+        }
+    }
+
+    /**
+     * Handles any key changes among the learners. Their cached replies are retained, because the current batch may
+     * contain more of their requests.
+     */
+    void onLearnersChanged(Map<Integer, PublicKey> before) {
+        applyDifference(before, state.registry.learners());
+    }
+
+    /** Handles key changes that arrived with an installed state. */
+    void onRegistryReplaced(Map<Integer, PublicKey> before) {
+        applyDifference(before, state.registry.keys());
+        unpublished |= !state.registry.successions().isEmpty();
+    }
+
+    private void applyDifference(Map<Integer, PublicKey> before, Map<Integer, PublicKey> after) {
+        if (!after.equals(before)) {
+            unpublished = true;
+            before.forEach((client, key) -> {
+                if (!key.equals(after.get(client))) {
+                    state.queue.forget(client);
+                }
+            });
+        }
+    }
+}

@@ -1,0 +1,121 @@
+package io.pbft.replica.core.execution;
+
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.protocol.Administrators;
+import io.pbft.protocol.NodeId;
+import io.pbft.protocol.Outcome;
+import io.pbft.protocol.Rights;
+import io.pbft.protocol.membership.AdminOperation;
+import io.pbft.protocol.message.CheckpointCertificate;
+import io.pbft.protocol.message.client.ReadReply;
+import io.pbft.protocol.message.client.ReadRequest;
+import io.pbft.replica.core.Effect;
+import io.pbft.replica.core.Effects;
+import io.pbft.replica.core.ReplicaReport;
+import io.pbft.replica.core.state.ReplicaState;
+import java.util.Optional;
+
+/**
+ * Answers unordered reads from the local state (TOCS'02, section 5.1.3). A read is delayed while a batch is executing,
+ * while the state is being replaced, or until the writes that it must observe are executed. Not thread-safe.
+ */
+public final class ReadHandler {
+    private static final Bytes STANDING = new AdminOperation.Standing().encode();
+
+    private final ReplicaState state;
+    private final Execution execution;
+    private final WaitingReads reads = new WaitingReads();
+
+    public ReadHandler(ReplicaState state, Execution execution) {
+        this.state = state;
+        this.execution = execution;
+    }
+
+    /**
+     * Handles an unordered read. An up-to-date read waits until this replica has executed every batch for which it had
+     * promised a COMMIT when the read arrived. A quorum has promised a COMMIT for every acknowledged write, so any
+     * quorum of read replies includes a correct replica that has executed the write.
+     */
+    public void onRead(NodeId client, ReadRequest request, Effects out) {
+        if (state.status() == ReplicaReport.Status.REJOINING) {
+            state.ignore("READ-REQUEST while rejoining");
+        } else if (client.index() >= Administrators.FIRST_ID) {
+            answerEraQuery(client, request, out);
+        } else if (state.isAtBorder() || !state.registry.plans().mayRead(request.era())) {
+            // The client would count replies from two eras and could miss decisions of the later era.
+            state.ignore("READ-REQUEST across the border of an era");
+        } else if (!execution.isRunning()
+                && state.installing == null
+                && (!request.upToDate() || state.lastExecuted >= state.commitPromised)) {
+            query(client.index(), request, out);
+        } else {
+            long promised = request.upToDate() ? state.commitPromised : 0;
+            CheckpointCertificate installing = state.installing;
+            long installed = installing == null ? 0 : installing.seq();
+            long afterSeq = Math.max(installed, Math.max(execution.runningSeq(), promised));
+            if (!reads.add(new WaitingReads.Waiting(afterSeq, client.index(), request))) {
+                state.ignore("READ-REQUEST while too many wait");
+            }
+        }
+    }
+
+    /**
+     * Answers an administrator's query for the active era, which is the only unordered read that administrators may
+     * send. It must work without ordering, because a new era may be unable to order anything until its newest member is
+     * started with this response.
+     */
+    private void answerEraQuery(NodeId administrator, ReadRequest request, Effects out) {
+        if (!state.registry.serves(administrator.index())
+                || !request.operation().equals(STANDING)) {
+            state.ignore("READ-REQUEST of an administrator");
+            return;
+        }
+        Bytes result = state.registry.plans().standing().encode();
+        out.add(new Effect.Send(
+                administrator,
+                new ReadReply(
+                        request.nonce(),
+                        state.lastExecuted,
+                        state.agreedTimeMillis,
+                        Outcome.EXECUTED,
+                        Digest.of(result),
+                        request.full() ? Optional.of(result) : Optional.empty())));
+    }
+
+    /**
+     * Answers the waiting reads that have become ready, in queue order. No read is answered during a state transfer,
+     * because the old state may be incorrect and only the store knows which of the two states is current.
+     */
+    public void answerReads(Effects out) {
+        if (state.installing != null) {
+            return;
+        }
+        for (var read = reads.poll(state.lastExecuted); read != null; read = reads.poll(state.lastExecuted)) {
+            query(read.client(), read.request(), out);
+        }
+    }
+
+    private void query(int reader, ReadRequest request, Effects out) {
+        // The client may have been revoked while the read was waiting.
+        if (!state.registry.serves(reader)) {
+            state.ignore("READ-REQUEST of a client that is not served");
+            return;
+        }
+        out.add(new Effect.Query(
+                reader,
+                request.nonce(),
+                state.lastExecuted,
+                state.agreedTimeMillis,
+                request.full(),
+                request.operation(),
+                state.registry.rights(reader)));
+    }
+
+    /** Implements {@link io.pbft.replica.core.Core#mayRead}, consistently with {@link #onRead} and {@link #query}. */
+    public Optional<Rights> mayRead(int client) {
+        boolean answers =
+                state.status() != ReplicaReport.Status.REJOINING && state.installing == null && !state.isAtBorder();
+        return answers && state.registry.serves(client) ? Optional.of(state.registry.rights(client)) : Optional.empty();
+    }
+}

@@ -1,0 +1,119 @@
+package io.pbft.replica.core.execution;
+
+import io.pbft.crypto.Digest;
+import io.pbft.protocol.NodeId;
+import io.pbft.protocol.message.client.Request;
+import io.pbft.replica.core.Effect;
+import io.pbft.replica.core.Effects;
+import io.pbft.replica.core.replicated.ClientTable;
+import io.pbft.replica.core.state.AnswerQuota;
+import io.pbft.replica.core.state.ReplicaState;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.TreeMap;
+
+/**
+ * Builds the replies to ordered operations, and resends cached replies within a quota per client. Not thread-safe.
+ */
+public final class Replies {
+    /** The maximum number of retransmitted requests per client and tick that are answered from the reply cache. */
+    public static final int ANSWERS_AGAIN_PER_TICK = 16;
+
+    /** The approximate size of a reply without its result: the leaf, its Merkle path and a share of the signature. */
+    private static final int ANSWER_BYTES = 512;
+
+    /** The quota charge for signing a reply, which takes about as long as hashing this many bytes. */
+    public static final int SIGNATURE_BYTES = 16 << 10;
+
+    /** Every replica sends a result of up to this size in full, because a digest would save little. */
+    private static final int SMALL_RESULT_BYTES = 2 * Digest.SIZE;
+
+    private final ReplicaState state;
+    private long answeredAgainTick;
+    private final TreeMap<Integer, Integer> answeredAgain = new TreeMap<>();
+    private final AnswerQuota quota;
+
+    public Replies(ReplicaState state) {
+        this.state = state;
+        this.quota = new AnswerQuota(state);
+    }
+
+    /** Builds the first reply to an operation that has just been executed or refused. */
+    Effect.UnsignedReply answer(ClientTable.Planned planned, ClientTable.Cached reply) {
+        Request request = planned.request();
+        return answer(request.client(), request.epoch(), planned.number(), reply, isFull(request, reply));
+    }
+
+    /**
+     * Resends the cached replies for {@code request} (TOCS'02, section 2.3.1). This is rate-limited per client, because
+     * each reply costs a signature, whereas replaying an old request costs the sender nothing.
+     */
+    public void answerAgain(Request request, Effects out) {
+        if (answeredAgainTick != state.tick) {
+            answeredAgainTick = state.tick;
+            answeredAgain.clear();
+        }
+        if (answeredAgain.merge(request.client(), 1, Integer::sum) > ANSWERS_AGAIN_PER_TICK
+                || !quota.isLeft(request.client())) {
+            state.ignore("a settled request is repeated too often");
+            return;
+        }
+        if (state.clients.contradicts(request)) {
+            // The cached reply belongs to a different operation and would be useless to the client.
+            state.contradicts(request, out);
+            return;
+        }
+        List<Effect.UnsignedReply> answers = new ArrayList<>();
+        for (long number = request.first(); number <= request.last(); number++) {
+            ClientTable.Cached reply = state.clients.cached(request.client(), request.epoch(), number);
+            if (reply != null) {
+                boolean full = isFull(request, reply);
+                answers.add(answer(request.client(), request.epoch(), number, reply, full));
+                // The result is hashed again even if only its digest is sent.
+                quota.draw(request.client(), ANSWER_BYTES + reply.result().size());
+            }
+        }
+        if (!answers.isEmpty()) {
+            out.add(new Effect.Reply(state.view(), answers));
+        }
+    }
+
+    /** Sends the full result to a client that has received only its digest. */
+    public void onReplyFetch(NodeId client, long epoch, long number, Effects out) {
+        ClientTable.Cached reply = state.clients.cached(client.index(), epoch, number);
+        if (reply == null) {
+            state.ignore("REPLY-FETCH for what is not remembered");
+            return;
+        }
+        if (!quota.isLeft(client.index())) {
+            state.ignore("REPLY-FETCH asks for too much");
+            return;
+        }
+        quota.draw(client.index(), SIGNATURE_BYTES + reply.result().size());
+        out.add(new Effect.Reply(state.view(), List.of(answer(client.index(), epoch, number, reply, true))));
+    }
+
+    /**
+     * Returns whether this replica sends the full result instead of its digest. Every replica does so if the result is
+     * small or the designated replier is not a member.
+     */
+    private boolean isFull(Request request, ClientTable.Cached reply) {
+        return !state.members.has(request.replier())
+                || request.replier() == state.self
+                || reply.result().size() <= SMALL_RESULT_BYTES;
+    }
+
+    private static Effect.UnsignedReply answer(
+            int client, long epoch, long number, ClientTable.Cached reply, boolean full) {
+        return new Effect.UnsignedReply(
+                client,
+                epoch,
+                number,
+                reply.seq(),
+                reply.timeMillis(),
+                reply.operation(),
+                reply.outcome(),
+                reply.result(),
+                full);
+    }
+}
