@@ -2,7 +2,6 @@ package io.pbft.replica.core.checkpoint;
 
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.Link;
-import io.pbft.protocol.membership.Plan;
 import io.pbft.protocol.message.Checkpoint;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.Signed;
@@ -31,38 +30,21 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>If the replica has the certified state, a certificate advances its window. If it has not executed that far, it
  * waits for the missing decisions and fetches the state only if they do not arrive. If its own state at that sequence
- * number differs, that state is incorrect and is replaced.
+ * number differs, that state is incorrect and is replaced. {@link StateTransferTrigger} decides how long to wait.
  */
 public final class Checkpoints {
-    /** Status intervals without progress after which a replica behind a stable checkpoint fetches the state. */
-    private static final int PATIENCE_INTERVALS = 3;
-
     private final ReplicaState state;
     private final Execution execution;
     private final CheckpointVotes votes;
     private final DivergenceRecovery split;
-
-    /** Consecutive status intervals in which nothing was executed. */
-    private int idleIntervals;
+    private final StateTransferTrigger transfer;
+    private final EraBoundary boundary;
 
     /** The root of every CHECKPOINT that this replica has promised above the stable checkpoint. */
     private final TreeMap<Long, Digest> vouched = new TreeMap<>();
 
-    /** Whether this replica is known not to be a member of the next era. */
-    private boolean removed;
-
-    /** The highest certificate whose state is not available locally, or null. */
-    private @Nullable CheckpointCertificate ahead;
-
-    private long aheadTick;
-
     /** See {@link #await}. */
     private long awaitedOutside;
-
-    private long installTick;
-
-    /** The target of a state transfer that starts as soon as no batch is executing. */
-    private @Nullable CheckpointCertificate wanted;
 
     /** A stable checkpoint that this replica has executed up to, but whose local snapshot is not durable yet. */
     private @Nullable CheckpointCertificate settling;
@@ -72,25 +54,27 @@ public final class Checkpoints {
         this.execution = execution;
         this.votes = new CheckpointVotes(state.config::isCheckpoint);
         this.split = new DivergenceRecovery(state, votes);
+        this.transfer = new StateTransferTrigger(state, execution, votes);
+        this.boundary = new EraBoundary(state, transfer);
     }
 
     /** Signs a checkpoint that has become durable locally. */
     public void onSnapshotTaken(Input.SnapshotTaken taken, Effects out) {
         execution.snapshotTaken(taken.seq());
         CheckpointCertificate begun = settling;
-        if (begun != null && begun.seq() == taken.seq() && !isReplaced()) {
+        if (begun != null && begun.seq() == taken.seq() && !transfer.isReplacingState()) {
             settle(begun, taken.root(), out);
             return;
         }
-        if (taken.seq() <= state.stable.seq() || isReplaced()) {
+        if (taken.seq() <= state.stable.seq() || transfer.isReplacingState()) {
             state.ignore("checkpoint taken behind the stable one");
             return;
         }
         execution.roots.put(taken.seq(), taken.root());
         vouch(taken.seq(), taken.root(), out);
         CheckpointCertificate certificate = votes.certificate(taken.seq(), state.quorum.quorum());
-        if (certificate == null && ahead != null && ahead.seq() == taken.seq()) {
-            certificate = ahead;
+        if (certificate == null) {
+            certificate = transfer.certificateAt(taken.seq());
         }
         if (certificate != null) {
             onCertificate(certificate, out);
@@ -164,10 +148,7 @@ public final class Checkpoints {
         state.provenSeq = Math.max(state.provenSeq, certificate.seq());
         Digest own = own(certificate.seq());
         if (own == null) {
-            if (ahead == null || ahead.seq() < certificate.seq()) {
-                ahead = certificate;
-                aheadTick = state.tick;
-            }
+            transfer.onCertificateAhead(certificate);
         } else if (own.equals(certificate.state())) {
             makeStable(certificate, out);
         } else {
@@ -179,20 +160,12 @@ public final class Checkpoints {
      * Returns the root of the local checkpoint at {@code seq}, or null if there is none or the state is being replaced.
      */
     private @Nullable Digest own(long seq) {
-        return isReplaced() ? null : execution.roots.get(seq);
-    }
-
-    /**
-     * Returns whether the state is being replaced by an earlier or later one. Checkpoints of the old state must be
-     * ignored in the meantime. Trusting one of them could move the window above the point at which execution resumes.
-     */
-    private boolean isReplaced() {
-        return state.installing != null || wanted != null;
+        return transfer.isReplacingState() ? null : execution.roots.get(seq);
     }
 
     private void diverged(CheckpointCertificate certificate, Digest own, Effects out) {
         state.note(out, CoreEvent.CHECKPOINT_DIVERGED, certificate.seq(), "own state is " + own);
-        wanted = certificate;
+        transfer.request(certificate);
         if (certificate.seq() > state.stable.seq()) {
             moveWindowAhead(certificate, out);
         }
@@ -211,21 +184,12 @@ public final class Checkpoints {
         Digest own = own(certificate.seq());
         if (own != null && own.equals(certificate.state())) {
             makeStable(certificate, out);
-        } else if (own == null && isOnItsWay(certificate.seq()) && !isReplaced()) {
+        } else if (own == null && transfer.expectsLocalCheckpoint(certificate.seq()) && !transfer.isReplacingState()) {
             moveWindowAhead(certificate, out);
             settling = certificate;
         } else {
             install(certificate, out);
         }
-    }
-
-    /**
-     * Returns whether a local checkpoint at or above {@code seq} will show whether the state at {@code seq} was
-     * correct. There may be none if this replica executed an extra checkpoint's sequence number before it detected the
-     * divergence ({@link DivergenceRecovery}).
-     */
-    private boolean isOnItsWay(long seq) {
-        return state.lastExecuted >= seq && (execution.takesSnapshots() || execution.roots.higherKey(seq) != null);
     }
 
     private void makeStable(CheckpointCertificate certificate, Effects out) {
@@ -242,7 +206,7 @@ public final class Checkpoints {
                 certificate.seq(),
                 certificate.state().toString());
         vouchForBorder(out);
-        crossBorder(out);
+        boundary.crossIfReached(out);
     }
 
     /** Signs the checkpoint at the era boundary as soon as the local state is known to be correct. */
@@ -253,36 +217,9 @@ public final class Checkpoints {
         }
     }
 
-    /**
-     * Ends the era once the boundary checkpoint is stable and its state is durable locally. A replica that is not a
-     * member of the next era stays in this era to serve peers that have not reached the boundary.
-     */
-    private void crossBorder(Effects out) {
-        Plan.Approved next = state.registry.plans().following();
-        if (next == null || !state.stable.isBorder() || state.lastExecuted != state.stable.seq() || isReplaced()) {
-            return;
-        }
-        go(new Link(next, state.stable), out);
-    }
-
-    private void go(Link link, Effects out) {
-        long era = link.plan().plan().era();
-        if (link.plan().plan().members().has(state.self)) {
-            state.note(out, CoreEvent.ERA_ENDED, link.border().seq(), "era " + era + " follows");
-            out.add(new Effect.Cross(link));
-        } else if (!removed) {
-            removed = true;
-            state.note(out, CoreEvent.REMOVED, link.border().seq(), "no member of era " + era);
-        }
-    }
-
-    /** Handles the proof that the peers have moved to the next era. Any missing state can be fetched in that era. */
+    /** Handles the proof that the peers have moved to the next era. */
     public void onLink(Link link, Effects out) {
-        if (link.plan().plan().era() == state.config.era().number() + 1) {
-            go(link, out);
-        } else {
-            state.ignore("LINK to another era than the next");
-        }
+        boundary.onLink(link, out);
     }
 
     /**
@@ -303,58 +240,27 @@ public final class Checkpoints {
             slot.leavesLog();
         }
         state.slots.headMap(certificate.seq(), true).clear();
-        state.archive.dropUpTo(certificate.seq() - decisionsKept(), certificate.seq());
+        state.archive.dropUpTo(certificate.seq() - transfer.decisionsKept(), certificate.seq());
         execution.roots.headMap(certificate.seq(), false).clear();
         votes.dropUpTo(certificate.seq());
         vouched.headMap(certificate.seq(), true).clear();
         if (settling != null && settling.seq() < certificate.seq()) {
             settling = null;
         }
-        if (ahead != null && ahead.seq() <= certificate.seq()) {
-            ahead = null;
-        }
-    }
-
-    /**
-     * Returns how many decisions below a stable checkpoint are retained for lagging replicas. This equals the number of
-     * batches that a primary may propose above it. A replica that is further behind fetches the state immediately.
-     */
-    private int decisionsKept() {
-        return state.parameters.window() - state.parameters.checkpointInterval();
+        transfer.onWindowMoved(certificate.seq());
     }
 
     private void install(CheckpointCertificate certificate, Effects out) {
-        wanted = certificate;
+        transfer.request(certificate);
         moveWindowAhead(certificate, out);
         beginInstall(out);
     }
 
     /** Starts the pending state transfer, unless a batch is still executing on the old state. */
     public void beginInstall(Effects out) {
-        CheckpointCertificate target = wanted;
-        if (target == null || execution.isRunning()) {
-            return;
+        if (transfer.start(out)) {
+            settling = null;
         }
-        wanted = null;
-        settling = null;
-        CheckpointCertificate underWay = state.installing;
-        state.installing = target;
-        if (underWay != null && isSame(underWay, target)) {
-            // The running transfer has the same target, which has been certified since. A second installation would
-            // undo the batches that are executed after the first one completes.
-            return;
-        }
-        installTick = state.tick;
-        state.note(
-                out,
-                CoreEvent.STATE_TRANSFER_STARTED,
-                target.seq(),
-                target.state().toString());
-        out.add(new Effect.InstallState(target));
-    }
-
-    private static boolean isSame(CheckpointCertificate one, CheckpointCertificate other) {
-        return one.seq() == other.seq() && one.state().equals(other.state());
     }
 
     public void onStateInstalled(Input.StateInstalled installed, Effects out) {
@@ -370,7 +276,7 @@ public final class Checkpoints {
         execution.restart(installed.seq(), installed.root(), installed.system());
         if (state.stable.seq() == target.seq() && target.seq() > 0) {
             out.add(new Effect.Truncate(target));
-            crossBorder(out);
+            boundary.crossIfReached(out);
         }
         state.note(
                 out,
@@ -394,25 +300,29 @@ public final class Checkpoints {
      * @param behind whether a correct replica has executed further
      */
     public void interval(boolean idle, boolean behind, Effects out) {
-        idleIntervals = idle ? idleIntervals + 1 : 0;
+        transfer.onInterval(idle);
         // Votes in flight can briefly look like a divergence. Wait for an idle interval, by which they have arrived.
         boolean apart = votes.split(state.quorum.quorum(), Long.MAX_VALUE) != null;
         state.statesDiffer = apart && (idle || state.statesDiffer);
-        // After a divergence, a state with f + 1 signatures may come from the wrong application version. Allow time to
-        // ask every peer for the votes needed to execute the log before fetching that state.
-        int patience = PATIENCE_INTERVALS + (apart ? state.quorum.replicas() : 0);
-        if (!isReplaced() && split.goesBack(idle, owesWord(), out)) {
+        if (!transfer.isReplacingState() && split.goesBack(idle, owesWord(), out)) {
             state.note(
                     out,
                     CoreEvent.WENT_BACK,
                     state.stable.seq(),
                     "its state may be of another version than the others'");
-            idleIntervals = 0;
-            wanted = state.stable;
-            beginInstall(out);
-        } else if (behind && idleIntervals >= patience && wanted == null) {
-            fetchUnproven(out);
+            fetchWithoutMovingWindow(state.stable, out);
+        } else if (behind) {
+            CheckpointCertificate unproven = transfer.unprovenTarget(apart);
+            if (unproven != null) {
+                fetchWithoutMovingWindow(unproven, out);
+            }
         }
+    }
+
+    private void fetchWithoutMovingWindow(CheckpointCertificate target, Effects out) {
+        transfer.resetIdleIntervals();
+        transfer.request(target);
+        beginInstall(out);
     }
 
     /**
@@ -474,47 +384,10 @@ public final class Checkpoints {
         return Math.max(split.awaited(), awaitedOutside > state.stable.seq() ? awaitedOutside : 0);
     }
 
-    /**
-     * Fetches a state that has only f + 1 matching CHECKPOINTs. This is the fallback if the peers no longer have the
-     * missing decisions or the target of the current transfer. At least one of the signers is correct, which is enough
-     * to trust the state (TOCS'02, section 2.5), but not to advance the window or truncate the journal.
-     */
-    private void fetchUnproven(Effects out) {
-        long above = state.installing == null ? state.lastExecuted : state.installing.seq();
-        CheckpointCertificate known =
-                votes.unproven(state.self, state.quorum.weak(), above, state.stable.seq() + state.parameters.window());
-        if (known != null && (ahead == null || ahead.seq() < known.seq())) {
-            idleIntervals = 0;
-            wanted = known;
-            beginInstall(out);
-        }
-    }
-
     /** Starts a state transfer if the replica is behind a stable checkpoint and cannot catch up by executing. */
     public void tick(Effects out) {
-        CheckpointCertificate target = ahead;
-        if (target == null || wanted != null) {
-            return;
-        }
-        long patience = (long) PATIENCE_INTERVALS * state.ticks(state.parameters.statusIntervalMillis());
-        if (state.installing != null) {
-            // The peers keep advancing and eventually discard the current target. Retargeting fetches only the
-            // difference.
-            if (state.tick - installTick >= patience) {
-                install(target, out);
-            }
-            return;
-        }
-        boolean stuck = state.tick - Math.max(aheadTick, state.progressTick) >= patience;
-        if (state.lastExecuted >= target.seq()) {
-            // The replica has executed far enough, so wait for the local checkpoint if there will be one.
-            if (stuck && !isOnItsWay(target.seq())) {
-                install(target, out);
-            }
-            return;
-        }
-        boolean outOfReach = state.lastExecuted < target.seq() - decisionsKept();
-        if (outOfReach || stuck) {
+        CheckpointCertificate target = transfer.stableTarget();
+        if (target != null) {
             install(target, out);
         }
     }
@@ -555,9 +428,9 @@ public final class Checkpoints {
                 && recovered.stateSeq() == state.stable.seq()
                 && !recovered.stateRoot().equals(state.stable.state());
         if (state.stable.seq() > recovered.stateSeq() || wrong) {
-            wanted = state.stable;
+            transfer.request(state.stable);
         }
         vouchForOpen(out);
-        crossBorder(out);
+        boundary.crossIfReached(out);
     }
 }

@@ -1,0 +1,177 @@
+package io.pbft.replica.core.checkpoint;
+
+import io.pbft.protocol.message.CheckpointCertificate;
+import io.pbft.replica.core.CoreEvent;
+import io.pbft.replica.core.Effect;
+import io.pbft.replica.core.Effects;
+import io.pbft.replica.core.execution.Execution;
+import io.pbft.replica.core.state.CheckpointVotes;
+import io.pbft.replica.core.state.DivergenceRecovery;
+import io.pbft.replica.core.state.ReplicaState;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Decides when a lagging replica stops waiting for decisions and fetches the state instead (TOCS'02, section 2.5), and
+ * starts the transfer between two batches. Only {@link Checkpoints} moves the window. Not thread-safe.
+ */
+final class StateTransferTrigger {
+    /** Status intervals without progress after which a replica behind a stable checkpoint fetches the state. */
+    private static final int PATIENCE_INTERVALS = 3;
+
+    private final ReplicaState state;
+    private final Execution execution;
+    private final CheckpointVotes votes;
+
+    /** Consecutive status intervals in which nothing was executed. */
+    private int idleIntervals;
+
+    /** The highest certificate whose state is not available locally, or null. */
+    private @Nullable CheckpointCertificate ahead;
+
+    private long aheadTick;
+
+    private long installTick;
+
+    /** The target of a state transfer that starts as soon as no batch is executing. */
+    private @Nullable CheckpointCertificate wanted;
+
+    StateTransferTrigger(ReplicaState state, Execution execution, CheckpointVotes votes) {
+        this.state = state;
+        this.execution = execution;
+        this.votes = votes;
+    }
+
+    /** Records a certificate whose state is not available locally. */
+    void onCertificateAhead(CheckpointCertificate certificate) {
+        if (ahead == null || ahead.seq() < certificate.seq()) {
+            ahead = certificate;
+            aheadTick = state.tick;
+        }
+    }
+
+    /** Returns the recorded certificate if it is for {@code seq}, and otherwise null. */
+    @Nullable
+    CheckpointCertificate certificateAt(long seq) {
+        return ahead != null && ahead.seq() == seq ? ahead : null;
+    }
+
+    void onWindowMoved(long stableSeq) {
+        if (ahead != null && ahead.seq() <= stableSeq) {
+            ahead = null;
+        }
+    }
+
+    /** Counts a status interval. An idle interval is one in which nothing was executed. */
+    void onInterval(boolean idle) {
+        idleIntervals = idle ? idleIntervals + 1 : 0;
+    }
+
+    void resetIdleIntervals() {
+        idleIntervals = 0;
+    }
+
+    /** Returns the stable checkpoint to fetch now, or null if the replica may still catch up without a new transfer. */
+    @Nullable
+    CheckpointCertificate stableTarget() {
+        CheckpointCertificate target = ahead;
+        if (target == null || wanted != null) {
+            return null;
+        }
+        long patience = (long) PATIENCE_INTERVALS * state.ticks(state.parameters.statusIntervalMillis());
+        if (state.installing != null) {
+            // The peers keep advancing and eventually discard the current target. Retargeting fetches only the
+            // difference.
+            return state.tick - installTick >= patience ? target : null;
+        }
+        boolean stuck = state.tick - Math.max(aheadTick, state.progressTick) >= patience;
+        if (state.lastExecuted >= target.seq()) {
+            // The replica has executed far enough, so wait for the local checkpoint if there will be one.
+            return stuck && !expectsLocalCheckpoint(target.seq()) ? target : null;
+        }
+        boolean outOfReach = state.lastExecuted < target.seq() - decisionsKept();
+        return outOfReach || stuck ? target : null;
+    }
+
+    /**
+     * Returns a checkpoint to fetch now that has only f + 1 matching CHECKPOINTs, or null. This is the fallback if the
+     * peers no longer have the missing decisions or the target of the current transfer. At least one of the signers is
+     * correct, which is enough to trust the state, but not to advance the window or truncate the journal.
+     *
+     * @param diverged whether the replicas have signed different states, none of which has a quorum
+     */
+    @Nullable
+    CheckpointCertificate unprovenTarget(boolean diverged) {
+        // After a divergence, a state with f + 1 signatures may come from the wrong application version. Allow time to
+        // ask every peer for the votes needed to execute the log before fetching that state.
+        int patience = PATIENCE_INTERVALS + (diverged ? state.quorum.replicas() : 0);
+        if (idleIntervals < patience || wanted != null) {
+            return null;
+        }
+        long above = state.installing == null ? state.lastExecuted : state.installing.seq();
+        CheckpointCertificate known =
+                votes.unproven(state.self, state.quorum.weak(), above, state.stable.seq() + state.parameters.window());
+        return known != null && (ahead == null || ahead.seq() < known.seq()) ? known : null;
+    }
+
+    /** Requests a transfer of the state of {@code target}. See {@link #start}. */
+    void request(CheckpointCertificate target) {
+        wanted = target;
+    }
+
+    /**
+     * Starts the requested state transfer, unless a batch is still executing on the old state.
+     *
+     * @return whether the requested checkpoint has become the target of a running transfer
+     */
+    boolean start(Effects out) {
+        CheckpointCertificate target = wanted;
+        if (target == null || execution.isRunning()) {
+            return false;
+        }
+        wanted = null;
+        CheckpointCertificate underWay = state.installing;
+        state.installing = target;
+        if (underWay != null && isSame(underWay, target)) {
+            // The running transfer has the same target, which has been certified since. A second installation would
+            // undo the batches that are executed after the first one completes.
+            return true;
+        }
+        installTick = state.tick;
+        state.note(
+                out,
+                CoreEvent.STATE_TRANSFER_STARTED,
+                target.seq(),
+                target.state().toString());
+        out.add(new Effect.InstallState(target));
+        return true;
+    }
+
+    private static boolean isSame(CheckpointCertificate one, CheckpointCertificate other) {
+        return one.seq() == other.seq() && one.state().equals(other.state());
+    }
+
+    /**
+     * Returns whether the state is being replaced by an earlier or later one. Checkpoints of the old state must be
+     * ignored in the meantime. Trusting one of them could move the window above the point at which execution resumes.
+     */
+    boolean isReplacingState() {
+        return state.installing != null || wanted != null;
+    }
+
+    /**
+     * Returns whether a local checkpoint at or above {@code seq} will show whether the state at {@code seq} was
+     * correct. There may be none if this replica executed an extra checkpoint's sequence number before it detected the
+     * divergence ({@link DivergenceRecovery}).
+     */
+    boolean expectsLocalCheckpoint(long seq) {
+        return state.lastExecuted >= seq && (execution.takesSnapshots() || execution.roots.higherKey(seq) != null);
+    }
+
+    /**
+     * Returns how many decisions below a stable checkpoint are retained for lagging replicas. This equals the number of
+     * batches that a primary may propose above it. A replica that is further behind fetches the state immediately.
+     */
+    int decisionsKept() {
+        return state.parameters.window() - state.parameters.checkpointInterval();
+    }
+}
