@@ -216,7 +216,7 @@ public final class StateSync {
             haste.begins(tick);
         } else {
             StateInstall.Progress progress = current.progress();
-            haste.goesOn(tick, progress.entries() == 0 ? -1 : progress.entriesMissing());
+            haste.onRetarget(tick, progress.entries() == 0 ? -1 : progress.entriesMissing());
         }
         for (StateSource source : sources) {
             source.lacks = false;
@@ -359,7 +359,7 @@ public final class StateSync {
                 installTick = tick;
             }
             // Notify the installing thread whether the transfer has become urgent.
-            pace.installs(haste.hurries(tick, bytes()));
+            pace.installs(haste.isUnthrottled(tick, bytes()));
         }
         if (current == null || installing) {
             return;
@@ -512,7 +512,7 @@ public final class StateSync {
 
     /** Sends requests for unrequested nodes to every source that has capacity. */
     private void ask(StateInstall current) {
-        int perSource = Math.min(REQUESTS_PER_SOURCE_MAX, pace.requestsPerSource(haste.hurries(tick, bytes())));
+        int perSource = Math.min(REQUESTS_PER_SOURCE_MAX, pace.requestsPerSource(haste.isUnthrottled(tick, bytes())));
         long nodeBytes = nodesReceived == 0 ? NODE_BYTES_FIRST : nodeBytesReceived / nodesReceived + 1;
         boolean isSmall = perSource == 1 && usualRoundTrip() * tickMillis < NEAR_MILLIS * StateSource.MEAN_WEIGHT;
         long fitting = (isSmall ? SMALL_REQUEST_BYTES : REQUEST_BYTES) / nodeBytes;

@@ -86,7 +86,7 @@ public final class Checkpoints {
         settling = null;
         if (root.equals(certificate.state())) {
             execution.roots.put(certificate.seq(), root);
-            stands(certificate, out);
+            onStableAndDurable(certificate, out);
         } else {
             diverged(certificate, root, out);
         }
@@ -194,11 +194,11 @@ public final class Checkpoints {
 
     private void makeStable(CheckpointCertificate certificate, Effects out) {
         moveWindow(certificate);
-        stands(certificate, out);
+        onStableAndDurable(certificate, out);
     }
 
     /** Runs once the state of the last stable checkpoint is durable locally. */
-    private void stands(CheckpointCertificate certificate, Effects out) {
+    private void onStableAndDurable(CheckpointCertificate certificate, Effects out) {
         out.add(new Effect.Truncate(certificate));
         state.note(
                 out,
@@ -284,7 +284,7 @@ public final class Checkpoints {
                 installed.seq(),
                 installed.root().toString());
         if (installed.seq() > state.stable.seq()) {
-            split.begunByAnother();
+            split.allowRollback();
             vouchForOpen(out);
             CheckpointCertificate proven = votes.certificate(installed.seq(), state.quorum.quorum());
             if (proven != null) {
@@ -304,7 +304,7 @@ public final class Checkpoints {
         // Votes in flight can briefly look like a divergence. Wait for an idle interval, by which they have arrived.
         boolean apart = votes.split(state.quorum.quorum(), Long.MAX_VALUE) != null;
         state.statesDiffer = apart && (idle || state.statesDiffer);
-        if (!transfer.isReplacingState() && split.goesBack(idle, owesWord(), out)) {
+        if (!transfer.isReplacingState() && split.shouldRollBack(idle, peersLackOwnCheckpoint(), out)) {
             state.note(
                     out,
                     CoreEvent.WENT_BACK,
@@ -330,12 +330,12 @@ public final class Checkpoints {
      * produced a different state than it last signed, or if peers have since signed a sequence number at which it took
      * no checkpoint.
      */
-    private boolean owesWord() {
+    private boolean peersLackOwnCheckpoint() {
         if (state.status() == ReplicaReport.Status.REJOINING || execution.takesSnapshots()) {
             return false;
         }
-        long said = vouched.isEmpty() ? state.stable.seq() : vouched.lastKey();
-        return hasAnotherState() || votes.othersVouched(state.self, said, state.lastExecuted);
+        long signed = vouched.isEmpty() ? state.stable.seq() : vouched.lastKey();
+        return hasAnotherState() || votes.othersVouched(state.self, signed, state.lastExecuted);
     }
 
     /**
@@ -343,10 +343,10 @@ public final class Checkpoints {
      * one.
      */
     private boolean hasAnotherState() {
-        for (Map.Entry<Long, Digest> said : vouched.descendingMap().entrySet()) {
-            Digest own = execution.roots.get(said.getKey());
+        for (Map.Entry<Long, Digest> signed : vouched.descendingMap().entrySet()) {
+            Digest own = execution.roots.get(signed.getKey());
             if (own != null) {
-                return !own.equals(said.getValue());
+                return !own.equals(signed.getValue());
             }
         }
         return false;
@@ -422,7 +422,7 @@ public final class Checkpoints {
             }
         }
         if (recovered.holdsStable() && recovered.stateSeq() > state.stable.seq()) {
-            split.begunByAnother();
+            split.allowRollback();
         }
         boolean wrong = state.stable.seq() > 0
                 && recovered.stateSeq() == state.stable.seq()

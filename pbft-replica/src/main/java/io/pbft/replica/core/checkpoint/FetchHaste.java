@@ -86,7 +86,7 @@ public final class FetchHaste {
      * @param missing the entries of the previous target that were not fetched, or a negative value if its root never
      *     arrived
      */
-    public void goesOn(long tick, long missing) {
+    public void onRetarget(long tick, long missing) {
         targetTick = tick;
         if (missing >= 0) {
             missingLeast = Math.min(missingLeast, missing);
@@ -119,7 +119,7 @@ public final class FetchHaste {
      *
      * @param bytes the bytes received since the transfer started
      */
-    public boolean hurries(long tick, long bytes) {
+    public boolean isUnthrottled(long tick, long bytes) {
         boolean alone = tick - namedTick >= aloneTicks;
         return urgent || alone || bytes < SMALL_BYTES;
     }

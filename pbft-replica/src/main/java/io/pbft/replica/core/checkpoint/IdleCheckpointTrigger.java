@@ -95,7 +95,7 @@ public final class IdleCheckpointTrigger {
      * Returns whether to order a null request at {@code seq} in the last interval of the window, because a replica
      * needs an extra checkpoint to test whether the states agree again ({@link DivergenceRecovery}).
      */
-    public boolean isTry(long seq) {
+    public boolean isExtraCheckpoint(long seq) {
         return seq > DivergenceRecovery.usualEnd(state) && isWanted(seq) && isGranted(seq);
     }
 

@@ -81,14 +81,14 @@ final class CatchUp {
     private static final int ANSWERS_PER_TICK = 4;
 
     private final ReplicaState state;
-    private final Peers said;
+    private final Peers peerStatuses;
     private final Clocks clocks;
     private final Agreement agreement;
     private final Checkpoints checkpoints;
     private final ViewChanger viewChanger;
-    private final RequestForwarder passingOn;
+    private final RequestForwarder forwarder;
     private final Complaints complaints;
-    private final IdleCheckpointTrigger padding;
+    private final IdleCheckpointTrigger idleCheckpoints;
     private final Peer[] peers;
     private final AnswerQuota quota;
     private final int intervalTicks;
@@ -109,23 +109,23 @@ final class CatchUp {
 
     CatchUp(
             ReplicaState state,
-            Peers said,
+            Peers peerStatuses,
             Clocks clocks,
             Agreement agreement,
             Checkpoints checkpoints,
             ViewChanger viewChanger,
-            RequestForwarder passingOn,
+            RequestForwarder forwarder,
             Complaints complaints,
-            IdleCheckpointTrigger padding) {
+            IdleCheckpointTrigger idleCheckpoints) {
         this.state = state;
-        this.said = said;
+        this.peerStatuses = peerStatuses;
         this.clocks = clocks;
         this.agreement = agreement;
         this.checkpoints = checkpoints;
         this.viewChanger = viewChanger;
-        this.passingOn = passingOn;
+        this.forwarder = forwarder;
         this.complaints = complaints;
-        this.padding = padding;
+        this.idleCheckpoints = idleCheckpoints;
         this.intervalTicks = state.ticks(state.parameters.statusIntervalMillis());
         this.quota = new AnswerQuota(state);
         this.peers = new Peer[state.members.end()];
@@ -135,7 +135,7 @@ final class CatchUp {
     }
 
     void tick(Effects out) {
-        padding.tick();
+        idleCheckpoints.tick();
         // Stagger the replicas' STATUS messages across ticks.
         if ((state.tick + state.self) % intervalTicks != 0) {
             return;
@@ -155,11 +155,11 @@ final class CatchUp {
             fetchCommitted(out);
             ask(out);
         }
-        checkpoints.interval(stuck, said.areAhead(), out);
-        padding.awaits(state.self, awaited());
+        checkpoints.interval(stuck, peerStatuses.areAhead(), out);
+        idleCheckpoints.awaits(state.self, awaited());
         viewChanger.repeatOpen(out);
         long overdueTicks = 2L * intervalTicks;
-        passingOn.again(state.queue.overdue(state.tick, overdueTicks, REPEATED_REQUESTS_MAX), overdueTicks, out);
+        forwarder.forwardAgain(state.queue.overdue(state.tick, overdueTicks, REPEATED_REQUESTS_MAX), overdueTicks, out);
     }
 
     private Status own(boolean answer) {
@@ -172,7 +172,8 @@ final class CatchUp {
                 state.lastExecuted,
                 asksForProofs ? 0 : state.stable.seq(),
                 answer,
-                clocks.toSay(rejoining ? Math.max(0, state.rejoinBound) : Math.max(state.abstainsUpTo(), awaited())));
+                clocks.awaitedField(
+                        rejoining ? Math.max(0, state.rejoinBound) : Math.max(state.abstainsUpTo(), awaited())));
     }
 
     /**
@@ -187,7 +188,7 @@ final class CatchUp {
     private void ask(Effects out) {
         for (int i = 0; i < peers.length; i++) {
             int candidate = (nextHelper + i) % peers.length;
-            Status status = said.said(candidate);
+            Status status = peerStatuses.lastStatus(candidate);
             boolean ahead = status != null
                     && (status.lastExecuted() > state.lastExecuted || status.stable() > state.stable.seq());
             if (candidate != state.self && ahead) {
@@ -207,7 +208,7 @@ final class CatchUp {
             state.disconnected[replica] = false;
             state.absent[replica] = false;
             if (state.config.era().number() == 0) {
-                state.arrivals.comes(replica, state.tick);
+                state.arrivals.onArrival(replica, state.tick);
             }
             out.add(new Effect.Send(ReplicaState.to(replica), own(true)));
         } else if (!state.disconnected[replica]) {
@@ -241,8 +242,8 @@ final class CatchUp {
             return;
         }
         Peer peer = peers[from];
-        said.says(from, status);
-        padding.awaits(from, clocks.awaited(from, status.awaited(), out));
+        peerStatuses.onStatus(from, status);
+        idleCheckpoints.awaits(from, clocks.awaited(from, status.awaited(), out));
         if (status.stable() <= state.config.era().base().seq()) {
             // The checkpoint that the era starts from needs no proof.
             peer.provenStable =

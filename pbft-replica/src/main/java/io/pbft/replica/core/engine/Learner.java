@@ -43,7 +43,7 @@ public final class Learner implements Core {
      * The learner opens a new session after this many "ready" requests. A request that was executed too early has no
      * effect, and its retransmissions are never executed again.
      */
-    private static final int SAID_IN_A_SESSION = 8;
+    private static final int REPORTS_PER_SESSION = 8;
 
     private static final int EPOCH_RANDOM_BITS = 20;
 
@@ -61,7 +61,7 @@ public final class Learner implements Core {
 
     private @Nullable CheckpointCertificate installing;
     private long installTick;
-    private long said;
+    private long readyReports;
 
     /** Creates a learner that resumes from the state it copied before its last restart. */
     public Learner(Config config, Recovered recovered) {
@@ -94,7 +94,7 @@ public final class Learner implements Core {
         copy(out);
         // Once the era boundary is fixed, the cluster is no longer waiting for learners.
         if (isReady() && newest.border().isEmpty()) {
-            long epoch = agreedTimeMillis << EPOCH_RANDOM_BITS | said++ / SAID_IN_A_SESSION;
+            long epoch = agreedTimeMillis << EPOCH_RANDOM_BITS | readyReports++ / REPORTS_PER_SESSION;
             out.add(new Effect.Ask(new Request(
                     Learners.client(config.self()), epoch, 1, 1, -1, List.of(new AdminOperation.Ready().encode()))));
         }

@@ -96,14 +96,14 @@ public final class Replica implements Core {
     private final Checkpoints checkpoints;
     private final ViewChanger viewChanger;
     private final CatchUp catchUp;
-    private final EventSubscriptions followers;
+    private final EventSubscriptions subscriptions;
     private final Clocks clocks;
     private final LoneVotes loneVotes;
     private final Complaints complaints;
-    private final RedundantRequestMeter vainRequests;
+    private final RedundantRequestMeter redundantRequests;
     private final Spreading spreading;
     private final Outlines outlines;
-    private final RequestForwarder passingOn;
+    private final RequestForwarder forwarder;
 
     /** The effects of recovery, which are emitted with the first step. */
     private final Effects pending = new Effects();
@@ -115,22 +115,22 @@ public final class Replica implements Core {
         complaints = new Complaints(state, peers, turnaround);
         PrimaryPace pace = new PrimaryPace(state, peers, turnaround);
         PrimaryWatch watch = new PrimaryWatch(state, peers, pace, complaints);
-        IdleCheckpointTrigger padding = new IdleCheckpointTrigger(state);
+        IdleCheckpointTrigger idleCheckpoints = new IdleCheckpointTrigger(state);
         clocks = new Clocks(state);
         loneVotes = new LoneVotes(state, peers);
-        vainRequests = new RedundantRequestMeter(state);
-        passingOn = new RequestForwarder(state, pace);
-        agreement = new Agreement(state, clocks, pace, padding, passingOn);
+        redundantRequests = new RedundantRequestMeter(state);
+        forwarder = new RequestForwarder(state, pace);
+        agreement = new Agreement(state, clocks, pace, idleCheckpoints, forwarder);
         spreading = new Spreading(state, this::onRequest);
         outlines = new Outlines(state, agreement);
         replies = new Replies(state);
         execution = new Execution(state, replies);
         reads = new ReadHandler(state, execution);
-        followers = new EventSubscriptions(state);
+        subscriptions = new EventSubscriptions(state);
         checkpoints = new Checkpoints(state, execution);
-        viewChanger = new ViewChanger(state, agreement, checkpoints, watch, loneVotes, passingOn);
-        catchUp =
-                new CatchUp(state, peers, clocks, agreement, checkpoints, viewChanger, passingOn, complaints, padding);
+        viewChanger = new ViewChanger(state, agreement, checkpoints, watch, loneVotes, forwarder);
+        catchUp = new CatchUp(
+                state, peers, clocks, agreement, checkpoints, viewChanger, forwarder, complaints, idleCheckpoints);
         recover(recovered);
     }
 
@@ -228,7 +228,7 @@ public final class Replica implements Core {
         checkpoints.beginInstall(out);
         // Answer reads first, so that they see the state after the last executed batch, before the next batch starts.
         reads.answerReads(out);
-        followers.answer(out);
+        subscriptions.answer(out);
         execution.runNext(out);
         catchUp.afterStep(out);
         rejoin(out);
@@ -247,10 +247,10 @@ public final class Replica implements Core {
         viewChanger.tick(out);
         checkpoints.tick(out);
         catchUp.tick(out);
-        followers.tick();
+        subscriptions.tick();
         spreading.tick(out);
         outlines.tick(out);
-        passingOn.tick(out);
+        forwarder.tick(out);
     }
 
     private void onReceived(Verified<?> message, Effects out) {
@@ -266,7 +266,7 @@ public final class Replica implements Core {
             return;
         }
         if (message.from().isReplica() && state.config.era().number() > 0) {
-            state.arrivals.comes(from, state.tick);
+            state.arrivals.onArrival(from, state.tick);
         }
         switch (type) {
             case REQUEST -> onRequest(message, out);
@@ -274,7 +274,7 @@ public final class Replica implements Core {
             case SPREAD -> onSpread(message, out);
             case HELD -> spreading.onHeld(from, message.message(Held.class).request(), out);
             case OUTLINE -> outlines.onOutline(message.message(Outline.class), out);
-            case NOTICE -> passingOn.onNotice(from, message.message(Notice.class), out);
+            case NOTICE -> forwarder.onNotice(from, message.message(Notice.class), out);
             case PREPARE -> agreement.onPrepare(message.signed(Prepare.class), out);
             case COMMIT -> agreement.onCommit(message.signed(Commit.class), out);
             case CHECKPOINT -> checkpoints.onCheckpoint(message.signed(Checkpoint.class), out);
@@ -291,7 +291,7 @@ public final class Replica implements Core {
                 ReplyFetch fetch = message.message(ReplyFetch.class);
                 replies.onReplyFetch(message.from(), fetch.epoch(), fetch.number(), out);
             }
-            case FOLLOW -> followers.onFollow(message.from(), message.message(Follow.class));
+            case FOLLOW -> subscriptions.onFollow(message.from(), message.message(Follow.class));
             case PRE_PREPARE -> agreement.onShownPrePrepare(message.signed(PrePrepare.class), out);
             case LINK -> checkpoints.onLink(message.message(Link.class), out);
             case REPLY_ROOT, REPLY, READ_REPLY, REFUSAL, STATE_FETCH, STATE_NODES, EVENTS ->
@@ -324,7 +324,7 @@ public final class Replica implements Core {
             onRequest(message, out);
         } else {
             state.ignore("SPREAD that is not held");
-            vainRequests.add(request.client());
+            redundantRequests.add(request.client());
         }
     }
 
@@ -334,7 +334,7 @@ public final class Replica implements Core {
 
     private void onRequest(Verified<?> message, Effects out) {
         if (!isNew(message, out) && message.from().isClient()) {
-            vainRequests.add(message.from().index());
+            redundantRequests.add(message.from().index());
         }
     }
 
@@ -344,7 +344,7 @@ public final class Replica implements Core {
         if (!state.registry.isCurrent(request.statement().client(), message.key())) {
             state.ignore("REQUEST under a key that its client does not have now");
         } else if (request.statement().client() >= Administrators.FIRST_ID
-                && !state.registry.hears(state.lastExecuted)) {
+                && !state.registry.acceptsAdminRequests(state.lastExecuted)) {
             state.ignore("REQUEST of an administrator before there are any");
         } else if (state.clients.expired(request.statement())) {
             agreement.refuse(message.from(), request.statement(), Refusal.Reason.SESSION_EXPIRED, out);
@@ -382,7 +382,7 @@ public final class Replica implements Core {
 
     @Override
     public int waitingOf(int client) {
-        return state.queue.broughtBy(client) + vainRequests.of(client);
+        return state.queue.broughtBy(client) + redundantRequests.of(client);
     }
 
     @Override

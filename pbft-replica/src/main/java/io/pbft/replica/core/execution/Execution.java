@@ -251,7 +251,7 @@ public final class Execution {
             // If a backup kept requests that the primary has dropped, it could stop reading from their client.
             state.queue.dropSettled(state.clients);
             takeSnapshot(done.seq(), changes, out);
-        } else if (state.statesDiffer && DivergenceRecovery.isTry(state, done.seq(), done.batch())) {
+        } else if (state.statesDiffer && DivergenceRecovery.isExtraCheckpoint(state, done.seq(), done.batch())) {
             takeSnapshot(done.seq(), state.clients.drainChanges(), out);
         }
     }

@@ -93,8 +93,8 @@ public final class Complaints {
      * more.
      */
     private boolean hasLeft(int replica) {
-        Status said = peers.said(replica);
-        return said != null && said.view() > state.view();
+        Status status = peers.lastStatus(replica);
+        return status != null && status.view() > state.view();
     }
 
     /** Records that this replica is leaving its view because the primary is slow. */

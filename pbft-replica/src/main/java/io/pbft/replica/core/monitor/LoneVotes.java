@@ -64,8 +64,8 @@ public final class LoneVotes {
         if (replica == state.self) {
             return state.status() == ReplicaReport.Status.VIEW_CHANGE && peers.stayBelow(state.view());
         }
-        Status said = peers.said(replica);
-        return state.normal() && said != null && said.changingView() && said.view() > state.view();
+        Status status = peers.lastStatus(replica);
+        return state.normal() && status != null && status.changingView() && status.view() > state.view();
     }
 
     private boolean isAloneForLong(int replica) {
@@ -95,13 +95,13 @@ public final class LoneVotes {
 
     /** A replica that still lags would vote too late and might leave the next view too. */
     private boolean hasCaughtUp(int replica) {
-        Status said = peers.said(replica);
-        return said != null && said.lastExecuted() >= state.lastExecuted - state.parameters.checkpointInterval();
+        Status status = peers.lastStatus(replica);
+        return status != null && status.lastExecuted() >= state.lastExecuted - state.parameters.checkpointInterval();
     }
 
     private Concern concern(int replica) {
-        Status said = peers.said(replica);
-        long view = replica == state.self || said == null ? state.view() : said.view();
+        Status status = peers.lastStatus(replica);
+        long view = replica == state.self || status == null ? state.view() : status.view();
         return new Concern(Concern.Kind.LEFT_ALONE, replica, view);
     }
 

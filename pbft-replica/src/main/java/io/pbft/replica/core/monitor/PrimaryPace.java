@@ -86,10 +86,10 @@ public final class PrimaryPace {
     }
 
     /** Records that {@code request} was forwarded to the primary. It does not count if the primary is disconnected. */
-    public void told(Request request) {
+    public void onForwarded(Request request) {
         if (state.isConnected(state.primary())) {
-            state.queue.told(request, emptyTicks);
-            turnaround.told(request);
+            state.queue.onForwarded(request, emptyTicks);
+            turnaround.onForwarded(request);
         }
     }
 
@@ -136,7 +136,7 @@ public final class PrimaryPace {
             return false;
         }
         if (samples >= SAMPLES_MIN) {
-            boolean isSlow = 4 * slow >= 3 * samples && littleDone(elapsed, periodTicks);
+            boolean isSlow = 4 * slow >= 3 * samples && isThroughputLow(elapsed, periodTicks);
             begin();
             if (!isSlow) {
                 slowViews = 0;
@@ -155,7 +155,7 @@ public final class PrimaryPace {
         return false;
     }
 
-    private boolean littleDone(long elapsed, long periodTicks) {
+    private boolean isThroughputLow(long elapsed, long periodTicks) {
         return operations * periodTicks <= state.parameters.batchOperationsMax() * elapsed
                 && bytes * periodTicks <= state.parameters.batchBytesMax() * elapsed;
     }

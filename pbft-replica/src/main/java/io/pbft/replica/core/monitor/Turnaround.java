@@ -70,7 +70,7 @@ public final class Turnaround {
     }
 
     /** Records that a queued request was forwarded to the primary. */
-    void told(Request request) {
+    void onForwarded(Request request) {
         // The transmission time of a large request is not comparable with that of small votes.
         if (followed == null && !state.isLarge(request.operationBytes())) {
             followed = request;

@@ -45,8 +45,8 @@ public final class Agreement {
     private final ReplicaState state;
     private final Clocks clocks;
     private final PrimaryPace pace;
-    private final IdleCheckpointTrigger padding;
-    private final RequestForwarder passingOn;
+    private final IdleCheckpointTrigger idleCheckpoints;
+    private final RequestForwarder forwarder;
 
     /** The next sequence number that this replica assigns while it is primary. */
     private long nextSeq = 1;
@@ -54,9 +54,9 @@ public final class Agreement {
     private final Pipeline pipeline;
 
     /** The sizes of the batches that this primary has proposed but that are not in its log yet, by sequence number. */
-    private final TreeMap<Long, Long> onTheWay = new TreeMap<>();
+    private final TreeMap<Long, Long> pendingProposals = new TreeMap<>();
 
-    private long bytesOnTheWay;
+    private long pendingProposalBytes;
 
     /** Deferred proposals of this view, by sequence number. See {@link #isEarly}. */
     private final TreeMap<Long, Proposal> early = new TreeMap<>();
@@ -65,13 +65,13 @@ public final class Agreement {
             ReplicaState state,
             Clocks clocks,
             PrimaryPace pace,
-            IdleCheckpointTrigger padding,
-            RequestForwarder passingOn) {
+            IdleCheckpointTrigger idleCheckpoints,
+            RequestForwarder forwarder) {
         this.state = state;
         this.clocks = clocks;
         this.pace = pace;
-        this.padding = padding;
-        this.passingOn = passingOn;
+        this.idleCheckpoints = idleCheckpoints;
+        this.forwarder = forwarder;
         this.pipeline = new Pipeline(
                 state.parameters.pipelineDepth(),
                 state.parameters.batchOperationsMax(),
@@ -94,7 +94,7 @@ public final class Agreement {
             case REFUSED -> refuse(from, statement, Refusal.Reason.OVERLOADED, out);
             case TAKEN -> {
                 if (from.isClient()) {
-                    passingOn.taken(request, out);
+                    forwarder.taken(request, out);
                 }
             }
         }
@@ -128,11 +128,14 @@ public final class Agreement {
         while (isNextOnTheWayToTheBorder()) {
             propose(Batch.NULL, out);
         }
-        while (hasRoom() && padding.isDue(nextSeq)) {
+        while (hasRoom() && idleCheckpoints.isDue(nextSeq)) {
             state.note(out, CoreEvent.NULL_REQUEST_PROPOSED, nextSeq, "up to a checkpoint that a replica waits for");
             propose(Batch.NULL, out);
         }
-        if (state.statesDiffer && mayPropose() && state.inWindow(nextSeq) && padding.isTry(nextSeq)) {
+        if (state.statesDiffer
+                && mayPropose()
+                && state.inWindow(nextSeq)
+                && idleCheckpoints.isExtraCheckpoint(nextSeq)) {
             state.note(out, CoreEvent.NULL_REQUEST_PROPOSED, nextSeq, "to find out whether all have one state again");
             propose(Batch.NULL, out);
         }
@@ -145,8 +148,8 @@ public final class Agreement {
         InvariantViolation.check(slot.agreedView < state.view(), "one PRE-PREPARE for each view and number");
         slot.agreedView = state.view();
         pipeline.proposed(seq, batch, state.tick);
-        onTheWay.put(seq, LogSize.bytes(batch));
-        bytesOnTheWay += LogSize.bytes(batch);
+        pendingProposals.put(seq, LogSize.bytes(batch));
+        pendingProposalBytes += LogSize.bytes(batch);
         out.add(new Effect.Bind(new Promise.Propose(prePrepare, batch, state.holders.of(batch))));
     }
 
@@ -156,7 +159,7 @@ public final class Agreement {
     }
 
     private boolean isFull() {
-        return state.logSize.isFull(bytesOnTheWay);
+        return state.logSize.isFull(pendingProposalBytes);
     }
 
     /**
@@ -169,10 +172,10 @@ public final class Agreement {
     }
 
     /** Stops counting one of this primary's proposals as pending once the driver has delivered it back. */
-    private void cameBack(PrePrepare prePrepare) {
+    private void onOwnProposalDelivered(PrePrepare prePrepare) {
         if (prePrepare.replica() == state.self && prePrepare.view() == state.view()) {
-            Long bytes = onTheWay.remove(prePrepare.seq());
-            bytesOnTheWay -= bytes == null ? 0 : bytes;
+            Long bytes = pendingProposals.remove(prePrepare.seq());
+            pendingProposalBytes -= bytes == null ? 0 : bytes;
         }
     }
 
@@ -213,14 +216,14 @@ public final class Agreement {
     public void viewBegins(long seq) {
         nextSeq = seq + 1;
         pipeline.clear();
-        onTheWay.clear();
-        bytesOnTheWay = 0;
+        pendingProposals.clear();
+        pendingProposalBytes = 0;
         early.clear();
     }
 
     public void onProposal(Proposal proposal, Effects out) {
         PrePrepare prePrepare = proposal.prePrepare().statement();
-        cameBack(prePrepare);
+        onOwnProposalDelivered(prePrepare);
         if (!state.normal() || prePrepare.view() != state.view()) {
             state.ignore("PRE-PREPARE of another view");
         } else if (!state.inWindow(prePrepare.seq())) {
@@ -263,7 +266,7 @@ public final class Agreement {
             return false;
         }
         boolean granted =
-                DivergenceRecovery.leadsToBorder(state, state.provenSeq) || padding.isGranted(prePrepare.seq());
+                DivergenceRecovery.leadsToBorder(state, state.provenSeq) || idleCheckpoints.isGranted(prePrepare.seq());
         return !(proposal.batch().requests().isEmpty() && granted);
     }
 
@@ -413,7 +416,7 @@ public final class Agreement {
             }
             Signed<PrePrepare> accepted = slot.acceptedIn(state.view());
             if (accepted != null && accepted.statement().replica() == state.self) {
-                broadcast(again(slot.proposal(accepted)), out);
+                broadcast(retransmission(slot.proposal(accepted)), out);
             }
             broadcast(slot.prepares.of(state.self, state.view()), out);
             if (slot.commitView != Slot.NEVER) {
@@ -427,7 +430,7 @@ public final class Agreement {
      * would delay everything behind it. Its outline is sent instead, and a backup that still lacks the batch fetches it
      * (rule: slow links).
      */
-    private Message again(Proposal proposal) {
+    private Message retransmission(Proposal proposal) {
         if (!state.isLarge(LogSize.bytes(proposal.batch())) || !state.isPastVersion1()) {
             return proposal;
         }

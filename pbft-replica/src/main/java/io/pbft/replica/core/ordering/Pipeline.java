@@ -107,15 +107,15 @@ public final class Pipeline {
             carried.merge(tick, first.getValue().bytes(), Long::sum);
             carriedBytes += first.getValue().bytes();
             if (first.getKey() == alone) {
-                tookAlone(tick - first.getValue().tick());
+                recordLoneBatch(tick - first.getValue().tick());
             }
         }
-        while (!carried.isEmpty() && carried.firstKey() < tick - way() - queueTicks) {
+        while (!carried.isEmpty() && carried.firstKey() < tick - loneBatchTicks() - queueTicks) {
             carriedBytes -= carried.pollFirstEntry().getValue();
         }
     }
 
-    private void tookAlone(long ticks) {
+    private void recordLoneBatch(long ticks) {
         sinceAlone = 0;
         quickest = Math.min(quickest, ticks);
         if (++counted == QUICKEST_OF) {
@@ -155,12 +155,12 @@ public final class Pipeline {
     }
 
     private boolean isNextOnItsWay(long tick) {
-        return way() >= FAR_TICKS && (tick - lastTick) * depth >= way();
+        return loneBatchTicks() >= FAR_TICKS && (tick - lastTick) * depth >= loneBatchTicks();
     }
 
     /** Returns the estimated duration of a lone batch in ticks, or 0 if there is no sample yet. */
-    private long way() {
-        long way = Math.min(quickest, quickestBefore);
-        return way == Long.MAX_VALUE ? 0 : way;
+    private long loneBatchTicks() {
+        long loneBatchTicks = Math.min(quickest, quickestBefore);
+        return loneBatchTicks == Long.MAX_VALUE ? 0 : loneBatchTicks;
     }
 }

@@ -70,7 +70,7 @@ public final class RequestForwarder {
     public void handOver(Effects out) {
         sent.clear();
         if (isBackup()) {
-            tell(state.queue.unproposed(), 1, out);
+            announce(state.queue.unproposed(), 1, out);
         }
     }
 
@@ -78,16 +78,16 @@ public final class RequestForwarder {
      * Forwards requests again that have waited at least {@code ticks}. If nothing was executed or announced in the
      * meantime, the first one is sent in full.
      */
-    public void again(List<Signed<Request>> requests, long ticks, Effects out) {
+    public void forwardAgain(List<Signed<Request>> requests, long ticks, Effects out) {
         if (isBackup()) {
             boolean isQuiet = sent.isEmpty() && noticed.isEmpty() && state.tick - state.progressTick >= ticks;
-            tell(requests, isQuiet ? 1 : 0, out);
+            announce(requests, isQuiet ? 1 : 0, out);
         }
     }
 
-    private void tell(List<Signed<Request>> requests, int whole, Effects out) {
+    private void announce(List<Signed<Request>> requests, int whole, Effects out) {
         requests.stream().limit(whole).forEach(request -> send(request, out));
-        requests.stream().skip(whole).forEach(request -> tell(request, out));
+        requests.stream().skip(whole).forEach(request -> announce(request, out));
     }
 
     public void tick(Effects out) {
@@ -97,7 +97,7 @@ public final class RequestForwarder {
         while (!due.isEmpty() && due.element().tick() <= state.tick) {
             Signed<Request> request = unproposed(due.remove().notice());
             if (request != null && isBackup()) {
-                tell(request, out);
+                announce(request, out);
             }
         }
     }
@@ -131,10 +131,10 @@ public final class RequestForwarder {
                 : null;
     }
 
-    private void tell(Signed<Request> request, Effects out) {
+    private void announce(Signed<Request> request, Effects out) {
         if (isLarge(request)) {
             noticed.put(request.statement().digest(), state.tick);
-            pace.told(request.statement());
+            pace.onForwarded(request.statement());
             out.add(new Effect.Send(ReplicaState.to(state.primary()), Notice.of(request.statement())));
         } else {
             send(request, out);
@@ -145,7 +145,7 @@ public final class RequestForwarder {
         if (isLarge(request)) {
             sent.put(request.statement().digest(), state.tick);
         }
-        pace.told(request.statement());
+        pace.onForwarded(request.statement());
         out.add(new Effect.Send(ReplicaState.to(state.primary()), request));
     }
 

@@ -193,7 +193,7 @@ public final class ReconfigurationState {
         awaitedAt = seq;
         awaitedChanged = true;
         awaited = newIn(approved).isEmpty() ? null : new Awaited(approved, ready);
-        goOnWhenAllAreReady(seq);
+        adoptWhenLearnersReady(seq);
     }
 
     /**
@@ -211,11 +211,11 @@ public final class ReconfigurationState {
                     : AdminResult.Verdict.NOT_POSSIBLE;
         }
         awaitedChanged |= waiting.ready().add(replica);
-        goOnWhenAllAreReady(seq);
+        adoptWhenLearnersReady(seq);
         return AdminResult.Verdict.DONE;
     }
 
-    private void goOnWhenAllAreReady(long seq) {
+    private void adoptWhenLearnersReady(long seq) {
         Awaited waiting = awaited;
         if (waiting != null
                 && waiting.ready().size() == newIn(waiting.approved()).size()) {

@@ -158,7 +158,7 @@ public final class Registry {
      * Returns whether the next batch may contain administrators' requests. Before activation they can request only
      * {@code Begin}.
      */
-    public boolean hears(long lastExecuted) {
+    public boolean acceptsAdminRequests(long lastExecuted) {
         return isInForce(lastExecuted + 1) || (exists() && after == GenesisRegistry.NOT_YET);
     }
 

@@ -28,7 +28,7 @@ public final class Arrivals {
         awaited[replica] = true;
     }
 
-    public void comes(int replica, long tick) {
+    public void onArrival(int replica, long tick) {
         if (!awaited[replica]) {
             return;
         }

@@ -74,7 +74,7 @@ public final class Clocks {
      * a faulty clock rejects all proposals until it knows a quorum of clocks, and the awaited checkpoint may need its
      * vote.
      */
-    public long toSay(long number) {
+    public long awaitedField(long number) {
         boolean clocksTurn = (state.tick + state.self) / intervalTicks % 2 == 0;
         return state.wallMillis > 0 && (number == 0 || clocksTurn) ? CLOCK_MARK | state.wallMillis : number;
     }
@@ -83,15 +83,15 @@ public final class Clocks {
      * Decodes the {@code awaited} field of a peer's STATUS. Records any clock reading and returns the checkpoint that
      * the peer is waiting for.
      */
-    public long awaited(int replica, long said, Effects out) {
-        if ((said & CLOCK_MARK) == 0) {
-            awaited[replica] = said;
+    public long awaited(int replica, long field, Effects out) {
+        if ((field & CLOCK_MARK) == 0) {
+            awaited[replica] = field;
             awaitedTick[replica] = state.tick;
-            return said;
+            return field;
         }
         if (state.wallMillis > 0) {
             List<Long> readings = aheadMillis.get(replica);
-            readings.add((said ^ CLOCK_MARK) - state.wallMillis);
+            readings.add((field ^ CLOCK_MARK) - state.wallMillis);
             if (readings.size() > READINGS_MAX) {
                 readings.remove(0);
             }

@@ -35,7 +35,7 @@ public final class DivergenceRecovery {
      * Whether part of the state was produced by an earlier process or copied without a certificate. Such a state may
      * come from a different version of the application.
      */
-    private boolean mayGoBack;
+    private boolean mayRollBack;
 
     private long notedSeq;
     private long idleIntervals;
@@ -83,7 +83,7 @@ public final class DivergenceRecovery {
      * Returns whether {@code batch} triggers an extra checkpoint, as every null request in the last interval of the
      * window does.
      */
-    public static boolean isTry(ReplicaState state, long seq, Batch batch) {
+    public static boolean isExtraCheckpoint(ReplicaState state, long seq, Batch batch) {
         return seq > usualEnd(state) && batch.requests().isEmpty();
     }
 
@@ -96,19 +96,19 @@ public final class DivergenceRecovery {
     /**
      * Records that this process did not produce the current state, and that it can roll back to a stable checkpoint.
      */
-    public void begunByAnother() {
-        mayGoBack = true;
+    public void allowRollback() {
+        mayRollBack = true;
     }
 
     /**
      * Runs after each status interval.
      *
      * @param idle whether nothing was executed in the interval
-     * @param owesWord whether the peers lack a CHECKPOINT for this replica's current state. Only then does it request a
-     *     new checkpoint, so that a long divergence does not use up the free sequence numbers
+     * @param peersLackOwnCheckpoint whether the peers lack a CHECKPOINT for this replica's current state. Only then
+     *     does it request a new checkpoint, so that a long divergence does not use up the free sequence numbers
      * @return whether to roll back to the last stable checkpoint now
      */
-    public boolean goesBack(boolean idle, boolean owesWord, Effects out) {
+    public boolean shouldRollBack(boolean idle, boolean peersLackOwnCheckpoint, Effects out) {
         CheckpointVotes.@Nullable Split split = votes.split(state.quorum.quorum(), state.lastExecuted);
         if (split == null) {
             idleIntervals = 0;
@@ -123,12 +123,12 @@ public final class DivergenceRecovery {
             notedSeq = split.seq();
             state.note(out, CoreEvent.STATES_DIFFER, split.seq(), describe(split.states()));
         }
-        if (mayGoBack) {
-            mayGoBack = false;
+        if (mayRollBack) {
+            mayRollBack = false;
             idleIntervals = 0;
             return true;
         }
-        if (owesWord && awaited <= state.lastExecuted) {
+        if (peersLackOwnCheckpoint && awaited <= state.lastExecuted) {
             idleIntervals = 0;
             awaited = nextCheckpoint();
         }

@@ -19,20 +19,20 @@ import java.util.TreeSet;
 public final class Holders {
     public static final int REMEMBERED_MAX = 1_024;
 
-    private static final class Said {
+    private static final class HeldDigests {
         final Set<Digest> all = new TreeSet<>();
         final Deque<Digest> inOrder = new ArrayDeque<>();
     }
 
-    private final TreeMap<Integer, Said> byBackup = new TreeMap<>();
+    private final TreeMap<Integer, HeldDigests> byBackup = new TreeMap<>();
 
     public void add(int backup, Digest request) {
-        Said said = byBackup.computeIfAbsent(backup, first -> new Said());
-        if (said.all.add(request)) {
-            said.inOrder.add(request);
+        HeldDigests held = byBackup.computeIfAbsent(backup, first -> new HeldDigests());
+        if (held.all.add(request)) {
+            held.inOrder.add(request);
         }
-        if (said.inOrder.size() > REMEMBERED_MAX) {
-            said.all.remove(said.inOrder.remove());
+        if (held.inOrder.size() > REMEMBERED_MAX) {
+            held.all.remove(held.inOrder.remove());
         }
     }
 
@@ -42,8 +42,8 @@ public final class Holders {
     }
 
     public boolean holds(int backup, Digest request) {
-        Said said = byBackup.get(backup);
-        return said != null && said.all.contains(request);
+        HeldDigests held = byBackup.get(backup);
+        return held != null && held.all.contains(request);
     }
 
     /** Returns, for each backup, the digests of the requests in {@code batch} that it already has. */

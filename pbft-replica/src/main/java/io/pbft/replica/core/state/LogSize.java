@@ -55,11 +55,11 @@ public final class LogSize {
     }
 
     /**
-     * Returns whether the primary must wait for a checkpoint, counting {@code onTheWay} proposed bytes not yet in the
-     * log.
+     * Returns whether the primary must wait for a checkpoint, counting {@code pendingBytes} that are proposed but not
+     * yet in the log.
      */
-    public boolean isFull(long onTheWay) {
-        return bytes + onTheWay >= Limits.LOG_BYTES_MAX;
+    public boolean isFull(long pendingBytes) {
+        return bytes + pendingBytes >= Limits.LOG_BYTES_MAX;
     }
 
     /** Returns whether the primary's log may be full. Its size can differ from that of the local log. */

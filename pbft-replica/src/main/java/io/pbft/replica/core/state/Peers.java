@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class Peers {
     private final ReplicaState state;
-    private final @Nullable Status[] said;
+    private final @Nullable Status[] statuses;
 
     /** The highest sequence number that f + 1 peers report having executed. */
     private long executed;
@@ -22,11 +22,11 @@ public final class Peers {
 
     public Peers(ReplicaState state) {
         this.state = state;
-        this.said = new Status[state.members.end()];
+        this.statuses = new Status[state.members.end()];
     }
 
-    public void says(int replica, Status status) {
-        said[replica] = status;
+    public void onStatus(int replica, Status status) {
+        statuses[replica] = status;
         executed = highestOfWeakQuorum();
         if (executed > executedMax) {
             executedMax = executed;
@@ -35,9 +35,9 @@ public final class Peers {
     }
 
     private long highestOfWeakQuorum() {
-        long[] claims = new long[said.length];
-        for (int replica = 0; replica < said.length; replica++) {
-            Status status = said[replica];
+        long[] claims = new long[statuses.length];
+        for (int replica = 0; replica < statuses.length; replica++) {
+            Status status = statuses[replica];
             claims[replica] = status == null || replica == state.self ? 0 : status.lastExecuted();
         }
         Arrays.sort(claims);
@@ -45,8 +45,8 @@ public final class Peers {
     }
 
     /** Returns the last STATUS of {@code replica}, or null. */
-    public @Nullable Status said(int replica) {
-        return said[replica];
+    public @Nullable Status lastStatus(int replica) {
+        return statuses[replica];
     }
 
     /** Returns whether a correct peer has executed further than this replica. */
@@ -57,8 +57,8 @@ public final class Peers {
     /** Returns whether f + 1 peers, and thus a correct one, are in a view below {@code view} and are not leaving it. */
     public boolean stayBelow(long view) {
         int count = 0;
-        for (int replica = 0; replica < said.length; replica++) {
-            Status status = said[replica];
+        for (int replica = 0; replica < statuses.length; replica++) {
+            Status status = statuses[replica];
             if (replica != state.self && status != null && !status.changingView() && status.view() < view) {
                 count++;
             }

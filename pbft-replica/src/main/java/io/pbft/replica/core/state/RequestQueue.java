@@ -185,7 +185,7 @@ public final class RequestQueue {
         }
         long size = size(request.statement());
         while (!fits(key.client(), size)) {
-            if (!giveWay(key.client(), source)) {
+            if (!evictFromLargestSource(key.client(), source)) {
                 return Offer.REFUSED;
             }
         }
@@ -237,7 +237,7 @@ public final class RequestQueue {
      * that forwards a request would suspect a primary that rejects it. Without this rule, a client could fill its own
      * quota on the primary, even with useless requests, and get a correct primary replaced.
      */
-    private boolean giveWay(int client, int source) {
+    private boolean evictFromLargestSource(int client, int source) {
         ClientQueue queue = clients.get(client);
         if (queue == null) {
             return false;
@@ -448,7 +448,7 @@ public final class RequestQueue {
     }
 
     /** Records that {@code request} was forwarded to the primary. Only the first time is kept. */
-    public void told(Request request, long now) {
+    public void onForwarded(Request request, long now) {
         Pending pending = byKey.get(Key.of(request));
         if (pending != null && pending.toldAt == NEVER_TOLD) {
             pending.toldAt = now;

@@ -57,7 +57,7 @@ public final class ViewChanger {
     private final NewViewTimer newViewTimer;
     private final PrimaryWatch watch;
     private final LoneVotes loneVotes;
-    private final RequestForwarder passingOn;
+    private final RequestForwarder forwarder;
     private boolean leading;
 
     public ViewChanger(
@@ -66,13 +66,13 @@ public final class ViewChanger {
             Checkpoints checkpoints,
             PrimaryWatch watch,
             LoneVotes loneVotes,
-            RequestForwarder passingOn) {
+            RequestForwarder forwarder) {
         this.state = state;
         this.agreement = agreement;
         this.checkpoints = checkpoints;
         this.watch = watch;
         this.loneVotes = loneVotes;
-        this.passingOn = passingOn;
+        this.forwarder = forwarder;
         this.newViewBatches = new NewViewBatches(state);
         this.newViewTimer = new NewViewTimer(state);
     }
@@ -367,7 +367,7 @@ public final class ViewChanger {
         leading = false;
         newViewTimer.stop();
         watch.viewBegins();
-        passingOn.handOver(out);
+        forwarder.handOver(out);
         followPrimary(out);
     }
 
@@ -409,13 +409,13 @@ public final class ViewChanger {
         state.note(out, CoreEvent.BATCH_FETCHED, state.lastExecuted, digest.toString());
         if (newViewBatches.keep(digest, batch) || missing().isEmpty()) {
             // Continue with the peers that are responding.
-            goOn(out);
+            resumePendingView(out);
         }
         return true;
     }
 
     /** Enters or leads the pending view, or requests the batches that are still missing. */
-    private void goOn(Effects out) {
+    private void resumePendingView(Effects out) {
         if (waiting != null) {
             enterWhenComplete(out);
         } else {
@@ -473,7 +473,7 @@ public final class ViewChanger {
             }
         }
         newViewBatches.nextRound();
-        goOn(out);
+        resumePendingView(out);
     }
 
     /** Returns a batch that was fetched for a pending view, or null. */

@@ -14,14 +14,14 @@ class FetchHasteTest {
     private final FetchHaste haste = new FetchHaste(TICK_MILLIS, KEPT_MILLIS);
 
     private boolean hurriesWithMuch(long tick) {
-        return haste.hurries(tick, FetchHaste.SMALL_BYTES);
+        return haste.isUnthrottled(tick, FetchHaste.SMALL_BYTES);
     }
 
     @Test
     void largeTransferIsThrottledWhilePeersAdvance() {
         haste.named(0);
         haste.begins(0);
-        assertThat(haste.hurries(0, FetchHaste.SMALL_BYTES - 1)).isTrue();
+        assertThat(haste.isUnthrottled(0, FetchHaste.SMALL_BYTES - 1)).isTrue();
         assertThat(hurriesWithMuch(ALONE - 1)).isFalse();
         assertThat(hurriesWithMuch(ALONE)).isTrue();
         haste.named(ALONE);
@@ -60,16 +60,16 @@ class FetchHasteTest {
     @Test
     void transferThatDoesNotConvergeIsUrgent() {
         haste.begins(0);
-        haste.goesOn(SOON, 1_600);
-        haste.goesOn(2 * SOON, 1_500);
+        haste.onRetarget(SOON, 1_600);
+        haste.onRetarget(2 * SOON, 1_500);
         haste.named(2 * SOON);
         assertThat(hurriesWithMuch(2 * SOON)).as("progress of one sixteenth").isFalse();
-        haste.goesOn(3 * SOON, 1_450);
+        haste.onRetarget(3 * SOON, 1_450);
         haste.named(3 * SOON);
         assertThat(hurriesWithMuch(3 * SOON))
                 .as("progress of less than one sixteenth")
                 .isTrue();
-        haste.goesOn(4 * SOON, 10);
+        haste.onRetarget(4 * SOON, 10);
         haste.named(4 * SOON);
         assertThat(hurriesWithMuch(4 * SOON))
                 .as("urgent until the transfer ends")
@@ -80,11 +80,11 @@ class FetchHasteTest {
     @Test
     void shortLivedTargetDoesNotMakeTransferUrgent() {
         haste.begins(0);
-        haste.goesOn(KEPT, 1_600);
-        haste.goesOn(KEPT + 1, 1_600);
-        haste.goesOn(KEPT + 2, -1);
-        haste.goesOn(2 * KEPT, 800);
-        haste.goesOn(2 * KEPT + 1, 800);
+        haste.onRetarget(KEPT, 1_600);
+        haste.onRetarget(KEPT + 1, 1_600);
+        haste.onRetarget(KEPT + 2, -1);
+        haste.onRetarget(2 * KEPT, 800);
+        haste.onRetarget(2 * KEPT + 1, 800);
         haste.named(2 * KEPT + 1);
         assertThat(hurriesWithMuch(2 * KEPT + 1)).isFalse();
     }
@@ -93,9 +93,9 @@ class FetchHasteTest {
     @Test
     void convergenceUsesBestTargetOfPeriod() {
         haste.begins(0);
-        haste.goesOn(KEPT, 1_600);
-        haste.goesOn(KEPT + SOON - 1, 800);
-        haste.goesOn(KEPT + SOON, 1_600);
+        haste.onRetarget(KEPT, 1_600);
+        haste.onRetarget(KEPT + SOON - 1, 800);
+        haste.onRetarget(KEPT + SOON, 1_600);
         haste.named(KEPT + SOON);
         assertThat(hurriesWithMuch(KEPT + SOON)).isFalse();
     }
@@ -104,13 +104,13 @@ class FetchHasteTest {
     @Test
     void transferThatNeverReceivesRootIsUrgent() {
         haste.begins(0);
-        haste.goesOn(KEPT, 1_600);
+        haste.onRetarget(KEPT, 1_600);
         for (long tick = KEPT; tick < KEPT + SOON; tick++) {
             haste.named(tick);
-            haste.goesOn(tick, -1);
+            haste.onRetarget(tick, -1);
             assertThat(hurriesWithMuch(tick)).isFalse();
         }
-        haste.goesOn(KEPT + SOON, -1);
+        haste.onRetarget(KEPT + SOON, -1);
         assertThat(hurriesWithMuch(KEPT + SOON)).isTrue();
     }
 
@@ -122,7 +122,7 @@ class FetchHasteTest {
             assertThat(tick).isLessThan(3 * SOON);
             tick += 10;
             haste.named(tick);
-            haste.goesOn(tick, 1_600);
+            haste.onRetarget(tick, 1_600);
         }
         assertThat(tick).isGreaterThan(SOON);
     }

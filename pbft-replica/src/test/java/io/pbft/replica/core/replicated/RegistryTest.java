@@ -414,7 +414,7 @@ class RegistryTest {
         Registry registry = registry(founders().after(GenesisRegistry.NOT_YET));
         int window = ProtocolParameters.DEFAULT.window();
         assertThat(registry.awaited(40)).isZero();
-        assertThat(registry.hears(40)).isTrue();
+        assertThat(registry.acceptsAdminRequests(40)).isTrue();
         TreeMap<Bytes, Optional<Bytes>> changes = new TreeMap<>();
         registry.drain(40, changes);
         assertThat(changes)
@@ -426,7 +426,7 @@ class RegistryTest {
         assertThat(registry.awaited(42)).isEqualTo(41 + window);
         assertThat(registry.isInForce(41 + window)).isFalse();
         assertThat(registry.isInForce(42 + window)).isTrue();
-        assertThat(registry.hears(42)).isFalse();
+        assertThat(registry.acceptsAdminRequests(42)).isFalse();
         registry.drain(50, changes);
         List<StateView.Entry> entries = changes.entrySet().stream()
                 .map(entry ->

@@ -128,7 +128,7 @@ class ClocksTest {
         for (int replica = 1; replica <= ahead.length; replica++) {
             ReplicaState other = new ReplicaState(world.config(replica), Recovered.nothing());
             other.wallMillis = CoreWorld.START_MILLIS + ahead[replica - 1];
-            assertThat(clocks.awaited(replica, new Clocks(other).toSay(0), new Effects()))
+            assertThat(clocks.awaited(replica, new Clocks(other).awaitedField(0), new Effects()))
                     .isZero();
         }
         return clocks;
@@ -162,7 +162,7 @@ class ClocksTest {
         for (int replica = 2; replica < 4; replica++) {
             ReplicaState other = new ReplicaState(world.config(replica), Recovered.nothing());
             other.wallMillis = state.wallMillis;
-            heard.awaited(replica, new Clocks(other).toSay(0), new Effects());
+            heard.awaited(replica, new Clocks(other).awaitedField(0), new Effects());
         }
         List<Long> awaited = new ArrayList<>();
         for (int i = 0; i < 12; i++) {
@@ -170,7 +170,7 @@ class ClocksTest {
             state.tick = waiting.tick;
             waiting.wallMillis = CoreWorld.START_MILLIS + HOUR;
             state.wallMillis = CoreWorld.START_MILLIS;
-            awaited.add(heard.awaited(0, said.toSay(i < 6 ? 8 : 0), new Effects()));
+            awaited.add(heard.awaited(0, said.awaitedField(i < 6 ? 8 : 0), new Effects()));
             if (i == 5) {
                 assertThat(heard.concerns())
                         .as("its clock is known")
@@ -193,9 +193,9 @@ class ClocksTest {
         state.tick = 1_000_000;
         padding.awaits(1, 8);
         assertThat(padding.isDue(1)).isTrue();
-        padding.awaits(1, clocks.toSay(0));
+        padding.awaits(1, clocks.awaitedField(0));
         assertThat(padding.isDue(1)).isFalse();
         // The STATUS is also a valid message.
-        world.verified(io.pbft.protocol.NodeId.replica(1), new Status(0, false, 0, 0, true, clocks.toSay(0)));
+        world.verified(io.pbft.protocol.NodeId.replica(1), new Status(0, false, 0, 0, true, clocks.awaitedField(0)));
     }
 }
