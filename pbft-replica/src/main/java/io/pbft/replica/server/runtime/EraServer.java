@@ -2,7 +2,6 @@ package io.pbft.replica.server.runtime;
 
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.checkpoint.journal.Journal;
-import io.pbft.checkpoint.journal.SegmentJournal;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.PublicKey;
@@ -15,7 +14,6 @@ import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Quorum;
 import io.pbft.protocol.Sealer;
 import io.pbft.protocol.Verifier;
-import io.pbft.protocol.VerifierContext;
 import io.pbft.protocol.codec.Codec;
 import io.pbft.protocol.membership.Learners;
 import io.pbft.protocol.membership.Succession;
@@ -27,21 +25,18 @@ import io.pbft.protocol.message.client.Request;
 import io.pbft.replica.DriverListener;
 import io.pbft.replica.OperationFailure;
 import io.pbft.replica.Outbox;
-import io.pbft.replica.Recovery;
 import io.pbft.replica.ReplicaDriver;
 import io.pbft.replica.Stage;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.core.Config;
 import io.pbft.replica.core.CoreEvent;
 import io.pbft.replica.core.Effect;
-import io.pbft.replica.core.GenesisRegistry;
 import io.pbft.replica.core.Input;
 import io.pbft.replica.core.Recovered;
 import io.pbft.replica.core.ReplicaReport;
 import io.pbft.replica.core.engine.Learner;
 import io.pbft.replica.core.engine.Replica;
 import io.pbft.replica.server.Corruption;
-import io.pbft.replica.server.DiskStatus;
 import io.pbft.replica.server.KeptEras;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.ReplicaServer;
@@ -50,16 +45,10 @@ import io.pbft.replica.server.ServerOptions;
 import io.pbft.replica.server.admin.AdminEndpoint;
 import io.pbft.replica.server.admin.RecentEvents;
 import io.pbft.replica.server.admin.ServerMetrics;
-import io.pbft.replica.server.config.FormerMembers;
-import io.pbft.replica.server.config.KeptConfiguration;
 import io.pbft.replica.server.config.PeerConfigTracker;
 import io.pbft.replica.server.disk.CertifiedCheckpoint;
-import io.pbft.replica.server.disk.DiskWatch;
 import io.pbft.replica.server.disk.EvidenceFolder;
-import io.pbft.replica.server.disk.OpenDisk;
 import io.pbft.replica.server.disk.OwnVotes;
-import io.pbft.replica.server.disk.RejoinMark;
-import io.pbft.replica.server.disk.StartupRecovery;
 import io.pbft.replica.server.disk.Storage;
 import io.pbft.replica.server.doctor.ClusterPicture;
 import io.pbft.replica.server.net.Admission;
@@ -87,7 +76,6 @@ import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentSkipListSet;
 import java.util.function.Consumer;
@@ -101,9 +89,6 @@ import org.slf4j.LoggerFactory;
  */
 public final class EraServer implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(ReplicaServer.class);
-
-    /** The size of the signature cache, which fits the votes of 31 replicas for a full window, plus requests. */
-    private static final int VERIFIER_CACHE_ENTRIES = 32_768;
 
     private static final long CLOSE_MILLIS_MAX = 10_000;
 
@@ -131,9 +116,8 @@ public final class EraServer implements AutoCloseable {
     private final OwnStatus ownStatus;
     private final PeerConfigTracker neighbours;
     private final EvidenceFolder evidence;
-    private final RejoinMark rejoinMark;
     private final Journal journal;
-    private final OpenDisk openDisk;
+    private final EraStorage eraStorage;
     private final TransportOutbox outbox;
     private final Transport transport;
     private final VerifierPool verifiers;
@@ -157,10 +141,8 @@ public final class EraServer implements AutoCloseable {
 
     private volatile boolean closing;
 
-    /** Whether the connections and the storage, respectively, are handed to the next era instead of being closed. */
+    /** Whether the connections are handed to the next era instead of being closed. */
     private volatile boolean leaves;
-
-    private volatile boolean leavesDisk;
 
     /**
      * Starts the replica.
@@ -194,15 +176,16 @@ public final class EraServer implements AutoCloseable {
             Ed25519 scheme = Ed25519.accelerated();
             this.signatures = scheme.accelerator().orElse("Bouncy Castle");
             NodeId self = NodeId.replica(id);
-            KeptConfiguration kept = kept(cluster, before != null);
-            this.neighbours = new PeerConfigTracker(id, cluster, kept, System::nanoTime);
-            Verifier verifier = verifier(cluster, self, scheme, kept.founders());
-            this.rejoinMark = new RejoinMark(folder);
-            Config config = config(cluster, kept);
-            Optional<OpenDisk> open = before == null ? Optional.empty() : before.disk();
-            this.openDisk = open.orElseGet(() -> new OpenDisk(inbox, this::failed));
-            Recovered recovered = recover(open.isPresent(), config, verifier, storage);
-            Storage.Opened disk = openDisk.disk();
+            EraConfiguration configuration = new EraConfiguration(id, cluster, folder, before != null);
+            this.neighbours = configuration.peers();
+            Verifier verifier = configuration.verifier(scheme, () -> served);
+            Config config = configuration.coreConfig(eras);
+            this.eraStorage = new EraStorage(id, folder, before, inbox, this::failed);
+            if (!learns) {
+                eraStorage.recordMembership();
+            }
+            Recovered recovered = opened(eraStorage).recover(config, verifier, storage, options);
+            Storage.Opened disk = eraStorage.disk();
             this.journal = disk.journal();
             this.replies = opened(new ReplyThread(name + "-replies", this::failed));
             this.verifiers = opened(verifierPool(verifier));
@@ -210,7 +193,7 @@ public final class EraServer implements AutoCloseable {
                     before,
                     ReplicaIdentity.transport(cluster, self, folder, privateKey, options)
                             .withGreeting(neighbours.greeting()));
-            transport.tellFormer(FormerMembers.told(cluster, kept.founders().replicas(), config.links()));
+            transport.tellFormer(configuration.removalProofs(config));
             OwnVotes ownVotes = remember(recovered);
             this.outbox = new TransportOutbox(id, cluster.era().members(), TransportOutbox.Sender.of(transport));
             Sealer sealer = new Sealer(cluster.clusterId(), self, scheme.signer(privateKey)).in(cluster.era());
@@ -258,40 +241,6 @@ public final class EraServer implements AutoCloseable {
         return made;
     }
 
-    /** Records that the replica is a member. If it has no record of becoming ready, it may have voted before. */
-    private void joins() {
-        if (folder.hasForgottenToJoin()) {
-            rejoinMark.set();
-        }
-        folder.setJoined();
-    }
-
-    private Recovered recover(boolean isOpen, Config config, Verifier verifier, Storage storage) {
-        if (!learns) {
-            joins();
-        }
-        opened.push(() -> {
-            if (!leavesDisk) {
-                openDisk.close();
-            }
-        });
-        Recovered recovered = isOpen
-                ? Recovery.atBorder(config, openDisk.disk().store(), rejoinMark.isSet())
-                : readDisk(config, verifier.ofOwnJournal(), storage);
-        openDisk.turnTo(inbox, this::failed);
-        return recovered;
-    }
-
-    private Recovered readDisk(Config config, Verifier verifier, Storage storage) {
-        StartupRecovery.Start start = new StartupRecovery(id, folder, storage, rejoinMark)
-                .start(config, verifier, options.rejoin(), openDisk, openDisk::failed);
-        openDisk.opened(start.disk(), DiskWatch.NONE);
-        if (!options.scrub().isZero()) {
-            openDisk.opened(start.disk(), storage.watch(start.disk(), options.scrub(), openDisk::failed));
-        }
-        return start.recovered();
-    }
-
     /** Restores the stable checkpoint and the votes of an earlier process. */
     private OwnVotes remember(Recovered found) {
         if (found.holdsStable()) {
@@ -325,39 +274,6 @@ public final class EraServer implements AutoCloseable {
         long executed = loop.report().lastExecuted();
         inbox.execute(() -> driver.handle(new Input.CheckpointAwaited(executed)));
         return CertifiedCheckpoint.of(executed, stable);
-    }
-
-    private Config config(ClusterConfig cluster, KeptConfiguration kept) {
-        return new Config(
-                id,
-                cluster.quorum(),
-                cluster.clients().size(),
-                cluster.parameters(),
-                kept.terms(),
-                kept.founders(),
-                cluster.era(),
-                eras.links(cluster.era().number()));
-    }
-
-    private KeptConfiguration kept(ClusterConfig cluster, boolean crosses) {
-        KeptConfiguration kept = new KeptConfiguration(folder, cluster, crosses);
-        kept.ignored().ifPresent(what -> LOG.warn("replica {}: cluster.json: {}", id, what));
-        return kept;
-    }
-
-    private Verifier verifier(ClusterConfig cluster, NodeId self, Ed25519 scheme, GenesisRegistry founders) {
-        Verifier verifier = new Verifier(VerifierContext.of(cluster).withSelf(self), scheme, VERIFIER_CACHE_ENTRIES);
-        if (!founders.exist()) {
-            return verifier.withClients(neighbours.taken(), neighbours.ordered());
-        }
-        return founders.after() == 0
-                ? verifier.withClientsInState(this::servedKeys)
-                : verifier.withClientsInState(this::servedKeys, founders.keys());
-    }
-
-    private List<PublicKey> servedKeys(int client) {
-        PublicKey key = served.get(client);
-        return key == null ? List.of() : List.of(key);
     }
 
     private VerifierPool verifierPool(Verifier verifier) {
@@ -401,7 +317,7 @@ public final class EraServer implements AutoCloseable {
     }
 
     private ServerMetrics metrics(Journal disk) {
-        return new ServerMetrics(loop::report, loop::transfer, counters, transport::stats, disk, this::diskStatus);
+        return new ServerMetrics(loop::report, loop::transfer, counters, transport::stats, disk, eraStorage::status);
     }
 
     private Consumer<Message> guard(OwnVotes ownVotes) {
@@ -439,13 +355,9 @@ public final class EraServer implements AutoCloseable {
                 signatures);
     }
 
-    private DiskStatus diskStatus() {
-        return openDisk.watch().status();
-    }
-
     /** Returns the replica's status, which may be a few hundred milliseconds old. */
     public ReplicaStatus status() {
-        return ownStatus.of(loop.report(), loop.transfer(), diskStatus(), neighbours.differences());
+        return ownStatus.of(loop.report(), loop.transfer(), eraStorage.status(), neighbours.differences());
     }
 
     /** Returns the data sources for the admin endpoint. */
@@ -488,11 +400,8 @@ public final class EraServer implements AutoCloseable {
 
     private void leaveTo(EraHandoff crossing, CheckpointCertificate base) {
         boolean ended = coreThread.stop(CLOSE_MILLIS_MAX);
-        if (ended && !folder.isStateDamaged()) {
-            leavesDisk = openDisk.isAt(base, driver.report().lastExecuted());
-        }
-        if (leavesDisk) {
-            crossing.leave(openDisk);
+        if (ended) {
+            eraStorage.handOff(crossing, base, driver.report().lastExecuted());
         }
         close();
         for (Signed<Request> request : ended ? driver.waiting() : List.<Signed<Request>>of()) {
@@ -608,14 +517,6 @@ public final class EraServer implements AutoCloseable {
         return thread;
     }
 
-    private void noteStateDamaged() {
-        try {
-            folder.setStateDamaged(true);
-        } catch (StorageFailure failure) {
-            LOG.warn("replica {}: cannot record for the next start that the state is damaged", id, failure);
-        }
-    }
-
     private final class Frames implements FrameHandler {
         @Override
         public void onFrame(Inbound from, Bytes frame) {
@@ -686,13 +587,8 @@ public final class EraServer implements AutoCloseable {
                 watch.ends();
             }
             if (note.event() == CoreEvent.STATUS_CHANGED
-                    && driver.report().status() != ReplicaReport.Status.REJOINING
-                    && rejoinMark.isSet()) {
-                // Queue the removal behind the certificate of the checkpoint from which the replica votes.
-                journal.append(List::of, () -> {
-                    rejoinMark.remove();
-                    SegmentJournal.deleteSuperseded(folder.path());
-                });
+                    && driver.report().status() != ReplicaReport.Status.REJOINING) {
+                eraStorage.finishRejoin(journal);
             }
         }
 
@@ -748,7 +644,7 @@ public final class EraServer implements AutoCloseable {
             ownStatus.halted(cause);
             outbox.stop();
             if (cause instanceof StorageFailure failure && failure.isDamageOf(StorageFailure.Part.STATE)) {
-                noteStateDamaged();
+                eraStorage.recordStateDamaged();
             }
             HaltCause.log(id, cause);
             // Use a separate thread, because a handler that exits the process waits for this server, which waits for

@@ -1,0 +1,87 @@
+package io.pbft.replica.server.runtime;
+
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Ed25519;
+import io.pbft.crypto.PublicKey;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.NodeId;
+import io.pbft.protocol.Verifier;
+import io.pbft.protocol.VerifierContext;
+import io.pbft.replica.core.Config;
+import io.pbft.replica.core.GenesisRegistry;
+import io.pbft.replica.server.KeptEras;
+import io.pbft.replica.server.ReplicaFolder;
+import io.pbft.replica.server.ReplicaServer;
+import io.pbft.replica.server.config.FormerMembers;
+import io.pbft.replica.server.config.KeptConfiguration;
+import io.pbft.replica.server.config.PeerConfigTracker;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Supplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Derives the configuration of the core, the verifier and the transport for one era. It combines the cluster
+ * configuration with the settings and eras that the replica has stored in its folder.
+ */
+final class EraConfiguration {
+    private static final Logger LOG = LoggerFactory.getLogger(ReplicaServer.class);
+
+    /** The size of the signature cache, which fits the votes of 31 replicas for a full window, plus requests. */
+    private static final int VERIFIER_CACHE_ENTRIES = 32_768;
+
+    private final int id;
+    private final ClusterConfig cluster;
+    private final KeptConfiguration kept;
+    private final PeerConfigTracker peers;
+
+    /** @param followsEra whether this era follows an earlier one in the same process */
+    EraConfiguration(int id, ClusterConfig cluster, ReplicaFolder folder, boolean followsEra) {
+        this.id = id;
+        this.cluster = cluster;
+        this.kept = new KeptConfiguration(folder, cluster, followsEra);
+        kept.ignored().ifPresent(what -> LOG.warn("replica {}: cluster.json: {}", id, what));
+        this.peers = new PeerConfigTracker(id, cluster, kept, System::nanoTime);
+    }
+
+    /** Returns the tracker that compares this configuration with those of the peers. */
+    PeerConfigTracker peers() {
+        return peers;
+    }
+
+    Config coreConfig(KeptEras eras) {
+        return new Config(
+                id,
+                cluster.quorum(),
+                cluster.clients().size(),
+                cluster.parameters(),
+                kept.terms(),
+                kept.founders(),
+                cluster.era(),
+                eras.links(cluster.era().number()));
+    }
+
+    /** @param served supplies the current client keys, if the replicated state defines them */
+    Verifier verifier(Ed25519 scheme, Supplier<Map<Integer, PublicKey>> served) {
+        VerifierContext context = VerifierContext.of(cluster).withSelf(NodeId.replica(id));
+        Verifier verifier = new Verifier(context, scheme, VERIFIER_CACHE_ENTRIES);
+        GenesisRegistry founders = kept.founders();
+        if (!founders.exist()) {
+            return verifier.withClients(peers.taken(), peers.ordered());
+        }
+        return founders.after() == 0
+                ? verifier.withClientsInState(client -> keysOf(client, served.get()))
+                : verifier.withClientsInState(client -> keysOf(client, served.get()), founders.keys());
+    }
+
+    private static List<PublicKey> keysOf(int client, Map<Integer, PublicKey> served) {
+        PublicKey key = served.get(client);
+        return key == null ? List.of() : List.of(key);
+    }
+
+    /** Returns the frames that prove to each former member that it was removed. */
+    Map<PublicKey, List<Bytes>> removalProofs(Config config) {
+        return FormerMembers.told(cluster, kept.founders().replicas(), config.links());
+    }
+}

@@ -1,0 +1,129 @@
+package io.pbft.replica.server.runtime;
+
+import io.pbft.checkpoint.StorageFailure;
+import io.pbft.checkpoint.journal.Journal;
+import io.pbft.checkpoint.journal.SegmentJournal;
+import io.pbft.protocol.Verifier;
+import io.pbft.protocol.message.CheckpointCertificate;
+import io.pbft.replica.Recovery;
+import io.pbft.replica.core.Config;
+import io.pbft.replica.core.Recovered;
+import io.pbft.replica.server.DiskStatus;
+import io.pbft.replica.server.ReplicaFolder;
+import io.pbft.replica.server.ReplicaServer;
+import io.pbft.replica.server.ServerOptions;
+import io.pbft.replica.server.disk.DiskWatch;
+import io.pbft.replica.server.disk.OpenDisk;
+import io.pbft.replica.server.disk.RejoinMark;
+import io.pbft.replica.server.disk.StartupRecovery;
+import io.pbft.replica.server.disk.Storage;
+import io.pbft.replica.server.net.Inbox;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Manages a replica's journal and state for one era. It opens them or takes them over from the previous era, and closes
+ * them unless they are handed to the next era.
+ */
+final class EraStorage implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(ReplicaServer.class);
+
+    private final int id;
+    private final ReplicaFolder folder;
+    private final Inbox inbox;
+    private final Consumer<Throwable> onFailure;
+    private final RejoinMark rejoinMark;
+    private final OpenDisk openDisk;
+    private final boolean inherited;
+
+    private volatile boolean handedOff;
+
+    /** @param before the handoff from the previous era in this process, or null */
+    EraStorage(int id, ReplicaFolder folder, @Nullable EraHandoff before, Inbox inbox, Consumer<Throwable> onFailure) {
+        this.id = id;
+        this.folder = folder;
+        this.inbox = inbox;
+        this.onFailure = onFailure;
+        this.rejoinMark = new RejoinMark(folder);
+        Optional<OpenDisk> open = before == null ? Optional.empty() : before.disk();
+        this.inherited = open.isPresent();
+        this.openDisk = open.orElseGet(() -> new OpenDisk(inbox, onFailure));
+    }
+
+    /** Records that the replica is a member. If it has no record of becoming ready, it may have voted before. */
+    void recordMembership() {
+        if (folder.hasForgottenToJoin()) {
+            rejoinMark.set();
+        }
+        folder.setJoined();
+    }
+
+    /** Opens the storage unless it was inherited, routes its callbacks to this era, and returns what it contains. */
+    Recovered recover(Config config, Verifier verifier, Storage storage, ServerOptions options) {
+        Recovered recovered = inherited
+                ? Recovery.atBorder(config, openDisk.disk().store(), rejoinMark.isSet())
+                : open(config, verifier.ofOwnJournal(), storage, options);
+        openDisk.turnTo(inbox, onFailure);
+        return recovered;
+    }
+
+    private Recovered open(Config config, Verifier verifier, Storage storage, ServerOptions options) {
+        StartupRecovery.Start start = new StartupRecovery(id, folder, storage, rejoinMark)
+                .start(config, verifier, options.rejoin(), openDisk, openDisk::failed);
+        openDisk.opened(start.disk(), DiskWatch.NONE);
+        if (!options.scrub().isZero()) {
+            openDisk.opened(start.disk(), storage.watch(start.disk(), options.scrub(), openDisk::failed));
+        }
+        return start.recovered();
+    }
+
+    Storage.Opened disk() {
+        return openDisk.disk();
+    }
+
+    DiskStatus status() {
+        return openDisk.watch().status();
+    }
+
+    /** Removes the rejoin mark, if there is one, now that the replica votes again. */
+    void finishRejoin(Journal journal) {
+        if (rejoinMark.isSet()) {
+            // Queue the removal behind the certificate of the checkpoint from which the replica votes.
+            journal.append(List::of, () -> {
+                rejoinMark.remove();
+                SegmentJournal.deleteSuperseded(folder.path());
+            });
+        }
+    }
+
+    /** Records for the next start that the state is damaged. */
+    void recordStateDamaged() {
+        try {
+            folder.setStateDamaged(true);
+        } catch (StorageFailure failure) {
+            LOG.warn("replica {}: cannot record for the next start that the state is damaged", id, failure);
+        }
+    }
+
+    /**
+     * Hands the open storage to the next era if the state is intact and exactly that of {@code base}. Must be called
+     * after the core has stopped.
+     */
+    void handOff(EraHandoff handoff, CheckpointCertificate base, long lastExecuted) {
+        if (!folder.isStateDamaged() && openDisk.isAt(base, lastExecuted)) {
+            handedOff = true;
+            handoff.leave(openDisk);
+        }
+    }
+
+    @Override
+    public void close() {
+        if (!handedOff) {
+            openDisk.close();
+        }
+    }
+}
