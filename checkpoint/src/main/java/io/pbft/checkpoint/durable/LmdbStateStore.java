@@ -3,9 +3,9 @@ package io.pbft.checkpoint.durable;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.checkpoint.StorageFailure;
+import io.pbft.checkpoint.durable.CurrentVersion.Version;
 import io.pbft.checkpoint.io.DirectoryLock;
 import io.pbft.checkpoint.io.Folders;
-import io.pbft.checkpoint.io.Threads;
 import io.pbft.checkpoint.lmdb.LmdbEnvironment;
 import io.pbft.checkpoint.lmdb.LmdbEnvironment.PartSize;
 import io.pbft.checkpoint.lmdb.LmdbPages;
@@ -17,7 +17,6 @@ import io.pbft.checkpoint.tree.StateTree;
 import io.pbft.checkpoint.tree.TreeInstall;
 import io.pbft.checkpoint.tree.TreeNode;
 import io.pbft.checkpoint.tree.TreeNode.Leaf;
-import io.pbft.checkpoint.tree.TreeNode.LeafEntry;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.message.StateNodes;
@@ -29,17 +28,13 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.Executor;
-import java.util.concurrent.LinkedBlockingQueue;
-import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
-import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.lmdbjava.LmdbException;
 import org.lmdbjava.Txn;
@@ -63,8 +58,8 @@ import org.slf4j.LoggerFactory;
  * <p><b>Repair.</b> {@link #scrub} checks for corruption while the state is in use. Individual records are repaired and
  * verified against the tree, so their source need not be trusted. Corrupt pages are not repaired in place.
  *
- * <p><b>Threads.</b> One thread calls the store. The owner's executor must run the callbacks on that thread. The lock
- * guards the read transactions, which the writer thread replaces.
+ * <p><b>Threads.</b> One thread calls the store. The owner's executor must run the callbacks on that thread. Writes run
+ * on the {@link StateWriterThread}, and reads go through the {@link CurrentVersion}.
  */
 public final class LmdbStateStore implements StateStore {
     private static final Logger LOG = LoggerFactory.getLogger(LmdbStateStore.class);
@@ -74,47 +69,16 @@ public final class LmdbStateStore implements StateStore {
     /** The approximate size of one install transaction, which LMDB buffers outside the Java heap. */
     static final long PART_BYTES = 32L << 20;
 
-    /**
-     * A read transaction on the last durable checkpoint.
-     *
-     * @param step the undo log step that created the checkpoint
-     * @param held this checkpoint and the earlier readable ones, in creation order
-     */
-    private record Version(StateTables.Head head, Txn<ByteBuffer> txn, long step, List<UndoLog.Version> held) {
-        /**
-         * Finds a checkpoint. If two have this number, prefers the certified one and then the first, already announced.
-         */
-        UndoLog.@Nullable Version at(long seq, StateTables.@Nullable Head certified) {
-            UndoLog.Version first = null;
-            for (UndoLog.Version version : held) {
-                if (version.head().equals(certified) && version.head().seq() == seq) {
-                    return version;
-                }
-                if (first == null && version.head().seq() == seq) {
-                    first = version;
-                }
-            }
-            return first;
-        }
-    }
-
     private final LmdbEnvironment env;
     private final StateTables.Databases databases;
     private final Executor callbacks;
-    private final Consumer<StorageFailure> onFailure;
-
-    private final ReentrantLock lock = new ReentrantLock();
-    /** Guarded by the lock, as is every use of its transaction. Null only during replacement and after close. */
-    private @Nullable Version current;
-
-    private final LinkedBlockingQueue<Runnable> jobs = new LinkedBlockingQueue<>();
-    private final Thread writer;
-    private volatile @Nullable StorageFailure failure;
-    private volatile boolean stopping;
+    private final StateWriterThread writer;
+    private final CurrentVersion current;
 
     // Confined to the owner's thread.
     private final StateTables tables;
-    private final Overlay state = new Overlay(new LastVersion());
+    private final DurableStateReader reader;
+    private final Overlay state;
     private final KeptCheckpoints kept;
     private long seqTaken;
     private int underWay;
@@ -146,29 +110,32 @@ public final class LmdbStateStore implements StateStore {
     // Confined to the scrub thread.
     private final StateScrub scrub;
 
-    /** Held while the scrub has a read transaction open. Acquired before {@link #lock}. */
+    /** Held while the scrub has a read transaction open. Acquired before the lock of {@link #current}. */
     private final ReentrantLock scrubbing = new ReentrantLock();
 
     private LmdbStateStore(LmdbEnvironment env, PartSize part, Executor callbacks, Consumer<StorageFailure> onFailure) {
         this.env = env;
         this.callbacks = callbacks;
-        this.onFailure = onFailure;
+        this.writer = new StateWriterThread(callbacks, onFailure);
+        this.current = new CurrentVersion(env);
         this.databases = StateTables.Databases.open(env);
         this.tables = new StateTables(databases);
         this.writerTables = new StateTables(databases);
         this.damaged = new DamagedRecords(env, writerTables, this::grow, this::renewLast);
-        this.staging = new StagingArea(jobs::add, this::stage);
+        this.reader =
+                new DurableStateReader(current, tables, place -> writer.submit(() -> damaged.found(List.of(place))));
+        this.state = new Overlay(reader);
+        this.staging = new StagingArea(writer::submit, this::stage);
         this.installs = new StateInstalls(env, writerTables, part, this::grow, () -> pause.run());
         this.scrub = new StateScrub(env, new StateTables(databases));
         begin();
         installs.finish();
-        Version found = openVersion(tables);
+        current.renew(tables);
+        Version found = current.read(version -> version);
         forgetWhatNothingLeadsTo(found);
         this.seqTaken = found.head().seq();
         this.kept = new KeptCheckpoints(
                 found.held().stream().map(version -> version.head().seq()).toList());
-        this.writer = new Thread(this::run, "pbft-state");
-        writer.setDaemon(true);
     }
 
     /**
@@ -271,7 +238,7 @@ public final class LmdbStateStore implements StateStore {
         List<StateRepair.Place> found;
         scrubbing.lock();
         try {
-            if (stopping) {
+            if (writer.isStopped()) {
                 return true;
             }
             found = scrub.step();
@@ -281,7 +248,7 @@ public final class LmdbStateStore implements StateStore {
             scrubbing.unlock();
         }
         if (!found.isEmpty()) {
-            jobs.add(() -> damaged.found(found));
+            writer.submit(() -> damaged.found(found));
         }
         return scrub.isAtEnd();
     }
@@ -294,7 +261,7 @@ public final class LmdbStateStore implements StateStore {
     @Override
     public void restore(StateNodes.Node node) {
         requireHealthy();
-        jobs.add(() -> damaged.putBack(node));
+        writer.submit(() -> damaged.putBack(node));
     }
 
     private void begin() {
@@ -317,27 +284,6 @@ public final class LmdbStateStore implements StateStore {
         }
     }
 
-    /** Switches reads to the last durable checkpoint. */
-    private Version openVersion(StateTables view) {
-        Txn<ByteBuffer> txn = env.read();
-        try {
-            StateTables.Head head =
-                    view.head(txn).orElseThrow(() -> env.damaged("the record of the checkpoint", "it is missing"));
-            view.root(txn, head);
-            Version opened = new Version(
-                    head, txn, view.former().last(txn), view.former().versions(txn, head));
-            closeVersion();
-            current = opened;
-            return opened;
-        } catch (LmdbException e) {
-            txn.close();
-            throw env.failed("cannot be read", e);
-        } catch (StorageFailure e) {
-            txn.close();
-            throw e;
-        }
-    }
-
     /** Clears a stale {@link UndoLog}, left by a version that does not maintain it or by a corrupt last step. */
     private void forgetWhatNothingLeadsTo(Version found) {
         if (found.held().size() == 1 && found.step() > 0) {
@@ -346,63 +292,6 @@ public final class LmdbStateStore implements StateStore {
                     env.data(),
                     found.head().seq());
             env.write(tables.former()::clear, this::grow);
-        }
-    }
-
-    private void closeVersion() {
-        if (current != null) {
-            current.txn().close();
-            current = null;
-        }
-    }
-
-    private Version last() {
-        return Objects.requireNonNull(current);
-    }
-
-    /** Serves a corrupt small value from its copy in the tree leaf, so that reads do not wait for the repair. */
-    private StateTables.Spare spare(Version version) {
-        return (place, damage) -> {
-            LeafEntry entry = new StateRepair(tables)
-                    .smallInTree(version.txn(), version.head(), place)
-                    .orElseThrow(() -> damage);
-            jobs.add(() -> damaged.found(List.of(new StateRepair.Place(true, place))));
-            return entry;
-        };
-    }
-
-    /** Reads from the current version under the lock, so that it cannot be replaced meanwhile. */
-    private <T> T read(Function<Version, T> reading) {
-        lock.lock();
-        try {
-            return reading.apply(last());
-        } catch (LmdbException e) {
-            throw env.failed("cannot be read", e);
-        } finally {
-            lock.unlock();
-        }
-    }
-
-    /** The durable state beneath the overlay. */
-    private final class LastVersion implements Overlay.Durable {
-        @Override
-        public Optional<Bytes> get(Bytes place) {
-            return read(version -> {
-                try {
-                    return Optional.ofNullable(tables.entry(version.txn(), place));
-                } catch (StorageFailure damage) {
-                    return Optional.of(
-                            spare(version).of(StateTables.place(place), damage).valueAtHand());
-                }
-            });
-        }
-
-        @Override
-        public void scan(Bytes first, StateTables.EntrySink sink) {
-            read(version -> {
-                tables.scan(version.txn(), first, spare(version), sink);
-                return version;
-            });
         }
     }
 
@@ -423,27 +312,17 @@ public final class LmdbStateStore implements StateStore {
 
     @Override
     public long seq() {
-        return read(version -> version.head().seq());
+        return current.read(version -> version.head().seq());
     }
 
     @Override
     public Digest root() {
-        return read(version -> version.head().root());
+        return current.read(version -> version.head().root());
     }
 
     @Override
     public List<StateView.Entry> systemEntries() {
-        return read(version -> {
-            List<StateView.Entry> entries = new ArrayList<>();
-            tables.scan(version.txn(), Bytes.wrap(new byte[] {StateTree.SYSTEM}), spare(version), (key, value) -> {
-                boolean mine = key.get(0) == StateTree.SYSTEM;
-                if (mine) {
-                    entries.add(new StateView.Entry(StateTree.bare(key), value));
-                }
-                return mine;
-            });
-            return entries;
-        });
+        return reader.systemEntries();
     }
 
     @Override
@@ -464,7 +343,7 @@ public final class LmdbStateStore implements StateStore {
         long first = kept.first();
         seqTaken = seq;
         underWay++;
-        jobs.add(() -> {
+        writer.submit(() -> {
             TreeMap<Bytes, Optional<Bytes>> taken = new TreeMap<>();
             written.changes().forEach(change -> taken.put(change.place(), change.value()));
             system.forEach(change -> taken.put(change.place(), change.value()));
@@ -519,13 +398,9 @@ public final class LmdbStateStore implements StateStore {
 
     private void grow(Runnable enlarge) {
         scrubbing.lock();
-        lock.lock();
         try {
-            closeVersion();
-            enlarge.run();
-            openVersion(writerTables);
+            current.whileClosed(enlarge, writerTables);
         } finally {
-            lock.unlock();
             scrubbing.unlock();
         }
     }
@@ -542,41 +417,10 @@ public final class LmdbStateStore implements StateStore {
 
     @Override
     public Optional<StateNodes.Node> node(long seq, Bytes path) {
-        return read(last -> {
+        return current.read(last -> {
             UndoLog.Version version = kept.holds(seq) ? last.at(seq, certified) : null;
-            if (version == null) {
-                return Optional.empty();
-            }
-            return version.step() == last.step() ? node(last, path) : formerNode(last, version, path);
+            return version == null ? Optional.empty() : reader.node(last, version, path);
         });
-    }
-
-    /** Reads a node. A corrupt node is scheduled for repair and is not served until then. */
-    private Optional<StateNodes.Node> node(Version version, Bytes path) {
-        try {
-            return Optional.ofNullable(tables.content(version.txn(), version.head(), path))
-                    .map(content -> new StateNodes.Node(path, content));
-        } catch (StorageFailure damage) {
-            StateRepair.Place place = new StateRepair(tables)
-                    .placeAt(version.txn(), version.head(), path)
-                    .orElseThrow(() -> damage);
-            jobs.add(() -> damaged.found(List.of(place)));
-            return Optional.empty();
-        }
-    }
-
-    /** Reads a node of an earlier checkpoint. Corrupt nodes are not repaired, because the checkpoint will expire. */
-    private Optional<StateNodes.Node> formerNode(Version last, UndoLog.Version version, Bytes path) {
-        try {
-            return Optional.ofNullable(tables.at(version, last.step()).content(last.txn(), version.head(), path))
-                    .map(content -> new StateNodes.Node(path, content));
-        } catch (StorageFailure damage) {
-            LOG.warn(
-                    "Cannot serve part of checkpoint {} to peers: {}",
-                    version.head().seq(),
-                    damage.getMessage());
-            return Optional.empty();
-        }
     }
 
     @Override
@@ -590,7 +434,7 @@ public final class LmdbStateStore implements StateStore {
         if (othersAside) {
             firstStable = firstStable < 0 ? seq : firstStable;
             long first = firstStable;
-            jobs.add(() -> othersAside = StatesAside.deleteSuperseded(env.folder(), first, seq));
+            writer.submit(() -> othersAside = StatesAside.deleteSuperseded(env.folder(), first, seq));
         }
     }
 
@@ -615,10 +459,7 @@ public final class LmdbStateStore implements StateStore {
     }
 
     private void requireHealthy() {
-        StorageFailure known = failure;
-        if (known != null) {
-            throw known;
-        }
+        writer.requireHealthy();
         if (closed) {
             throw new IllegalStateException("the state is closed");
         }
@@ -637,11 +478,10 @@ public final class LmdbStateStore implements StateStore {
         closed = true;
         closeCopies();
         staging.flush();
-        jobs.add(() -> stopping = true);
-        Threads.awaitEnd(writer);
+        writer.stop();
         scrubbing.lock();
         try {
-            closeVersion();
+            current.close();
             env.close();
         } finally {
             scrubbing.unlock();
@@ -660,27 +500,6 @@ public final class LmdbStateStore implements StateStore {
         }
     }
 
-    private void run() {
-        try {
-            while (!stopping) {
-                jobs.take().run();
-            }
-        } catch (StorageFailure cause) {
-            fail(cause);
-        } catch (InterruptedException | RuntimeException | Error cause) {
-            fail(new StorageFailure("the state writer thread failed: " + cause, cause));
-        }
-    }
-
-    private void fail(StorageFailure cause) {
-        failure = cause;
-        try {
-            callbacks.execute(() -> onFailure.accept(cause));
-        } catch (RejectedExecutionException e) {
-            LOG.warn("Cannot report a state failure because its executor rejected the task", cause);
-        }
-    }
-
     /** Runs on the writer thread. */
     private void stage(Map<Bytes, Bytes> nodes) {
         env.write(txn -> nodes.forEach((path, content) -> writerTables.stage(txn, path, content)), this::grow);
@@ -692,12 +511,7 @@ public final class LmdbStateStore implements StateStore {
      * transfer would leave a copy of a page for every write to it.
      */
     private void renewLast() {
-        lock.lock();
-        try {
-            openVersion(writerTables);
-        } finally {
-            lock.unlock();
-        }
+        current.renew(writerTables);
     }
 
     private final class InstallLocal implements TreeInstall.Local {
@@ -705,20 +519,20 @@ public final class LmdbStateStore implements StateStore {
         public boolean holds(long seq, Digest root) {
             StateTables.Head wanted = new StateTables.Head(seq, root);
             return kept.holds(seq)
-                    && read(last -> last.held().stream()
+                    && current.read(last -> last.held().stream()
                             .anyMatch(version -> version.head().equals(wanted)));
         }
 
         @Override
         public @Nullable TreeNode node(Bytes path) {
-            return read(version -> Optional.ofNullable(
+            return current.read(version -> Optional.ofNullable(
                             tables.tree(version.txn()).find(tables.root(version.txn(), version.head()), path)))
                     .orElse(null);
         }
 
         @Override
         public @Nullable Bytes value(Bytes key) {
-            return read(version -> Optional.ofNullable(tables.entry(version.txn(), key)))
+            return current.read(version -> Optional.ofNullable(tables.entry(version.txn(), key)))
                     .orElse(null);
         }
 
@@ -728,7 +542,7 @@ public final class LmdbStateStore implements StateStore {
             if (waiting != null) {
                 return waiting;
             }
-            return read(version -> {
+            return current.read(version -> {
                         try (Txn<ByteBuffer> txn = env.read()) {
                             return Optional.ofNullable(tables.staged(txn, path));
                         }
@@ -776,7 +590,7 @@ public final class LmdbStateStore implements StateStore {
         public void install(TreeInstall complete) {
             staging.flush();
             boolean goesBack = holds(complete.seq(), complete.root());
-            jobs.add(() -> {
+            writer.submit(() -> {
                 StateTables.Head target = new StateTables.Head(complete.seq(), complete.root());
                 boolean installed = goesBack ? installs.goBack(target) : installs.replace(target);
                 callbacks.execute(() -> {
@@ -795,12 +609,7 @@ public final class LmdbStateStore implements StateStore {
 
     /** Switches reads to the installed state, which is now durable. Until this point, reads saw the old state. */
     private void makeCurrent(TreeInstall installed, boolean wentBack) {
-        lock.lock();
-        try {
-            openVersion(tables);
-        } finally {
-            lock.unlock();
-        }
+        current.renew(tables);
         if (!wentBack) {
             // Earlier checkpoints diverge from the certified history or are far behind it.
             kept.replaced(installed.seq());
@@ -809,6 +618,6 @@ public final class LmdbStateStore implements StateStore {
         seqTaken = installed.seq();
         install = null;
         closeCopies();
-        jobs.add(damaged::placeAnew);
+        writer.submit(damaged::placeAnew);
     }
 }

@@ -1,0 +1,81 @@
+package io.pbft.checkpoint.durable;
+
+import io.pbft.checkpoint.StorageFailure;
+import io.pbft.checkpoint.io.Threads;
+import java.util.concurrent.Executor;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Runs the write jobs of a {@link LmdbStateStore} in order on one thread. The first failure ends the thread and is
+ * reported to the store's owner. Thread-safe.
+ */
+final class StateWriterThread {
+    private static final Logger LOG = LoggerFactory.getLogger(LmdbStateStore.class);
+
+    private final Executor callbacks;
+    private final Consumer<StorageFailure> onFailure;
+    private final LinkedBlockingQueue<Runnable> jobs = new LinkedBlockingQueue<>();
+    private final Thread thread;
+    private volatile @Nullable StorageFailure failure;
+    private volatile boolean stopping;
+
+    StateWriterThread(Executor callbacks, Consumer<StorageFailure> onFailure) {
+        this.callbacks = callbacks;
+        this.onFailure = onFailure;
+        this.thread = new Thread(this::run, "pbft-state");
+        thread.setDaemon(true);
+    }
+
+    void start() {
+        thread.start();
+    }
+
+    void submit(Runnable job) {
+        jobs.add(job);
+    }
+
+    /** Throws the failure that ended the thread, if there was one. */
+    void requireHealthy() {
+        StorageFailure known = failure;
+        if (known != null) {
+            throw known;
+        }
+    }
+
+    /** Runs the jobs submitted so far and waits for the thread to end. */
+    void stop() {
+        jobs.add(() -> stopping = true);
+        Threads.awaitEnd(thread);
+    }
+
+    /** Returns whether the thread has finished all jobs that were submitted before {@link #stop}. */
+    boolean isStopped() {
+        return stopping;
+    }
+
+    private void run() {
+        try {
+            while (!stopping) {
+                jobs.take().run();
+            }
+        } catch (StorageFailure cause) {
+            fail(cause);
+        } catch (InterruptedException | RuntimeException | Error cause) {
+            fail(new StorageFailure("the state writer thread failed: " + cause, cause));
+        }
+    }
+
+    private void fail(StorageFailure cause) {
+        failure = cause;
+        try {
+            callbacks.execute(() -> onFailure.accept(cause));
+        } catch (RejectedExecutionException e) {
+            LOG.warn("Cannot report a state failure because its executor rejected the task", cause);
+        }
+    }
+}
