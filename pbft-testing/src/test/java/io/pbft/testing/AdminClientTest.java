@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.OperationFailedException;
 import io.pbft.client.PbftClient;
+import io.pbft.client.RejectedException;
 import io.pbft.client.admin.AdminClient;
 import io.pbft.client.admin.AdminException;
 import io.pbft.client.admin.AdminException.Reason;
@@ -17,6 +18,7 @@ import io.pbft.crypto.KeyFiles;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ClusterConfig.ReplicaInfo;
+import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.Rights;
 import io.pbft.replica.Releases;
 import io.pbft.replica.kv.KvStateMachine;
@@ -150,6 +152,24 @@ class AdminClientTest {
             assertThat(new KvClient(client).increment(Bytes.utf8("after"), 1)).isEqualTo(1);
         }
         start(active, 2);
+    }
+
+    @Test
+    void smallResultLimitCanBeRaisedAgain() {
+        // Neither this registration nor the description of the next era fits into the small limit.
+        admin.addClient(publicKey(newKey()), "", new Rights(false, List.of(Bytes.utf8("p".repeat(256)))));
+        ProtocolParameters original = admin.config().parameters();
+        admin.setParameters(original.toBuilder().resultBytesMax(1_024).build());
+        assertThatThrownBy(admin::config)
+                .isInstanceOfSatisfying(
+                        RejectedException.class,
+                        e -> assertThat(e.reason()).isEqualTo(RejectedException.Reason.RESULTS_FULL));
+
+        try (AdminClient restarted = AdminClient.fromDirectory(directory)) {
+            restarted.setParameters(original);
+        }
+
+        assertThat(admin.config().parameters()).isEqualTo(original);
     }
 
     @Test

@@ -165,7 +165,13 @@ public final class AdminClient implements AutoCloseable {
         return reconfiguration().awaitPending(timeout);
     }
 
-    /** Replaces the protocol parameters and waits until they are active. */
+    /**
+     * Replaces the protocol parameters and waits until they are active.
+     *
+     * <p>If {@code resultBytesMax} is too small for the list of clients, most methods, including {@link #config}, throw a
+     * {@link io.pbft.client.RejectedException}. A call that raises the limit still works. Take the other parameters from
+     * {@code cluster.json} in that case.
+     */
     public void setParameters(ProtocolParameters parameters) {
         Reconfiguration change = reconfiguration();
         change.apply(change.before().replicas(), parameters);

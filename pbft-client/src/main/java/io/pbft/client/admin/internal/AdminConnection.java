@@ -18,6 +18,7 @@ import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ClusterConfig.ClientInfo;
 import io.pbft.protocol.ClusterConfig.ReplicaInfo;
 import io.pbft.protocol.Era;
+import io.pbft.protocol.Rights;
 import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.AdminResult.Verdict;
@@ -34,6 +35,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.function.IntFunction;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 /** Signs administrative requests and sends them to a running cluster. Thread-safe. */
@@ -103,8 +105,7 @@ public class AdminConnection implements AutoCloseable {
                     "the replicas rejected the change: " + e.getMessage() + ". Nothing was changed",
                     e);
         } catch (PbftException e) {
-            throw new AdminException(
-                    Reason.OUTCOME_UNKNOWN, "no answer that enough replicas agree on: " + e.getMessage(), e);
+            throw noAnswer(e);
         }
         if (!type.isInstance(result)) {
             throw new AdminException(
@@ -114,9 +115,23 @@ public class AdminConnection implements AutoCloseable {
         return type.cast(result);
     }
 
+    private static AdminException noAnswer(PbftException cause) {
+        return new AdminException(
+                Reason.OUTCOME_UNKNOWN, "no answer that enough replicas agree on: " + cause.getMessage(), cause);
+    }
+
     /** Reads the current registry. */
     public Configuration configuration() {
         return readPages(AdminOperation.Registered::new);
+    }
+
+    /** Returns a registry with only the administrators of the local configuration, which may be outdated. */
+    Configuration localAdministrators() {
+        List<Registration> registered = new ArrayList<>();
+        for (PublicKey key : cluster.administrators().keys()) {
+            registered.add(new Registration(Administrators.FIRST_ID + registered.size(), key, "", Rights.ALL, true, 1));
+        }
+        return new Configuration(1, cluster.administrators().needed(), registered);
     }
 
     /** Reads an earlier registry. The result has no entries if that number never existed. */
@@ -158,7 +173,42 @@ public class AdminConnection implements AutoCloseable {
 
     /** Reads the active era and any reconfiguration that is pending or committed. */
     public AdminResult.Standing standing() {
-        return call(new AdminOperation.Standing(), AdminResult.Standing.class);
+        try {
+            return call(new AdminOperation.Standing(), AdminResult.Standing.class);
+        } catch (RejectedException e) {
+            if (!isResultTooLarge(e)) {
+                throw e;
+            }
+        }
+        try {
+            return readStanding(client, ReadMode.FAST, identity.deadline());
+        } catch (RejectedException | ClosedException e) {
+            throw e;
+        } catch (PbftException e) {
+            throw noAnswer(e);
+        }
+    }
+
+    /** Reads the active era without ordering the request. Replicas do not store the answer, so it may be of any size. */
+    private static AdminResult.Standing readStanding(PbftClient reader, ReadMode mode, Duration timeout) {
+        Bytes query = new AdminOperation.Standing().encode();
+        Bytes answer;
+        try {
+            answer = PbftClient.await(reader.read(query, mode, timeout)).result();
+        } catch (RejectedException e) {
+            if (!isResultTooLarge(e)) {
+                throw e;
+            }
+            // A client orders a read while it is still connecting or learning of a new era. It has now done both.
+            answer = PbftClient.await(reader.read(query, mode, timeout)).result();
+        }
+        return (AdminResult.Standing) AdminResult.decode(answer);
+    }
+
+    /** Returns whether the replicas rejected a request because its result exceeds the budget set by {@code resultBytesMax}. */
+    public static boolean isResultTooLarge(Throwable error) {
+        return error instanceof RejectedException rejected
+                && rejected.reason() == RejectedException.Reason.RESULTS_FULL;
     }
 
     /**
@@ -167,10 +217,7 @@ public class AdminConnection implements AutoCloseable {
      */
     Optional<AdminResult.Standing> recentStanding() {
         try {
-            Bytes query = new AdminOperation.Standing().encode();
-            Bytes result = PbftClient.await(client.read(query, ReadMode.STALE, POLL_TIMEOUT))
-                    .result();
-            return Optional.of((AdminResult.Standing) AdminResult.decode(result));
+            return Optional.of(readStanding(client, ReadMode.STALE, POLL_TIMEOUT));
         } catch (ClosedException e) {
             throw e;
         } catch (PbftException e) {
@@ -234,13 +281,13 @@ public class AdminConnection implements AutoCloseable {
     }
 
     /** Submits a plan that takes effect at a coming checkpoint, and returns the new configuration number. */
-    long adopt(Plan plan) {
-        return submit(new AdminOperation.Adopt(plan.approve(cluster.clusterId(), signers)));
+    long adopt(Plan plan, Configuration registry) {
+        return submit(new AdminOperation.Adopt(plan.approve(cluster.clusterId(), signers)), () -> registry);
     }
 
     /** Submits a plan that waits until its new replicas have the state, and returns the new configuration number. */
-    long stage(Plan plan) {
-        return submit(new AdminOperation.Await(plan.approveWaiting(cluster.clusterId(), signers)));
+    long stage(Plan plan, Configuration registry) {
+        return submit(new AdminOperation.Await(plan.approveWaiting(cluster.clusterId(), signers)), () -> registry);
     }
 
     /** Submits a service change, and returns the version that is active afterwards. */
@@ -254,9 +301,14 @@ public class AdminConnection implements AutoCloseable {
     }
 
     private long submit(AdminOperation operation) {
+        return submit(operation, this::configuration);
+    }
+
+    /** @param registry is only needed to explain a rejection */
+    private long submit(AdminOperation operation, Supplier<Configuration> registry) {
         AdminResult.Made made = call(operation, AdminResult.Made.class);
         if (made.verdict() != Verdict.DONE) {
-            throw refused(made.verdict(), configuration());
+            throw refused(made.verdict(), registry.get());
         }
         return made.number();
     }

@@ -1,5 +1,6 @@
 package io.pbft.client.admin.internal;
 
+import io.pbft.client.RejectedException;
 import io.pbft.client.admin.AdminException;
 import io.pbft.client.admin.AdminException.Reason;
 import io.pbft.protocol.ClusterConfig;
@@ -150,16 +151,19 @@ public final class Reconfiguration {
     /** Submits a change that adds no replica, and waits until its era begins. A pending change is carried over to that era. */
     public long apply(List<ReplicaInfo> replicas, ProtocolParameters parameters) {
         Plan plan = checkedPlan(replicas, parameters);
-        Configuration registry = connection.configuration();
-        long number = connection.adopt(plan);
+        Configuration known = registryBefore(parameters);
+        long number = connection.adopt(plan, known);
         AdminResult.Standing next = awaitEra(plan.era());
+        Configuration registry = raisesResultLimit(parameters) ? connection.configuration() : known;
         report(registry, number, next);
         if (standing.awaited().isEmpty()) {
             return number;
         }
         try {
+            // The earlier check may have relied on the outdated keys of the local configuration.
+            requirePendingApproved(registry);
             Plan later = plan(plan.era() + 1, replicas, carriedOver(replicas), parameters);
-            number = connection.stage(later);
+            number = connection.stage(later, registry);
             reportPending(later, connection.inForce(next));
         } catch (AdminException e) {
             if (e.reason() == Reason.OUTCOME_UNKNOWN) {
@@ -245,7 +249,7 @@ public final class Reconfiguration {
 
     private long submitPending(Plan plan) {
         Configuration registry = connection.configuration();
-        long number = connection.stage(plan);
+        long number = connection.stage(plan, registry);
         report(registry, number, standing);
         return number;
     }
@@ -264,11 +268,40 @@ public final class Reconfiguration {
 
     /** Builds the plan for the next era. Dry runs and real changes both pass through these checks. */
     private Plan checkedPlan(List<ReplicaInfo> replicas, ProtocolParameters parameters) {
-        Configuration registry = connection.configuration();
+        Configuration registry = registryBefore(parameters);
         connection.requireSignatures(registry);
         if (isUnderWay()) {
             throw connection.refused(Verdict.BORDER_AHEAD, registry);
         }
+        requirePendingApproved(registry);
+        Plan plan = plan(standing.number() + 1, before.replicas(), replicas, parameters);
+        if (!replicas.equals(before.replicas())) {
+            listener.membersWillChange();
+        }
+        return plan;
+    }
+
+    private boolean raisesResultLimit(ProtocolParameters next) {
+        return next.resultBytesMax() > before.parameters().resultBytesMax();
+    }
+
+    /**
+     * Reads the registry. If {@code resultBytesMax} is too small for the answer, a change that raises the limit must still be
+     * possible, so it is checked against the local configuration instead. The replicas verify its signatures anyway.
+     */
+    private Configuration registryBefore(ProtocolParameters next) {
+        try {
+            return connection.configuration();
+        } catch (RejectedException e) {
+            if (AdminConnection.isResultTooLarge(e) && raisesResultLimit(next)) {
+                return connection.localAdministrators();
+            }
+            throw e;
+        }
+    }
+
+    /** Prevents a valid key from signing a pending change again that only a retired key has approved. */
+    private void requirePendingApproved(Configuration registry) {
         Optional<PendingPlan> orphaned =
                 pending().filter(pending -> !pending.isApprovedBy(registry.administratorKeys(), registry.needed()));
         if (orphaned.isPresent()) {
@@ -277,11 +310,6 @@ public final class Reconfiguration {
                     "a membership change signed with a retired administrator key is pending: "
                             + orphaned.get().describe() + ". Cancel it first");
         }
-        Plan plan = plan(standing.number() + 1, before.replicas(), replicas, parameters);
-        if (!replicas.equals(before.replicas())) {
-            listener.membersWillChange();
-        }
-        return plan;
     }
 
     /** New replicas have no state yet, so the retained replicas that are available now must form the next quorum. */
