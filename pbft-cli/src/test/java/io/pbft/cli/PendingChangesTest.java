@@ -1,6 +1,7 @@
 package io.pbft.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.pbft.cli.admin.AdminOptions;
@@ -11,6 +12,10 @@ import io.pbft.cli.cluster.ClusterFolder;
 import io.pbft.cli.cluster.ReplicaPack;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Json;
+import io.pbft.client.admin.AdminClient;
+import io.pbft.client.admin.AdminException;
+import io.pbft.protocol.ClusterConfig.ReplicaInfo;
+import io.pbft.protocol.ProtocolParameters;
 import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.server.net.FreePorts;
@@ -23,6 +28,7 @@ import java.nio.file.StandardCopyOption;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
@@ -99,19 +105,55 @@ class PendingChangesTest {
     @Test
     void planOfARetiredKeyIsNeverSignedAgainByAnotherCommand() {
         add(operator, 6);
-        // Rotates without the review, as if the plan had arrived just before the rotation.
+        rotateWithoutReview();
+        assertThat(config().at("/pending/signedWithRetiredKey").asBoolean()).isTrue();
+        assertRejected("retired administrator key", "params", "set", "sessionWindow=8192");
+        assertRejected("retired administrator key", "member", "replace", 1);
+
+        new PendingPlanReview(new ClusterFolder(operator), Optional.empty(), new PrintWriter(Writer.nullWriter()))
+                .afterRotation(List.of());
+        assertThat(config().has("pending")).isFalse();
+    }
+
+    @Test
+    void planOfARetiredKeyIsNeverSignedAgainByAdminClient() {
+        int pendingId = Integer.parseInt(add(operator, 6));
+        rotateWithoutReview();
+        JsonNode before = config();
+        ReplicaInfo joining = new ReplicaInfo(pendingId + 1, "127.0.0.1", ports.get(5), ClusterFolder.placeholderKey());
+        try (AdminClient admin = AdminClient.fromDirectory(operator)) {
+            ProtocolParameters parameters = admin.config().parameters();
+            int limit = parameters.resultBytesMax();
+            List<ThrowingCallable> changes = List.of(
+                    () -> admin.addMember(joining),
+                    () -> admin.replaceMember(1, joining),
+                    () -> admin.removeMember(1),
+                    () -> admin.removeMember(pendingId),
+                    () -> admin.setParameters(parameters.toBuilder().sessionWindow(8_192).build()),
+                    () -> admin.setParameters(parameters.toBuilder().resultBytesMax(2 * limit).build()));
+            for (ThrowingCallable change : changes) {
+                assertThatThrownBy(change)
+                        .hasMessageContaining("retired administrator key")
+                        .isInstanceOfSatisfying(
+                                AdminException.class,
+                                e -> assertThat(e.reason()).isEqualTo(AdminException.Reason.PENDING_CHANGE));
+            }
+            assertThat(config()).isEqualTo(before);
+
+            admin.cancelPendingMembers();
+            admin.addMember(joining);
+            assertThat(admin.pendingMembers().orElseThrow()).hasSize(6).contains(joining);
+        }
+    }
+
+    /** Rotates the administrator's key as if the pending plan had arrived just after the review. */
+    private static void rotateWithoutReview() {
         ClusterFolder folder = new ClusterFolder(operator);
         try (AdminSession session = AdminOptions.connect(folder, List.of())) {
             AdminSession.Configuration now = session.configuration();
             new KeyRotation(folder.admin(0).resolve("key.pem"), () -> session)
                     .rotate(session, now, now.registered().get(now.clients().size()));
         }
-        assertThat(config().at("/pending/signedWithRetiredKey").asBoolean()).isTrue();
-        assertRejected("retired administrator key", "params", "set", "sessionWindow=8192");
-        assertRejected("retired administrator key", "member", "replace", 1);
-
-        new PendingPlanReview(folder, Optional.empty(), new PrintWriter(Writer.nullWriter())).afterRotation(List.of());
-        assertThat(config().has("pending")).isFalse();
     }
 
     @Test

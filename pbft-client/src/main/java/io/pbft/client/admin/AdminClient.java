@@ -35,6 +35,9 @@ import java.util.OptionalInt;
  * <p>Every method blocks, and reports failure with an {@link AdminException}. The client writes no files and needs only the
  * public keys of new clients and replicas. It is thread-safe, but concurrent changes can fail with
  * {@link AdminException.Reason#CONFLICT}.
+ *
+ * <p>A change of members or parameters signs any pending membership change again. If that change depends on the signature of
+ * a retired administrator key, these methods fail with {@link AdminException.Reason#PENDING_CHANGE} until it is cancelled.
  */
 public final class AdminClient implements AutoCloseable {
     private final AdminConnection connection;
