@@ -141,7 +141,7 @@ final class KeyRotateCommand implements Callable<Integer> {
         PendingPlanReview review = new PendingPlanReview(options.folder(), keepPending, err());
         List<Path> otherKeys = options.keyFilesExcept(before.key());
         boolean signs = otherKeys.size() < options.keyFiles().size();
-        review.beforeRotation(session, now, before.key(), options.dryRun());
+        review.beforeRotation(new EraChange(options.folder(), session, err()), now, before.key(), options.dryRun());
         document.put("configuration", replaceKey(session, review.cancelled() ? session.configuration() : now, before));
         if (!options.dryRun()) {
             if (!signs) {
@@ -149,6 +149,8 @@ final class KeyRotateCommand implements Callable<Integer> {
             } else if (publicKey.isEmpty()) {
                 review.afterRotation(
                         Stream.concat(Stream.of(keyFile()), otherKeys.stream()).toList());
+            } else {
+                review.afterHandover();
             }
             err().println("If the old key may have been stolen, check the replicas, clients and pending change that"
                     + " 'pbft config' lists. Completed changes are not undone.");

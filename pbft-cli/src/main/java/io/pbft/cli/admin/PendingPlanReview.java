@@ -17,13 +17,14 @@ import java.util.Optional;
  * <p>Replicas verify a plan's signatures only when they receive it, so a plan signed with a stolen key would still take
  * effect after that key is rotated. The plan is therefore cancelled, unless the operator approves it by its ID. The
  * check runs before the rotation, so that an interrupted command leaves no such plan, and again after it, because the
- * old key can sign a new plan until then.
+ * old key can sign a new plan until then. If only another machine has the new key, its holder must do the second check.
  */
 public final class PendingPlanReview {
     private final ClusterFolder folder;
     private final Optional<String> keep;
     private final PrintWriter err;
     private boolean cancelled;
+    private Optional<CliException> cancellationFailure = Optional.empty();
 
     /** @param keep the ID of the plan to sign with the new key */
     public PendingPlanReview(ClusterFolder folder, Optional<String> keep, PrintWriter err) {
@@ -36,8 +37,7 @@ public final class PendingPlanReview {
         return cancelled;
     }
 
-    void beforeRotation(AdminSession session, Configuration now, PublicKey retiring, boolean dryRun) {
-        EraChange change = new EraChange(folder, session, err);
+    void beforeRotation(EraChange change, Configuration now, PublicKey retiring, boolean dryRun) {
         Optional<PendingPlan> pending = change.pending();
         if (keep.isPresent() && !keep.equals(pending.map(PendingPlan::id))) {
             throw CliException.failed("--keep-pending: no pending membership change has the ID " + keep.get()
@@ -58,6 +58,7 @@ public final class PendingPlanReview {
             cancel(change, pending.get());
         } catch (CliException e) {
             // A competing change must not be able to prevent the rotation.
+            cancellationFailure = Optional.of(e);
             err.println("Could not cancel the pending membership change before the rotation: " + e.getMessage());
         }
     }
@@ -84,13 +85,31 @@ public final class PendingPlanReview {
                 cancel(change, pending.get());
             }
         } catch (CliException e) {
-            String message = "the key was rotated, but a membership change signed with the old key may still take"
-                    + " effect: " + e.getMessage() + ". Check with 'pbft config', and run 'pbft member cancel' if one"
-                    + " is pending";
-            throw e.exitCode() == Exit.UNREACHABLE
-                    ? CliException.unreachable(message, e)
-                    : CliException.failed(message);
+            throw mayStillTakeEffect(e, "Check with 'pbft config', and run 'pbft member cancel' if one is pending");
         }
+    }
+
+    /**
+     * Takes the place of {@link #afterRotation} if the old key signed its own replacement and the new private key is on
+     * another machine, so that this command can no longer connect.
+     *
+     * @throws CliException if the cancellation before the rotation failed
+     */
+    void afterHandover() {
+        String advice = "The holder of the new key must check 'pbft config', and run 'pbft member cancel' if a"
+                + " membership change signed with the old key is pending";
+        if (cancellationFailure.isPresent()) {
+            throw mayStillTakeEffect(cancellationFailure.get(), advice);
+        }
+        err.println("This command cannot check the cluster without the new key. " + advice + ".");
+    }
+
+    private static CliException mayStillTakeEffect(CliException cause, String advice) {
+        String message = "the key was rotated, but a membership change signed with the old key may still take effect: "
+                + cause.getMessage() + ". " + advice;
+        return cause.exitCode() == Exit.UNREACHABLE
+                ? CliException.unreachable(message, cause)
+                : CliException.failed(message);
     }
 
     private void cancel(EraChange change, PendingPlan pending) {

@@ -1,0 +1,108 @@
+package io.pbft.cli.admin;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.pbft.cli.CommandRun;
+import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.cli.support.CliException;
+import io.pbft.cli.support.Exit;
+import io.pbft.cli.support.Json;
+import io.pbft.crypto.PublicKey;
+import io.pbft.replica.kv.KvStateMachine;
+import io.pbft.replica.server.ReplicaServer;
+import io.pbft.replica.server.net.FreePorts;
+import java.io.PrintWriter;
+import java.io.Writer;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Tests {@code pbft key rotate admin-0 --public-key}, signed by the retiring key, while a membership change is pending. */
+@Timeout(120)
+class AdministratorHandoverTest {
+    private static final List<ReplicaServer> SERVERS = new ArrayList<>();
+
+    @TempDir
+    private static Path temp;
+
+    private static ClusterFolder folder;
+    private static int sparePort;
+
+    @BeforeAll
+    static void startCluster() {
+        List<Integer> ports = FreePorts.on("127.0.0.1", 5);
+        sparePort = ports.get(4);
+        folder = new ClusterFolder(temp.resolve("cluster"));
+        folder.create(new ClusterFolder.Plan("127.0.0.1", ports.subList(0, 4), 1));
+        for (int id = 0; id < 4; id++) {
+            SERVERS.add(ReplicaServer.fromDirectory(folder.path(), id, new KvStateMachine()));
+        }
+    }
+
+    @AfterAll
+    static void stopCluster() {
+        SERVERS.forEach(ReplicaServer::close);
+    }
+
+    @BeforeEach
+    void addPendingChange() {
+        run("member", "cancel");
+        run("member", "add", "--host", "127.0.0.1", "--port", sparePort);
+    }
+
+    @Test
+    void handoverCancelsThePlanAndAsksTheNewHolderToCheck() {
+        String key = run("key", "generate").out().strip();
+
+        CommandRun rotation = run("key", "rotate", "admin-0", "--public-key", key);
+
+        assertThat(rotation.err())
+                .contains(
+                        "Cancelled the pending membership change",
+                        "The holder of the new key must check 'pbft config'");
+        run("key", "install");
+        assertThat(isPending()).isFalse();
+    }
+
+    @Test
+    void handoverFailsIfTheCancellationFailed() {
+        PrintWriter err = new PrintWriter(Writer.nullWriter());
+        PendingPlanReview review = new PendingPlanReview(folder, Optional.empty(), err);
+        PublicKey retiring = folder.read().administrators().keys().get(0);
+        try (AdminSession session = AdminOptions.connect(folder, List.of())) {
+            EraChange change = new EraChange(folder, session, err);
+            // A competing change starts a new era after the review has read the plan, so the cancellation is outdated.
+            run("params", "set", "sessionWindow=8192");
+            review.beforeRotation(change, session.configuration(), retiring, false);
+        }
+
+        assertThat(isPending()).isTrue();
+        assertThatThrownBy(review::afterHandover)
+                .hasMessageContainingAll(
+                        "may still take effect",
+                        "conflicts with a concurrent change",
+                        "The holder of the new key must check 'pbft config'")
+                .isInstanceOfSatisfying(
+                        CliException.class, e -> assertThat(e.exitCode()).isEqualTo(Exit.DOES_NOT_HOLD));
+    }
+
+    private static boolean isPending() {
+        return Json.parse(run("config", "--json").out()).has("pending");
+    }
+
+    private static CommandRun run(Object... words) {
+        List<Object> all = new ArrayList<>(List.of(words));
+        all.addAll(List.of("--dir", folder.path()));
+        CommandRun run = CommandRun.of(all.toArray());
+        assertThat(run.exit()).as(all + ": " + run.err()).isZero();
+        return run;
+    }
+}
