@@ -14,6 +14,7 @@ import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Json;
 import io.pbft.client.admin.AdminClient;
 import io.pbft.client.admin.AdminException;
+import io.pbft.client.admin.internal.Configuration;
 import io.pbft.protocol.ClusterConfig.ReplicaInfo;
 import io.pbft.protocol.ProtocolParameters;
 import io.pbft.replica.kv.KvStateMachine;
@@ -129,8 +130,10 @@ class PendingChangesTest {
                     () -> admin.replaceMember(1, joining),
                     () -> admin.removeMember(1),
                     () -> admin.removeMember(pendingId),
-                    () -> admin.setParameters(parameters.toBuilder().sessionWindow(8_192).build()),
-                    () -> admin.setParameters(parameters.toBuilder().resultBytesMax(2 * limit).build()));
+                    () -> admin.setParameters(
+                            parameters.toBuilder().sessionWindow(8_192).build()),
+                    () -> admin.setParameters(
+                            parameters.toBuilder().resultBytesMax(2 * limit).build()));
             for (ThrowingCallable change : changes) {
                 assertThatThrownBy(change)
                         .hasMessageContaining("retired administrator key")
@@ -150,7 +153,7 @@ class PendingChangesTest {
     private static void rotateWithoutReview() {
         ClusterFolder folder = new ClusterFolder(operator);
         try (AdminSession session = AdminOptions.connect(folder, List.of())) {
-            AdminSession.Configuration now = session.configuration();
+            Configuration now = session.configuration();
             new KeyRotation(folder.admin(0).resolve("key.pem"), () -> session)
                     .rotate(session, now, now.registered().get(now.clients().size()));
         }

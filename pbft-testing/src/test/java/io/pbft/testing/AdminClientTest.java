@@ -127,7 +127,7 @@ class AdminClientTest {
         assertThat(admin.pendingMembers()).isEmpty();
 
         SERVERS.remove(3).close();
-        assertFails(Reason.UNSAFE, "Bring replicas [3] back online", () -> admin.replaceMember(2, joining));
+        assertFails(Reason.UNSAFE, "Retry after restoring replica 3", () -> admin.replaceMember(2, joining));
         assertFails(Reason.UNSAFE, "replica 3 did not respond", () -> admin.activateService("store", 3));
         admin.replaceMember(3, joining);
         admin.removeMember(4);

@@ -1,19 +1,15 @@
 package io.pbft.cli.admin;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.pbft.cli.admin.AdminSession.Configuration;
 import io.pbft.cli.cluster.ClusterFolder;
 import io.pbft.cli.cluster.PublicKeyConverter;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Json;
-import io.pbft.client.admin.internal.TimerChanges;
+import io.pbft.client.admin.internal.ClientChanges;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.PublicKey;
-import io.pbft.protocol.Limits;
 import io.pbft.protocol.Rights;
-import io.pbft.protocol.membership.AdminResult;
-import io.pbft.protocol.membership.AdminResult.Verdict;
 import io.pbft.protocol.membership.Registration;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -59,9 +55,6 @@ public final class ClientCommand implements Runnable {
                 "  pbft client add --dir D --read-only --prefix public/ --prefix shared/"
             })
     static final class Add implements Callable<Integer> {
-        /** Concurrent additions compete for the next client ID, so a conflict is retried. */
-        private static final int ATTEMPTS = 10;
-
         @Spec
         private CommandSpec spec;
 
@@ -103,56 +96,46 @@ public final class ClientCommand implements Runnable {
                 throw CliException.usage("--name: expected at most " + Registration.NAME_BYTES_MAX + " bytes");
             }
             try (AdminSession session = options.connect()) {
-                for (int attempt = 0; attempt < ATTEMPTS; attempt++) {
-                    Configuration now = session.configuration();
-                    int id = now.clients().size();
-                    requirePossible(session, now, id);
-                    if (options.dryRun()) {
-                        print(id, 0);
-                        return Exit.OK;
-                    }
-                    AdminResult.Made made = add(session, id, rights);
-                    if (made.verdict() == Verdict.DONE) {
-                        session.updateFile(session.configuration());
-                        print(id, made.number());
-                        return Exit.OK;
-                    }
-                    if (publicKey.isEmpty()) {
-                        remove(options.folder().client(id));
-                    }
-                    if (made.verdict() != Verdict.OUTDATED) {
-                        throw session.refused(made.verdict(), now);
-                    }
+                ClientChanges changes = new ClientChanges(session);
+                if (options.dryRun()) {
+                    int id = changes.nextId(session.configuration());
+                    requireNewKey(session, id);
+                    print(id, 0);
+                    return Exit.OK;
                 }
-                throw CliException.failed("other clients are being added at the same time; try again");
+                ClientChanges.Result added = changes.add(id -> newKey(session, id), this::discardKey, name, rights);
+                session.updateFile(session.configuration());
+                print(added.id(), added.configuration());
+                return Exit.OK;
             }
         }
 
-        private void requirePossible(AdminSession session, Configuration now, int id) {
-            session.requireSignatures(now);
-            if (id >= Limits.CLIENTS_MAX) {
-                throw session.refused(Verdict.NOT_POSSIBLE, now);
-            }
+        private void requireNewKey(AdminSession session, int id) {
             if (publicKey.isPresent()) {
-                session.requireUnused(publicKey.get(), now);
+                session.requireUnused(publicKey.get(), session.configuration());
             } else if (Files.exists(options.folder().client(id))) {
                 throw CliException.usage("cannot create " + options.folder().client(id) + " for the new client's key,"
                         + " because it already exists. If it is left from an interrupted attempt, move it away");
             }
         }
 
-        private AdminResult.Made add(AdminSession session, int id, Rights rights) {
+        private PublicKey newKey(AdminSession session, int id) {
+            requireNewKey(session, id);
             Path own = options.folder().client(id);
-            PublicKey key;
             try {
-                key = publicKey.isPresent() ? publicKey.get() : ClusterFolder.newKey(own, new SecureRandom());
+                return publicKey.isPresent() ? publicKey.get() : ClusterFolder.newKey(own, new SecureRandom());
             } catch (IOException e) {
                 throw CliException.usage(
                         "cannot create " + own + " for the new client's key: " + e
                                 + ". If it is left from an interrupted attempt, move it away",
                         e);
             }
-            return session.make(new Registration(id, key, name, rights, true, 0));
+        }
+
+        private void discardKey(int id) {
+            if (publicKey.isEmpty()) {
+                remove(options.folder().client(id));
+            }
         }
 
         private static void remove(Path made) {
@@ -198,36 +181,12 @@ public final class ClientCommand implements Runnable {
         @Override
         public Integer call() {
             try (AdminSession session = options.connect()) {
-                Configuration now = session.configuration();
-                Registration before = now.find(id)
-                        .filter(one -> !one.isAdministrator())
-                        .orElseThrow(() -> CliException.usage("there is no client " + id + "; see: pbft config --dir "
-                                + options.folder().path()));
-                long number = before.number();
-                if (before.active()) {
-                    session.requireSignatures(now);
-                }
-                boolean change = before.active() && !options.dryRun();
-                if (change) {
-                    AdminResult.Made made = session.make(
-                            new Registration(id, before.key(), before.name(), before.rights(), false, number));
-                    if (made.verdict() != Verdict.DONE) {
-                        throw session.refused(made.verdict(), now);
-                    }
-                    number = made.number();
-                }
-                if (!options.dryRun()) {
-                    // Also for a client that is already revoked, so that repeating the command completes it.
-                    TimerCommand.withConnection(options, connection -> {
-                        new TimerChanges(connection).cancelAfterRevocation(id);
-                        return Exit.OK;
-                    });
-                }
+                ClientChanges.Result result = new ClientChanges(session).revoke(id, options.dryRun());
                 if (options.json()) {
                     ObjectNode document = Json.object();
                     document.put("id", id);
-                    document.put("configuration", number);
-                    document.put("changed", change);
+                    document.put("configuration", result.configuration());
+                    document.put("changed", result.changed());
                     Json.print(spec.commandLine().getOut(), document);
                 } else {
                     spec.commandLine()

@@ -1,11 +1,11 @@
 package io.pbft.cli.admin;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.pbft.cli.admin.AdminSession.Configuration;
 import io.pbft.cli.cluster.PublicKeyConverter;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Json;
+import io.pbft.client.admin.internal.Configuration;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.Administrators;
 import io.pbft.protocol.membership.AdminResult;
@@ -141,7 +141,7 @@ final class KeyRotateCommand implements Callable<Integer> {
         PendingPlanReview review = new PendingPlanReview(options.folder(), keepPending, err());
         List<Path> otherKeys = options.keyFilesExcept(before.key());
         boolean signs = otherKeys.size() < options.keyFiles().size();
-        review.beforeRotation(new EraChange(options.folder(), session, err()), now, before.key(), options.dryRun());
+        review.beforeRotation(session.reconfiguration(err()), now, before.key(), options.dryRun());
         document.put("configuration", replaceKey(session, review.cancelled() ? session.configuration() : now, before));
         if (!options.dryRun()) {
             if (!signs) {

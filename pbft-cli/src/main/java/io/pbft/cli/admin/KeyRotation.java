@@ -1,7 +1,7 @@
 package io.pbft.cli.admin;
 
-import io.pbft.cli.admin.AdminSession.Configuration;
 import io.pbft.cli.support.CliException;
+import io.pbft.client.admin.internal.Configuration;
 import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.KeyFiles;
 import io.pbft.crypto.PublicKey;
@@ -27,7 +27,7 @@ public final class KeyRotation {
 
         AdminResult.Made make(Registration next);
 
-        CliException refused(Verdict verdict, Configuration now);
+        RuntimeException refused(Verdict verdict, Configuration now);
 
         void updateFile(Configuration now);
 

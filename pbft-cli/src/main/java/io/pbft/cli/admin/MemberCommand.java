@@ -6,10 +6,15 @@ import io.pbft.cli.cluster.PublicKeyConverter;
 import io.pbft.cli.cluster.PublicPack;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
+import io.pbft.cli.support.Failures;
 import io.pbft.cli.support.Json;
+import io.pbft.client.admin.AdminException;
+import io.pbft.client.admin.internal.PendingPlan;
+import io.pbft.client.admin.internal.Reconfiguration;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.ClusterConfig.ReplicaInfo;
 import io.pbft.protocol.Limits;
+import io.pbft.protocol.Quorum;
 import io.pbft.replica.server.ReplicaFolder;
 import java.io.IOException;
 import java.io.PrintWriter;
@@ -17,14 +22,11 @@ import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.SecureRandom;
-import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Callable;
 import java.util.function.LongSupplier;
 import java.util.stream.Collectors;
-import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
@@ -62,25 +64,22 @@ public final class MemberCommand implements Runnable {
         private final AdminOptions options;
         private final CommandSpec spec;
         private final AdminSession session;
-        private final EraChange change;
-        private final List<ReplicaInfo> replicas;
+        private final Reconfiguration change;
 
         Members(AdminOptions options, CommandSpec spec, AdminSession session) {
             this.options = options;
             this.spec = spec;
             this.session = session;
-            this.change =
-                    new EraChange(options.folder(), session, spec.commandLine().getErr());
-            this.replicas = new ArrayList<>(change.awaited());
+            this.change = session.reconfiguration(spec.commandLine().getErr());
         }
 
         /** Returns the member or joining replica with this ID. */
         ReplicaInfo find(int id) {
-            return Stream.concat(change.before().replicas().stream(), replicas.stream())
-                    .filter(replica -> replica.id() == id)
-                    .findFirst()
-                    .orElseThrow(() -> CliException.usage(
-                            "there is no replica " + id + "; expected " + ClusterFolder.numbers(change.before())));
+            if (!change.hasReplica(id)) {
+                throw CliException.usage(
+                        "there is no replica " + id + "; expected " + ClusterFolder.numbers(change.before()));
+            }
+            return change.find(id);
         }
 
         /** Returns the first ID above those in use that has no directory or pack here. */
@@ -105,34 +104,30 @@ public final class MemberCommand implements Runnable {
         }
 
         private boolean isTaken(int id) {
-            return change.before().replica(id).isPresent()
-                    || replicas.stream().anyMatch(replica -> replica.id() == id)
+            return change.hasReplica(id)
                     || Files.exists(options.folder().replica(id))
                     || Files.exists(options.folder().publicPack(id));
         }
 
         /** Adds a replica, in place of {@code leaving} if that is present, and returns its ID. */
         int bring(Optional<ReplicaInfo> leaving, String host, int port, Optional<PublicKey> publicKey) {
-            leaving.ifPresent(this::requireStays);
-            publicKey.ifPresent(key -> session.requireUnused(key, session.configuration()));
             int id = nextId();
             boolean local = publicKey.isEmpty() && !options.dryRun();
             PublicKey key = local ? createDirectory(id) : publicKey.orElseGet(ClusterFolder::placeholderKey);
             ReplicaInfo joining = new ReplicaInfo(id, host, port, key);
-            leaving.ifPresent(one -> replicas.removeIf(replica -> replica.id() == one.id()));
-            replicas.add(joining);
-            replicas.sort(Comparator.comparingInt(ReplicaInfo::id));
             Path pack = options.folder().publicPack(id);
             try {
+                List<ReplicaInfo> replicas = change.with(
+                        joining, leaving.stream().mapToInt(ReplicaInfo::id).findFirst());
                 // The files are written first, because the change may take effect even if this command is interrupted.
                 if (local) {
                     ReplicaFolder.of(options.folder().path(), id).markJoining(joining.address());
                 } else if (!options.dryRun()) {
                     PublicPack.write(options.folder(), session.updatedConfig(), joining);
                 }
-                make(id, () -> change.await(replicas));
-            } catch (CliException e) {
-                if (!options.dryRun() && e.exitCode() != Exit.UNREACHABLE) {
+                make(id, replicas, () -> change.stage(replicas));
+            } catch (CliException | AdminException e) {
+                if (!options.dryRun() && Failures.exitCode(e) != Exit.UNREACHABLE) {
                     remove(local ? options.folder().replica(id) : pack);
                 }
                 throw e;
@@ -157,60 +152,30 @@ public final class MemberCommand implements Runnable {
             }
         }
 
-        /** Rejects a second replacement of the same member, which would add two replicas in place of one. */
-        private void requireStays(ReplicaInfo leaving) {
-            if (replicas.stream().noneMatch(replica -> replica.id() == leaving.id())) {
-                throw CliException.usage("a replacement for replica " + leaving.id()
-                        + " is already pending. Start the new replica, or replace it with 'pbft member"
-                        + " replace'. Joining replicas: "
-                        + newcomers().stream().map(ReplicaInfo::id).toList());
-            }
-        }
-
-        private List<ReplicaInfo> newcomers() {
-            return replicas.stream()
-                    .filter(replica -> change.before().replica(replica.id()).isEmpty())
-                    .toList();
-        }
-
         void without(ReplicaInfo leaving) {
-            if (change.before().replica(leaving.id()).isEmpty()) {
-                withdraw(leaving.id());
+            int id = leaving.id();
+            List<ReplicaInfo> remaining = change.without(id);
+            make(id, remaining, () -> change.remove(id));
+            if (change.before().replica(id).isPresent()) {
+                say("replica " + id + " is no longer a member; stop it");
                 return;
             }
-            replicas.clear();
-            replicas.addAll(change.before().replicas());
-            replicas.removeIf(replica -> replica.id() == leaving.id());
-            make(leaving.id(), () -> change.make(replicas, change.before().parameters()));
-            say("replica " + leaving.id() + " is no longer a member; stop it");
-        }
-
-        private void withdraw(int id) {
-            PendingPlan pending = change.pending().orElseThrow();
-            List<ReplicaInfo> remaining = pending.withdraw(
-                            id, () -> session.plansFor(pending.plan().era()))
-                    .orElseThrow(() -> CliException.failed("cannot withdraw only replica " + id + ": the pending change"
-                            + " does not record which member it replaces (" + pending.describe() + "). Run 'pbft member"
-                            + " cancel', then repeat the changes that you want. Nothing was changed"));
-            replicas.clear();
-            replicas.addAll(remaining);
-            make(id, () -> change.await(replicas));
-            if (!options.dryRun()) {
-                change.forgetJoining(id);
-            }
             say("replica " + id + " will not join; stop it"
-                    + pending.leaving().stream()
+                    + change.pending().orElseThrow().leaving().stream()
                             .filter(member -> remaining.stream().anyMatch(one -> one.id() == member.id()))
                             .map(member -> ". Replica " + member.id() + " stays a member")
                             .collect(Collectors.joining()));
         }
 
-        private void make(int id, LongSupplier command) {
+        private void make(int id, List<ReplicaInfo> replicas, LongSupplier command) {
             long number = 0;
             if (options.dryRun()) {
-                String said = change.look(replicas, change.before().parameters());
+                Quorum quorum = change.check(replicas, change.before().parameters());
                 if (!options.json()) {
-                    spec.commandLine().getOut().println(said);
+                    spec.commandLine()
+                            .getOut()
+                            .println(quorum.replicas() + " replicas, of which " + quorum.faulty()
+                                    + " may be faulty. The cluster needs a quorum of " + quorum.quorum());
                 }
             } else {
                 number = command.getAsLong();
@@ -385,8 +350,8 @@ public final class MemberCommand implements Runnable {
         @Override
         public Integer call() {
             try (AdminSession session = options.connect()) {
-                EraChange change = new EraChange(
-                        options.folder(), session, spec.commandLine().getErr());
+                Reconfiguration change =
+                        session.reconfiguration(spec.commandLine().getErr());
                 if (change.isUnderWay()) {
                     throw CliException.failed("cannot cancel the reconfiguration, because it is already committed. Wait"
                             + " for it with 'pbft member wait', then undo it with the other 'pbft member' commands");

@@ -4,12 +4,11 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Json;
+import io.pbft.client.admin.internal.Reconfiguration;
 import io.pbft.protocol.ClusterConfig;
-import io.pbft.protocol.ClusterConfig.ReplicaInfo;
-import io.pbft.protocol.membership.AdminResult;
+import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.Callable;
-import java.util.concurrent.TimeUnit;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
@@ -25,8 +24,6 @@ import picocli.CommandLine.Spec;
         },
         footer = {"Example:", "  pbft member wait --dir D --seconds 3600"})
 final class MemberWaitCommand implements Callable<Integer> {
-    private static final long POLL_MILLIS = 250;
-
     @Spec
     private CommandSpec spec;
 
@@ -41,35 +38,13 @@ final class MemberWaitCommand implements Callable<Integer> {
     private int seconds;
 
     @Override
-    public Integer call() throws InterruptedException {
+    public Integer call() {
         CliException.checkRange("--seconds", seconds, 0, Integer.MAX_VALUE);
-        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(seconds);
         try (AdminSession session = options.connect()) {
-            EraChange change =
-                    new EraChange(options.folder(), session, spec.commandLine().getErr());
-            AdminResult.Standing standing = session.standing();
-            while (standing.awaited().isPresent() || standing.border() > 0) {
-                if (System.nanoTime() - deadline >= 0) {
-                    throw CliException.unreachable("the membership change is still pending after " + seconds
-                            + " s. Check that the new replicas are running: pbft doctor --dir "
-                            + options.folder().path());
-                }
-                Thread.sleep(POLL_MILLIS);
-                standing = session.standing();
-            }
-            if (!options.dryRun()) {
-                session.updateFile(session.configuration(), standing);
-            }
-            ClusterConfig active = session.inForce(standing);
-            List<Integer> missing = change.pending().stream()
-                    .flatMap(pending -> pending.joining().stream())
-                    .map(ReplicaInfo::id)
-                    .filter(id -> active.replica(id).isEmpty())
-                    .toList();
-            if (!missing.isEmpty()) {
-                throw CliException.failed("replicas " + missing + " were withdrawn before they joined");
-            }
-            print(active);
+            Reconfiguration change = options.dryRun()
+                    ? new Reconfiguration(session, new Reconfiguration.Listener() {})
+                    : session.reconfiguration(spec.commandLine().getErr());
+            print(change.awaitPending(Duration.ofSeconds(seconds)));
         }
         return Exit.OK;
     }

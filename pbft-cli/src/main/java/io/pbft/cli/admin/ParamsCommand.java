@@ -6,6 +6,7 @@ import io.pbft.cli.cluster.ClusterFolder;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Json;
+import io.pbft.client.admin.internal.Reconfiguration;
 import io.pbft.crypto.Ed25519;
 import io.pbft.protocol.ClusterConfig;
 import java.io.PrintWriter;
@@ -104,15 +105,15 @@ public final class ParamsCommand implements Runnable {
             long number = 0;
             String said;
             try (AdminSession session = AdminOptions.connect(folder, admins)) {
-                EraChange change =
-                        new EraChange(folder, session, spec.commandLine().getErr());
+                Reconfiguration change =
+                        session.reconfiguration(spec.commandLine().getErr());
                 ClusterConfig before = change.before();
                 ClusterConfig next = changed(folder.configFile(), before);
                 if (terms.dryRun()) {
-                    change.look(before.replicas(), next.parameters());
+                    change.check(before.replicas(), next.parameters());
                     said = "The new values can be applied. Nothing was changed.";
                 } else {
-                    number = change.make(before.replicas(), next.parameters());
+                    number = change.apply(before.replicas(), next.parameters());
                     said = "The new values are active and saved in " + folder.configFile() + ".";
                 }
             }

@@ -1,9 +1,13 @@
 package io.pbft.cli.admin;
 
-import io.pbft.cli.admin.AdminSession.Configuration;
 import io.pbft.cli.cluster.ClusterFolder;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
+import io.pbft.cli.support.Failures;
+import io.pbft.client.admin.AdminException;
+import io.pbft.client.admin.internal.Configuration;
+import io.pbft.client.admin.internal.PendingPlan;
+import io.pbft.client.admin.internal.Reconfiguration;
 import io.pbft.crypto.PublicKey;
 import java.io.PrintWriter;
 import java.nio.file.Path;
@@ -24,7 +28,7 @@ public final class PendingPlanReview {
     private final Optional<String> keep;
     private final PrintWriter err;
     private boolean cancelled;
-    private Optional<CliException> cancellationFailure = Optional.empty();
+    private Optional<RuntimeException> cancellationFailure = Optional.empty();
 
     /** @param keep the ID of the plan to sign with the new key */
     public PendingPlanReview(ClusterFolder folder, Optional<String> keep, PrintWriter err) {
@@ -37,7 +41,7 @@ public final class PendingPlanReview {
         return cancelled;
     }
 
-    void beforeRotation(EraChange change, Configuration now, PublicKey retiring, boolean dryRun) {
+    void beforeRotation(Reconfiguration change, Configuration now, PublicKey retiring, boolean dryRun) {
         Optional<PendingPlan> pending = change.pending();
         if (keep.isPresent() && !keep.equals(pending.map(PendingPlan::id))) {
             throw CliException.failed("--keep-pending: no pending membership change has the ID " + keep.get()
@@ -56,7 +60,7 @@ public final class PendingPlanReview {
         }
         try {
             cancel(change, pending.get());
-        } catch (CliException e) {
+        } catch (CliException | AdminException e) {
             // A competing change must not be able to prevent the rotation.
             cancellationFailure = Optional.of(e);
             err.println("Could not cancel the pending membership change before the rotation: " + e.getMessage());
@@ -66,7 +70,7 @@ public final class PendingPlanReview {
     /** @param keyFiles the administrators' keys that are valid after the rotation */
     public void afterRotation(List<Path> keyFiles) {
         try (AdminSession session = AdminOptions.connect(folder, keyFiles)) {
-            EraChange change = new EraChange(folder, session, err);
+            Reconfiguration change = session.reconfiguration(err);
             Configuration now = session.configuration();
             Optional<PendingPlan> pending = change.pending();
             if (change.isUnderWay()) {
@@ -84,7 +88,7 @@ public final class PendingPlanReview {
             } else {
                 cancel(change, pending.get());
             }
-        } catch (CliException e) {
+        } catch (CliException | AdminException e) {
             throw mayStillTakeEffect(e, "Check with 'pbft config', and run 'pbft member cancel' if one is pending");
         }
     }
@@ -104,15 +108,15 @@ public final class PendingPlanReview {
         err.println("This command cannot check the cluster without the new key. " + advice + ".");
     }
 
-    private static CliException mayStillTakeEffect(CliException cause, String advice) {
+    private static CliException mayStillTakeEffect(RuntimeException cause, String advice) {
         String message = "the key was rotated, but a membership change signed with the old key may still take effect: "
                 + cause.getMessage() + ". " + advice;
-        return cause.exitCode() == Exit.UNREACHABLE
+        return Failures.exitCode(cause) == Exit.UNREACHABLE
                 ? CliException.unreachable(message, cause)
                 : CliException.failed(message);
     }
 
-    private void cancel(EraChange change, PendingPlan pending) {
+    private void cancel(Reconfiguration change, PendingPlan pending) {
         change.cancelPending();
         cancelled = true;
         err.println("Cancelled the pending membership change, because it was signed with the old key: "

@@ -4,6 +4,7 @@ import io.pbft.cli.cluster.ClusterFolder;
 import io.pbft.cli.cluster.GeneratedKeys;
 import io.pbft.cli.cluster.ReplicaRow;
 import io.pbft.cli.support.CliException;
+import io.pbft.client.admin.internal.Reconfiguration;
 import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.KeyFiles;
 import io.pbft.crypto.PublicKey;
@@ -24,13 +25,13 @@ import java.util.Optional;
 final class ReplicaKeyRotation {
     private final ClusterFolder folder;
     private final AdminSession session;
-    private final EraChange change;
+    private final Reconfiguration change;
     private final int id;
 
     ReplicaKeyRotation(ClusterFolder folder, AdminSession session, int id, PrintWriter err) {
         this.folder = folder;
         this.session = session;
-        this.change = new EraChange(folder, session, err);
+        this.change = session.reconfiguration(err);
         this.id = id;
     }
 
@@ -69,10 +70,10 @@ final class ReplicaKeyRotation {
                 .map(one -> one.id() == id ? new ReplicaInfo(id, one.host(), one.port(), key) : one)
                 .toList();
         if (dryRun) {
-            change.look(replicas, change.before().parameters());
+            change.check(replicas, change.before().parameters());
             return 0;
         }
-        return change.make(replicas, change.before().parameters());
+        return change.apply(replicas, change.before().parameters());
     }
 
     /** {@code pbft init} and {@code pbft pack} leave a copy of each replica's directory on the operator's machine. */

@@ -50,7 +50,7 @@ final class ServiceUpgrade {
             }
             require(sight, IntStream.rangeClosed(before + 1, version).boxed().toList());
             if (!dryRun) {
-                session.serve(service, before, version);
+                session.upgradeService(service, before, version);
             }
             return before;
         }

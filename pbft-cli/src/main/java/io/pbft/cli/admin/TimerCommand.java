@@ -7,7 +7,6 @@ import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Failures;
 import io.pbft.cli.support.Json;
 import io.pbft.cli.text.Screen;
-import io.pbft.client.admin.AdminException;
 import io.pbft.client.admin.internal.AdminConnection;
 import io.pbft.client.admin.internal.TimerChanges;
 import io.pbft.crypto.Bytes;
@@ -46,18 +45,11 @@ public final class TimerCommand implements Runnable {
     }
 
     /** Runs {@code work} on a connection with the administrators' keys. */
-    static int withConnection(AdminOptions options, ToIntFunction<AdminConnection> work) {
+    private static int withConnection(AdminOptions options, ToIntFunction<AdminConnection> work) {
         List<Bytes> keys =
                 options.keyFiles().stream().map(KeyFiles::readPrivate).toList();
         try (AdminConnection connection = new AdminConnection(options.folder().read(), keys, TIMEOUT)) {
             return work.applyAsInt(connection);
-        } catch (AdminException e) {
-            String message = String.valueOf(e.getMessage());
-            throw switch (e.reason()) {
-                case INVALID_REQUEST -> CliException.usage(message, e);
-                case OUTCOME_UNKNOWN -> CliException.unreachable(message, e);
-                default -> CliException.failed(message);
-            };
         }
     }
 

@@ -7,6 +7,8 @@ import io.pbft.client.NotAuthorisedException;
 import io.pbft.client.OperationFailedException;
 import io.pbft.client.PbftException;
 import io.pbft.client.RejectedException;
+import io.pbft.client.admin.AdminException;
+import io.pbft.client.admin.internal.AdminConnection;
 import io.pbft.crypto.KeyFiles.KeyFileException;
 import io.pbft.protocol.ProtocolParameters;
 import io.pbft.transport.TransportException;
@@ -45,7 +47,7 @@ public final class Failures implements IExecutionExceptionHandler, IParameterExc
     public int handleExecutionException(Exception error, CommandLine command, ParseResult parsed) {
         PrintWriter err = command.getErr();
         err.println("pbft: " + sentence(error));
-        if (isResultTooLarge(error)) {
+        if (AdminConnection.isResultTooLarge(error)) {
             err.println("If this persists, raise the limit: pbft params set --dir D resultBytesMax=BYTES (default "
                     + ProtocolParameters.NEW_CLUSTER.resultBytesMax() + ").");
         }
@@ -58,15 +60,16 @@ public final class Failures implements IExecutionExceptionHandler, IParameterExc
         return exitCode(error);
     }
 
-    /** Whether the replicas rejected a request because its result exceeds the budget set by {@code resultBytesMax}. */
-    public static boolean isResultTooLarge(Throwable error) {
-        return error instanceof RejectedException rejected
-                && rejected.reason() == RejectedException.Reason.RESULTS_FULL;
-    }
-
     public static int exitCode(Throwable error) {
         if (error instanceof CliException cli) {
             return cli.exitCode();
+        }
+        if (error instanceof AdminException admin) {
+            return switch (admin.reason()) {
+                case INVALID_REQUEST -> Exit.USAGE;
+                case OUTCOME_UNKNOWN -> Exit.UNREACHABLE;
+                default -> Exit.DOES_NOT_HOLD;
+            };
         }
         if (error instanceof OperationFailedException) {
             return Exit.DOES_NOT_HOLD;
@@ -89,6 +92,7 @@ public final class Failures implements IExecutionExceptionHandler, IParameterExc
 
     private static boolean isUnexpected(Throwable error) {
         return !(error instanceof CliException
+                || error instanceof AdminException
                 || error instanceof PbftException
                 || error instanceof io.pbft.protocol.ConfigException
                 || error instanceof KeyFileException

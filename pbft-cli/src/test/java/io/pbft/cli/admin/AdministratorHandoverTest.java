@@ -8,6 +8,7 @@ import io.pbft.cli.cluster.ClusterFolder;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Json;
+import io.pbft.client.admin.internal.Reconfiguration;
 import io.pbft.crypto.PublicKey;
 import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.server.ReplicaServer;
@@ -78,7 +79,7 @@ class AdministratorHandoverTest {
         PendingPlanReview review = new PendingPlanReview(folder, Optional.empty(), err);
         PublicKey retiring = folder.read().administrators().keys().get(0);
         try (AdminSession session = AdminOptions.connect(folder, List.of())) {
-            EraChange change = new EraChange(folder, session, err);
+            Reconfiguration change = session.reconfiguration(err);
             // A competing change starts a new era after the review has read the plan, so the cancellation is outdated.
             run("params", "set", "sessionWindow=8192");
             review.beforeRotation(change, session.configuration(), retiring, false);

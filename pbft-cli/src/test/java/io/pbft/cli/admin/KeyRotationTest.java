@@ -3,8 +3,8 @@ package io.pbft.cli.admin;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.pbft.cli.admin.AdminSession.Configuration;
 import io.pbft.cli.support.CliException;
+import io.pbft.client.admin.internal.Configuration;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.Ed25519;

@@ -34,8 +34,10 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.function.IntFunction;
 import java.util.function.Supplier;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /** Signs administrative requests and sends them to a running cluster. Thread-safe. */
@@ -93,6 +95,11 @@ public class AdminConnection implements AutoCloseable {
         return identity;
     }
 
+    /** Returns the text that is appended to an error message. */
+    protected String advice(Advice advice) {
+        return advice.text();
+    }
+
     protected <R extends AdminResult> R call(AdminOperation operation, Class<R> type) {
         AdminResult result;
         try {
@@ -102,7 +109,7 @@ public class AdminConnection implements AutoCloseable {
         } catch (OperationFailedException e) {
             throw new AdminException(
                     Reason.REJECTED,
-                    "the replicas rejected the change: " + e.getMessage() + ". Nothing was changed",
+                    "the cluster rejected the request: " + e.getMessage() + ". Nothing was changed",
                     e);
         } catch (PbftException e) {
             throw noAnswer(e);
@@ -110,14 +117,16 @@ public class AdminConnection implements AutoCloseable {
         if (!type.isInstance(result)) {
             throw new AdminException(
                     Reason.REJECTED,
-                    "administrators are not active in this cluster yet. Finish the upgrade with: pbft upgrade activate");
+                    "administrators are not active in this cluster yet" + advice(Advice.UPGRADE_UNFINISHED));
         }
         return type.cast(result);
     }
 
-    private static AdminException noAnswer(PbftException cause) {
+    private AdminException noAnswer(PbftException cause) {
         return new AdminException(
-                Reason.OUTCOME_UNKNOWN, "no answer that enough replicas agree on: " + cause.getMessage(), cause);
+                Reason.OUTCOME_UNKNOWN,
+                "too few replicas sent matching replies: " + cause.getMessage() + advice(Advice.NO_ANSWER),
+                cause);
     }
 
     /** Reads the current registry. */
@@ -190,7 +199,7 @@ public class AdminConnection implements AutoCloseable {
     }
 
     /** Reads the active era without ordering the request. Replicas do not store the answer, so it may be of any size. */
-    private static AdminResult.Standing readStanding(PbftClient reader, ReadMode mode, Duration timeout) {
+    protected static AdminResult.Standing readStanding(PbftClient reader, ReadMode mode, Duration timeout) {
         Bytes query = new AdminOperation.Standing().encode();
         Bytes answer;
         try {
@@ -215,7 +224,7 @@ public class AdminConnection implements AutoCloseable {
      * Reads a recently active era, or returns empty if too few replicas agree. The read is not ordered, because a new era may
      * be unable to order requests until one of its new replicas has started.
      */
-    Optional<AdminResult.Standing> recentStanding() {
+    protected Optional<AdminResult.Standing> recentStanding() {
         try {
             return Optional.of(readStanding(client, ReadMode.STALE, POLL_TIMEOUT));
         } catch (ClosedException e) {
@@ -274,6 +283,14 @@ public class AdminConnection implements AutoCloseable {
         return StatusProbe.queryAll(active, identity);
     }
 
+    /** Returns the IDs of the members that currently serve requests. */
+    protected Set<Integer> servingReplicas(ClusterConfig active) {
+        return summaries(active).entrySet().stream()
+                .filter(replica -> replica.getValue().serving())
+                .map(Map.Entry::getKey)
+                .collect(Collectors.toSet());
+    }
+
     /** Signs and submits a change to one registration. */
     public AdminResult.Made make(Registration next) {
         Change change = new Change(next, validUntilMillis());
@@ -291,7 +308,7 @@ public class AdminConnection implements AutoCloseable {
     }
 
     /** Submits a service change, and returns the version that is active afterwards. */
-    int serve(ServiceChange change) {
+    protected int serve(ServiceChange change) {
         return Math.toIntExact(submit(new AdminOperation.Serve(change.approve(cluster.clusterId(), signers))));
     }
 
@@ -314,7 +331,7 @@ public class AdminConnection implements AutoCloseable {
     }
 
     /** Returns the expiry time for a change that is signed now. */
-    static long validUntilMillis() {
+    protected static long validUntilMillis() {
         return System.currentTimeMillis() + VALID_MILLIS;
     }
 
@@ -351,33 +368,31 @@ public class AdminConnection implements AutoCloseable {
             case OUTDATED ->
                 new AdminException(
                         Reason.CONFLICT,
-                        "another administrator changed the same setting. Review the configuration and retry");
+                        "the change conflicts with a concurrent change" + advice(Advice.CONCURRENT_CHANGE));
             case TOO_LATE ->
                 new AdminException(
                         Reason.REJECTED,
-                        "the change expired, because this machine's clock is more than an hour behind the cluster's."
-                                + " Correct the clock and retry");
+                        "the change has expired, because this machine's clock is more than an hour behind the"
+                                + " cluster's. Correct the clock and retry");
             case NOT_APPROVED ->
                 new AdminException(
                         Reason.NOT_ENOUGH_SIGNATURES,
-                        "a change needs the signatures of " + registry.needed() + " administrators, but "
-                                + signers.size() + " signed");
+                        "the change needs the signatures of " + registry.needed() + " administrators, but has "
+                                + signers.size() + advice(Advice.MISSING_SIGNATURES));
             case KEY_IN_USE ->
-                new AdminException(
-                        Reason.KEY_IN_USE, "this key is already in use, and each client and replica needs its own");
+                new AdminException(Reason.KEY_IN_USE, "the key is already in use by another client or a replica");
             case NOT_POSSIBLE ->
                 new AdminException(
                         Reason.REJECTED,
-                        "the subject of the change does not exist, or the cluster has reached its limit of clients");
+                        "the change is not possible, because its target does not exist or the client limit is reached");
             case BORDER_AHEAD ->
                 new AdminException(
-                        Reason.CONFLICT,
-                        "another change of the replicas or parameters is in progress. Retry in a moment");
+                        Reason.CONFLICT, "another reconfiguration is in progress. Wait for it to finish and retry");
             case TOO_FEW_STAY ->
                 new AdminException(
                         Reason.UNSAFE,
-                        "too many replicas would change at once. A quorum of the new members must already be members"
-                                + " with the same keys, so change one replica at a time");
+                        "the change affects too many replicas. A quorum of the new configuration must be current"
+                                + " members with unchanged keys. Change one replica at a time");
         };
     }
 

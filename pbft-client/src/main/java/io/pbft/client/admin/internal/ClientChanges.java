@@ -64,7 +64,7 @@ public final class ClientChanges {
                 throw connection.refused(made.verdict(), registry);
             }
         }
-        throw new AdminException(Reason.CONFLICT, "other clients are being added at the same time. Retry later");
+        throw new AdminException(Reason.CONFLICT, "other clients are being added at the same time; try again");
     }
 
     public Result revoke(int id, boolean dryRun) {
@@ -109,16 +109,14 @@ public final class ClientChanges {
         return new Result(next.id(), made.number(), true);
     }
 
-    private static Registration find(Configuration registry, int id) {
+    private Registration find(Configuration registry, int id) {
         return registry.find(id)
                 .filter(entry -> !entry.isAdministrator())
                 .orElseThrow(() -> new AdminException(
-                        Reason.INVALID_REQUEST,
-                        "there is no client " + id + "; client IDs are below "
-                                + registry.clients().size()));
+                        Reason.INVALID_REQUEST, "there is no client " + id + connection.advice(Advice.UNKNOWN_CLIENT)));
     }
 
-    private static Registration findActive(Configuration registry, int id) {
+    private Registration findActive(Configuration registry, int id) {
         Registration client = find(registry, id);
         if (!client.active()) {
             throw new AdminException(

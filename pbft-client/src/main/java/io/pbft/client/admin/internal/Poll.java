@@ -10,6 +10,12 @@ final class Poll {
     private static final long PAUSE_MILLIS_MAX = 250;
 
     private final long startNanos = System.nanoTime();
+    private final String interruptMessage;
+
+    /** @param interruptMessage the message of the exception that an interrupt causes */
+    Poll(String interruptMessage) {
+        this.interruptMessage = interruptMessage;
+    }
 
     /** Pauses before the next attempt, or returns false if the timeout has passed since this object was created. */
     boolean pause(Duration timeout) {
@@ -22,7 +28,7 @@ final class Poll {
             return true;
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            throw new AdminException(Reason.OUTCOME_UNKNOWN, "interrupted while waiting for the replicas", e);
+            throw new AdminException(Reason.OUTCOME_UNKNOWN, interruptMessage, e);
         }
     }
 }

@@ -10,7 +10,6 @@ import io.pbft.protocol.Quorum;
 import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.AdminResult.Verdict;
 import io.pbft.protocol.membership.Plan;
-import io.pbft.protocol.membership.ReplicaSummary;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -18,6 +17,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
+import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -98,18 +98,18 @@ public final class Reconfiguration {
             throw new AdminException(
                     Reason.INVALID_REQUEST, "replica " + joining.id() + " already exists. Choose an unused ID");
         }
-        connection.requireUnused(joining.publicKey(), connection.configuration());
         List<ReplicaInfo> replicas = new ArrayList<>(planned());
         if (leavingId.isPresent()) {
             int id = find(leavingId.getAsInt()).id();
             if (!replicas.removeIf(replica -> replica.id() == id)) {
                 throw new AdminException(
                         Reason.INVALID_REQUEST,
-                        "replica " + id + " is already being replaced. Start its replacement, or replace one of the"
-                                + " joining replicas "
+                        "a replacement for replica " + id + " is already pending"
+                                + connection.advice(Advice.ALREADY_REPLACED) + ". Joining replicas: "
                                 + ids(pending().orElseThrow().joining()));
             }
         }
+        connection.requireUnused(joining.publicKey(), connection.configuration());
         replicas.add(joining);
         replicas.sort(Comparator.comparingInt(ReplicaInfo::id));
         return replicas;
@@ -128,8 +128,7 @@ public final class Reconfiguration {
                         Reason.PENDING_CHANGE,
                         "cannot withdraw only replica " + id + ": the pending change does not record which member it"
                                 + " replaces (" + pending.describe()
-                                + "). To repeat only the parts that you want, first"
-                                + " cancel the whole change"));
+                                + ")" + connection.advice(Advice.AMBIGUOUS_WITHDRAWAL)));
     }
 
     /** Removes a member or withdraws a joining replica. */
@@ -172,7 +171,7 @@ public final class Reconfiguration {
             throw new AdminException(
                     Reason.INCOMPLETE,
                     "the change took effect, but the pending membership change was dropped: " + e.getMessage()
-                            + ". Add the joining replicas again",
+                            + connection.advice(Advice.PENDING_DROPPED),
                     e);
         }
         report(registry, number, next);
@@ -223,14 +222,14 @@ public final class Reconfiguration {
 
     /** Waits until no change is pending or committed, and returns the active configuration. */
     public ClusterConfig awaitPending(Duration timeout) {
-        Poll poll = new Poll();
+        Poll poll = newPoll();
         AdminResult.Standing now = standing;
         while (now.awaited().isPresent() || now.border() > 0) {
             if (!poll.pause(timeout)) {
                 throw new AdminException(
                         Reason.OUTCOME_UNKNOWN,
-                        "the membership change is still pending after " + timeout.toSeconds()
-                                + " s. Check that the new replicas are running");
+                        "the membership change is still pending after " + timeout.toSeconds() + " s"
+                                + connection.advice(Advice.STILL_PENDING));
             }
             now = connection.standing();
         }
@@ -308,20 +307,19 @@ public final class Reconfiguration {
             throw new AdminException(
                     Reason.PENDING_CHANGE,
                     "a membership change signed with a retired administrator key is pending: "
-                            + orphaned.get().describe() + ". Cancel it first");
+                            + orphaned.get().describe() + connection.advice(Advice.RETIRED_KEY));
         }
     }
 
     /** New replicas have no state yet, so the retained replicas that are available now must form the next quorum. */
     private Plan plan(long era, List<ReplicaInfo> members, List<ReplicaInfo> replicas, ProtocolParameters parameters) {
-        Map<Integer, ReplicaSummary> summaries = connection.summaries(before);
+        Set<Integer> serving = connection.servingReplicas(before);
         Map<Boolean, List<Integer>> retained = replicas.stream()
                 .filter(replica -> members.stream()
                         .anyMatch(member -> member.id() == replica.id()
                                 && member.publicKey().equals(replica.publicKey())))
                 .map(ReplicaInfo::id)
-                .collect(Collectors.partitioningBy(
-                        id -> summaries.containsKey(id) && summaries.get(id).serving()));
+                .collect(Collectors.partitioningBy(serving::contains));
         List<Integer> available = retained.getOrDefault(true, List.of());
         List<Integer> unavailable = retained.getOrDefault(false, List.of());
         try {
@@ -329,11 +327,9 @@ public final class Reconfiguration {
             if (available.size() < quorum) {
                 throw new AdminException(
                         Reason.UNSAFE,
-                        "cannot reconfigure the cluster: the new configuration needs a quorum of " + quorum
-                                + ", but only " + available.size() + " of the retained replicas are available. "
-                                + (unavailable.isEmpty()
-                                        ? "Change one replica at a time"
-                                        : "Bring replicas " + unavailable + " back online and retry"));
+                        "cannot reconfigure the cluster. The new configuration of " + replicas.size()
+                                + " replicas needs a quorum of " + quorum + ", but only " + available.size()
+                                + " of the retained replicas are available" + restoreAdvice(unavailable));
             }
             return new Plan(era, replicas, parameters, available.get(0), AdminConnection.validUntilMillis());
         } catch (IllegalArgumentException e) {
@@ -355,7 +351,7 @@ public final class Reconfiguration {
     }
 
     private AdminResult.Standing awaitEra(long era) {
-        Poll poll = new Poll();
+        Poll poll = newPoll();
         do {
             Optional<AdminResult.Standing> now = connection.recentStanding();
             if (now.isPresent() && now.get().number() >= era) {
@@ -364,8 +360,19 @@ public final class Reconfiguration {
         } while (poll.pause(ERA_TIMEOUT));
         throw new AdminException(
                 Reason.OUTCOME_UNKNOWN,
-                "the change was committed, but has not taken effect after " + ERA_TIMEOUT.toSeconds()
-                        + " s. Check that a quorum of the new members is running");
+                "the change was committed but has not taken effect yet" + connection.advice(Advice.ERA_DELAYED));
+    }
+
+    private Poll newPoll() {
+        return new Poll("interrupted" + connection.advice(Advice.INTERRUPTED));
+    }
+
+    private static String restoreAdvice(List<Integer> unavailable) {
+        return unavailable.isEmpty()
+                ? ""
+                : unavailable.stream()
+                        .map(String::valueOf)
+                        .collect(Collectors.joining(", ", ". Retry after restoring replica ", ""));
     }
 
     private static List<Integer> ids(List<ReplicaInfo> replicas) {

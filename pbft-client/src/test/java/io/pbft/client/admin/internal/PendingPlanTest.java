@@ -1,4 +1,4 @@
-package io.pbft.cli.admin;
+package io.pbft.client.admin.internal;
 
 import static org.assertj.core.api.Assertions.assertThat;
 

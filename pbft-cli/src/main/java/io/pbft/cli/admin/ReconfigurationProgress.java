@@ -1,0 +1,38 @@
+package io.pbft.cli.admin;
+
+import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.client.admin.internal.PendingPlan;
+import io.pbft.client.admin.internal.Reconfiguration;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.replica.server.ReplicaFolder;
+import java.io.PrintWriter;
+import java.nio.file.Files;
+
+/** Records the steps of a reconfiguration in the cluster directory, and reports them on standard error. */
+record ReconfigurationProgress(ClusterFolder folder, PrintWriter err) implements Reconfiguration.Listener {
+    @Override
+    public void membersWillChange() {
+        err.println("Warning: clients of release 0.1.0 do not follow changes of replicas or their keys. They keep"
+                + " trusting the old set and lose their tolerance of faulty replicas. Upgrade any such clients.");
+    }
+
+    @Override
+    public void configChanged(ClusterConfig config) {
+        folder.replaceConfig(config);
+    }
+
+    /** Shows the whole pending change, because the operator has just signed all of it, including earlier parts. */
+    @Override
+    public void pendingSigned(PendingPlan pending) {
+        err.println("Pending membership change: " + pending.describe() + ".");
+    }
+
+    /** Keeps {@code pbft up} from starting a local replica that will no longer join. */
+    @Override
+    public void withdrawn(int replicaId) {
+        ReplicaFolder replica = ReplicaFolder.of(folder.path(), replicaId);
+        if (Files.exists(replica.path())) {
+            replica.setJoined();
+        }
+    }
+}
