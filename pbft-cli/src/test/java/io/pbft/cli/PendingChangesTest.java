@@ -34,6 +34,8 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.EnabledOnOs;
+import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
@@ -89,6 +91,22 @@ class PendingChangesTest {
 
         assertThat(rotation.err()).contains("Cancelled the pending membership change", "127.0.0.1:" + ports.get(6));
         assertThat(config().path("joining")).isEmpty();
+    }
+
+    @Test
+    @EnabledOnOs(OS.LINUX)
+    void acceptedReplicaKeepsItsKeyIfTheConfigurationCannotBeWritten() throws IOException {
+        // Only the temporary name of cluster.json exceeds the limit of 4,096 bytes for a path. Unlike a read-only
+        // directory, this also stops root.
+        int length = 4_050 - temp.toString().length() - 1;
+        Path copy = copyOfAdministrator(("d".repeat(99) + "/").repeat(41).substring(0, length - 1) + "d");
+
+        CommandRun add = attempt(copy, "member", "add", "--host", "127.0.0.1", "--port", ports.get(6));
+
+        assertThat(add.exit()).isEqualTo(Exit.USAGE);
+        assertThat(add.err()).contains("cannot write", "cluster.json");
+        assertThat(config().has("pending")).isTrue();
+        assertThat(copy.resolve("replica-5/key.pem")).isNotEmptyFile();
     }
 
     @Test

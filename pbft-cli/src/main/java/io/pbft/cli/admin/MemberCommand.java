@@ -116,6 +116,7 @@ public final class MemberCommand implements Runnable {
             PublicKey key = local ? createDirectory(id) : publicKey.orElseGet(ClusterFolder::placeholderKey);
             ReplicaInfo joining = new ReplicaInfo(id, host, port, key);
             Path pack = options.folder().publicPack(id);
+            boolean sent = false;
             try {
                 List<ReplicaInfo> replicas = change.with(
                         joining, leaving.stream().mapToInt(ReplicaInfo::id).findFirst());
@@ -125,9 +126,12 @@ public final class MemberCommand implements Runnable {
                 } else if (!options.dryRun()) {
                     PublicPack.write(options.folder(), session.updatedConfig(), joining);
                 }
+                sent = true;
                 make(id, replicas, () -> change.stage(replicas));
             } catch (CliException | AdminException e) {
-                if (!options.dryRun() && Failures.exitCode(e) != Exit.UNREACHABLE) {
+                // After a timeout or a local failure, the change may be pending, and it needs the files.
+                boolean rejected = e instanceof AdminException && Failures.exitCode(e) != Exit.UNREACHABLE;
+                if (!options.dryRun() && (!sent || rejected)) {
                     remove(local ? options.folder().replica(id) : pack);
                 }
                 throw e;
