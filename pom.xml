@@ -30,6 +30,8 @@
     <module>simulator</module>
     <module>pbft-testing</module>
     <module>zookeeper</module>
+    <module>etcd</module>
+    <module>guest</module>
     <module>pbft-micrometer</module>
     <module>pbft-spring-boot-starter</module>
     <module>pbft-cli</module>
@@ -59,6 +61,7 @@
     <junit.version>5.14.4</junit.version>
     <mockito.version>5.24.0</mockito.version>
     <assertj.version>3.27.7</assertj.version>
+    <protobuf.version>4.36.2</protobuf.version>
     <picocli.version>4.7.7</picocli.version>
     <slf4j.version>2.0.20</slf4j.version>
     <logback.version>1.6.6</logback.version>
@@ -162,6 +165,8 @@
       <dependency><groupId>io.pbft</groupId><artifactId>pbft-simulator</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>io.pbft</groupId><artifactId>pbft-testing</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>io.pbft</groupId><artifactId>pbft-zookeeper</artifactId><version>${project.version}</version></dependency>
+      <dependency><groupId>io.pbft</groupId><artifactId>pbft-etcd</artifactId><version>${project.version}</version></dependency>
+      <dependency><groupId>io.pbft</groupId><artifactId>pbft-guest</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>io.pbft</groupId><artifactId>pbft-micrometer</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>io.pbft</groupId><artifactId>pbft-cli</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>org.bouncycastle</groupId><artifactId>bcprov-jdk18on</artifactId><version>${bouncycastle.version}</version></dependency>
@@ -170,6 +175,7 @@
       <dependency><groupId>io.netty</groupId><artifactId>netty-bom</artifactId><version>${netty.version}</version><type>pom</type><scope>import</scope></dependency>
       <dependency><groupId>com.fasterxml.jackson</groupId><artifactId>jackson-bom</artifactId><version>${jackson.version}</version><type>pom</type><scope>import</scope></dependency>
       <dependency><groupId>org.lmdbjava</groupId><artifactId>lmdbjava</artifactId><version>${lmdbjava.version}</version></dependency>
+      <dependency><groupId>com.google.protobuf</groupId><artifactId>protobuf-java</artifactId><version>${protobuf.version}</version></dependency>
       <dependency><groupId>info.picocli</groupId><artifactId>picocli</artifactId><version>${picocli.version}</version></dependency>
       <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-api</artifactId><version>${slf4j.version}</version></dependency>
       <dependency><groupId>ch.qos.logback</groupId><artifactId>logback-classic</artifactId><version>${logback.version}</version></dependency>

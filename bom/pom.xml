@@ -22,6 +22,8 @@
       <dependency><groupId>io.pbft</groupId><artifactId>pbft-simulator</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>io.pbft</groupId><artifactId>pbft-testing</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>io.pbft</groupId><artifactId>pbft-zookeeper</artifactId><version>${project.version}</version></dependency>
+      <dependency><groupId>io.pbft</groupId><artifactId>pbft-etcd</artifactId><version>${project.version}</version></dependency>
+      <dependency><groupId>io.pbft</groupId><artifactId>pbft-guest</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>io.pbft</groupId><artifactId>pbft-micrometer</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>io.pbft</groupId><artifactId>pbft-spring-boot-starter</artifactId><version>${project.version}</version></dependency>
     </dependencies>

@@ -28,11 +28,13 @@ final class Tidy {
             Map.entry("simulator", with("simulator")),
             Map.entry("pbft-testing", with("testing", "simulator")),
             Map.entry("zookeeper", with("zookeeper")),
-            Map.entry("pbft-cli", with("cli", "simulator", "zookeeper")),
+            Map.entry("etcd", with("etcd")),
+            Map.entry("guest", with("guest")),
+            Map.entry("pbft-cli", with("cli", "simulator", "zookeeper", "etcd", "guest")),
             Map.entry("pbft-micrometer", with("micrometer", "testing")),
             Map.entry("pbft-spring-boot-starter", with("spring", "micrometer", "testing")),
             Map.entry("compatibility", with("compatibility", "simulator", "testing", "zookeeper")),
-            Map.entry("benchmarks", with("benchmarks", "cli", "zookeeper", "testing")),
+            Map.entry("benchmarks", with("benchmarks", "cli", "zookeeper", "etcd", "guest", "testing")),
             Map.entry("examples", with("examples", "testing", "simulator", "zookeeper")),
             Map.entry("dist", List.of("dist"))));
 
@@ -128,8 +130,8 @@ final class Tidy {
                     "\\bObject(In|Out)putStream\\b"),
             outside(
                     "netty",
-                    "only the transport module uses Netty",
-                    List.of("io.pbft.transport"),
+                    "only the transport and the etcd server use Netty",
+                    List.of("io.pbft.transport", "io.pbft.etcd.server"),
                     "\\bio\\.netty\\b[\\w.]*"),
             outside(
                     "lmdb",

@@ -1,0 +1,2 @@
+/** Experimental: unmodified Linux servers on a pbft cluster. */
+package io.pbft.guest;
