@@ -1,0 +1,96 @@
+package io.pbft.benchmarks.programs;
+
+import java.io.IOException;
+import java.nio.file.DirectoryStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * Downloads and unpacks Debian packages with private apt state. Apt verifies them against Debian's archive keyring, and
+ * uses the system's mirror and proxy settings.
+ */
+record Apt(String suite, String architecture, boolean dependencies, List<String> packages) {
+    private static final Path KEYRING = Path.of("/usr/share/keyrings/debian-archive-keyring.gpg");
+
+    /** The system's update hooks are cleared because they act on the system's own cache. */
+    private static final String CONFIGURATION = """
+            #clear APT::Update::Pre-Invoke;
+            #clear APT::Update::Post-Invoke;
+            #clear APT::Update::Post-Invoke-Success;
+            #clear APT::Architectures;
+            APT::Architecture "@architecture";
+            APT::Architectures { "@architecture"; };
+            APT::Default-Release "";
+            APT::Install-Recommends "false";
+            Acquire::Languages "none";
+            Dir::State "@scratch";
+            Dir::State::lists "@scratch/lists";
+            Dir::State::status "@scratch/status";
+            Dir::Cache "@scratch";
+            Dir::Cache::archives "@scratch/archives";
+            Dir::Cache::pkgcache "pkgcache.bin";
+            Dir::Etc::sourcelist "@scratch/sources.list";
+            Dir::Etc::sourceparts "@scratch/empty";
+            Dir::Etc::preferences "@scratch/empty/preferences";
+            Dir::Etc::preferencesparts "@scratch/empty";
+            """;
+
+    String identity() {
+        return "Debian " + suite + " " + architecture + " " + String.join(" ", packages)
+                + (dependencies ? " with dependencies" : "");
+    }
+
+    void unpack(Path target, Path scratch) throws IOException, InterruptedException {
+        Path configuration = configure(scratch);
+        Path archives = scratch.resolve("archives");
+        Tool.APT_GET.run(scratch, List.of("-c", configuration.toString(), "update", "--error-on=any"));
+        List<String> download = new ArrayList<>(List.of("-c", configuration.toString()));
+        download.addAll(dependencies ? List.of("install", "--yes", "--download-only") : List.of("download"));
+        download.addAll(packages);
+        Tool.APT_GET.run(archives, download);
+        try (DirectoryStream<Path> files = Files.newDirectoryStream(archives, "*.deb")) {
+            for (Path file : files) {
+                Tool.DPKG.run(scratch, List.of("--extract", file.toString(), target.toString()));
+            }
+        }
+    }
+
+    private Path configure(Path scratch) throws IOException, InterruptedException {
+        String sources = Tool.APT_GET.run(
+                scratch, List.of("indextargets", "--no-release-info", "--format", "$(REPO_URI) $(RELEASE)"));
+        String mirror = mirror(sources)
+                .orElseThrow(() -> new IOException("Cannot download " + identity()
+                        + " because the system's apt sources contain no Debian mirror. Run this trial on Debian."));
+        if (!Files.exists(KEYRING)) {
+            throw new IOException("Cannot verify Debian packages without " + KEYRING
+                    + ". Install the package debian-archive-keyring.");
+        }
+        for (String directory : List.of("lists/partial", "archives/partial", "empty")) {
+            Files.createDirectories(scratch.resolve(directory));
+        }
+        Files.createFile(scratch.resolve("status"));
+        Files.writeString(
+                scratch.resolve("sources.list"), "deb [signed-by=" + KEYRING + "] " + mirror + " " + suite + " main\n");
+        return Files.writeString(
+                scratch.resolve("apt.conf"),
+                CONFIGURATION.replace("@architecture", architecture).replace("@scratch", scratch.toString()));
+    }
+
+    /**
+     * Selects the main Debian archive from lines of the form "URI SUITE". Only that archive has a suite for stable
+     * updates; the security archive and vendors' repositories do not. Otherwise the conventional path identifies it.
+     */
+    static Optional<String> mirror(String sources) {
+        return firstUri(sources, "\\S+ [a-z]+-updates").or(() -> firstUri(sources, "\\S+/debian(\\.list)?/? [a-z]+"));
+    }
+
+    private static Optional<String> firstUri(String sources, String pattern) {
+        return sources.lines()
+                .filter(line -> line.matches(pattern))
+                .map(line -> line.substring(0, line.indexOf(' ')))
+                .findFirst();
+    }
+}

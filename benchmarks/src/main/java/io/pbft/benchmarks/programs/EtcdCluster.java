@@ -1,0 +1,169 @@
+package io.pbft.benchmarks.programs;
+
+import io.pbft.benchmarks.compare.Child;
+import io.pbft.benchmarks.compare.Ports;
+import java.io.IOException;
+import java.io.InputStream;
+import java.net.Proxy;
+import java.net.URI;
+import java.net.URLConnection;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+
+/** Runs etcd members on 127.0.0.1, without TLS and with etcd's default settings. */
+public final class EtcdCluster implements AutoCloseable {
+    private static final Duration START_TIMEOUT = Duration.ofSeconds(60);
+    private static final int POLL_MILLIS = 50;
+    private static final int PROBE_TIMEOUT_MILLIS = 2_000;
+    private static final int METRICS_TIMEOUT_MILLIS = 30_000;
+
+    private final Path binary;
+    private final Path directory;
+    private final List<String> flags;
+    private final List<Integer> clientPorts;
+    private final List<Integer> peerPorts;
+    private final List<Child> members = new ArrayList<>();
+
+    private EtcdCluster(Path binary, Path directory, int size, List<String> flags) {
+        this.binary = binary;
+        this.directory = directory;
+        this.flags = flags;
+        List<Integer> ports = Ports.free(2 * size);
+        this.clientPorts = ports.subList(0, size);
+        this.peerPorts = ports.subList(size, 2 * size);
+    }
+
+    /** Returns the directory that contains {@code etcd}, {@code etcdctl} and {@code etcdutl} 3.5 from Debian 13. */
+    public static Path binaries() throws IOException, InterruptedException {
+        return Programs.debian("trixie", Programs.debianArchitecture(), "etcd-server", "etcd-client")
+                .resolve("usr/bin");
+    }
+
+    /** Starts {@code size} members of Debian's etcd and waits until all are healthy. */
+    public static EtcdCluster start(Path directory, int size, String... flags)
+            throws IOException, InterruptedException {
+        return start(binaries().resolve("etcd"), directory, size, flags);
+    }
+
+    /** Like {@link #start(Path, int, String...)}, but runs the given binary. */
+    public static EtcdCluster start(Path binary, Path directory, int size, String... flags)
+            throws IOException, InterruptedException {
+        EtcdCluster cluster = new EtcdCluster(binary, Files.createDirectories(directory), size, List.of(flags));
+        try {
+            for (int member = 0; member < size; member++) {
+                cluster.members.add(cluster.launch(member));
+            }
+            for (int member = 0; member < size; member++) {
+                cluster.awaitHealthy(member);
+            }
+            return cluster;
+        } catch (IOException | InterruptedException | RuntimeException e) {
+            cluster.close();
+            throw e;
+        }
+    }
+
+    public List<Integer> clientPorts() {
+        return clientPorts;
+    }
+
+    /** Returns the members' client URLs, such as {@code http://127.0.0.1:12000}. */
+    public List<String> endpoints() {
+        return clientPorts.stream().map(EtcdCluster::url).toList();
+    }
+
+    public List<Long> pids() {
+        return members.stream().map(Child::pid).toList();
+    }
+
+    public Path dataDirectory(int member) {
+        return directory.resolve("etcd-" + member);
+    }
+
+    /** Returns the value of one of a member's Prometheus metrics, which must have no labels. */
+    public double metric(int member, String name) throws IOException {
+        return get(member, "/metrics", METRICS_TIMEOUT_MILLIS)
+                .lines()
+                .filter(line -> line.startsWith(name + " "))
+                .map(line -> Double.valueOf(line.substring(name.length())))
+                .findFirst()
+                .orElseThrow(() -> new IOException("etcd does not export the metric " + name));
+    }
+
+    /** Sends SIGKILL to a member and waits for it to exit. */
+    public void kill(int member) {
+        members.get(member).kill();
+    }
+
+    /** Kills a member if it is running, starts it with its existing data, and waits until it is healthy. */
+    public void restart(int member) throws IOException, InterruptedException {
+        kill(member);
+        members.set(member, launch(member));
+        awaitHealthy(member);
+    }
+
+    @Override
+    public void close() {
+        members.forEach(Child::kill);
+    }
+
+    private Child launch(int member) throws IOException {
+        String peers = IntStream.range(0, peerPorts.size())
+                .mapToObj(i -> "etcd-" + i + "=" + url(peerPorts.get(i)))
+                .collect(Collectors.joining(","));
+        List<String> command = new ArrayList<>(List.of(
+                binary.toString(),
+                "--name=etcd-" + member,
+                "--data-dir=" + dataDirectory(member),
+                "--listen-client-urls=" + url(clientPorts.get(member)),
+                "--advertise-client-urls=" + url(clientPorts.get(member)),
+                "--listen-peer-urls=" + url(peerPorts.get(member)),
+                "--initial-advertise-peer-urls=" + url(peerPorts.get(member)),
+                "--initial-cluster=" + peers));
+        command.addAll(flags);
+        return Child.server(command, log(member));
+    }
+
+    private Path log(int member) {
+        return directory.resolve("etcd-" + member + ".log");
+    }
+
+    private void awaitHealthy(int member) throws IOException, InterruptedException {
+        long deadline = System.nanoTime() + START_TIMEOUT.toNanos();
+        while (!isHealthy(member)) {
+            if (!members.get(member).isAlive() || System.nanoTime() - deadline > 0) {
+                throw new IOException("etcd member " + member + " did not become healthy; see " + log(member));
+            }
+            Thread.sleep(POLL_MILLIS);
+        }
+    }
+
+    /** etcd reports that it is healthy only after a linearizable read has succeeded. */
+    private boolean isHealthy(int member) {
+        try {
+            return get(member, "/health", PROBE_TIMEOUT_MILLIS).contains("true");
+        } catch (IOException notServing) {
+            return false;
+        }
+    }
+
+    private String get(int member, String route, int timeoutMillis) throws IOException {
+        URLConnection connection =
+                URI.create(url(clientPorts.get(member)) + route).toURL().openConnection(Proxy.NO_PROXY);
+        connection.setConnectTimeout(timeoutMillis);
+        connection.setReadTimeout(timeoutMillis);
+        try (InputStream body = connection.getInputStream()) {
+            return new String(body.readAllBytes(), StandardCharsets.UTF_8);
+        }
+    }
+
+    private static String url(int port) {
+        return "http://127.0.0.1:" + port;
+    }
+}

@@ -1,0 +1,56 @@
+package io.pbft.benchmarks.programs;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * Provides outside programs to trials. Each method installs on first use and afterwards returns the cached directory.
+ * All checkouts share that directory, so a trial must not write to it.
+ */
+public final class Programs {
+    private Programs() {}
+
+    /**
+     * Unpacks exactly the given Debian packages, without running their scripts. Returns the root of the unpacked tree,
+     * which contains paths such as {@code usr/bin/etcd}.
+     *
+     * @param suite a Debian release, such as {@code trixie}
+     * @param architecture a Debian architecture, such as {@code arm64} or {@link #debianArchitecture()}
+     */
+    public static Path debian(String suite, String architecture, String... packages)
+            throws IOException, InterruptedException {
+        return debian(new Apt(suite, architecture, false, List.of(packages)));
+    }
+
+    /** Like {@link #debian}, but also unpacks all dependencies, including the suite's C library. */
+    public static Path debianWithDependencies(String suite, String architecture, String... packages)
+            throws IOException, InterruptedException {
+        return debian(new Apt(suite, architecture, true, List.of(packages)));
+    }
+
+    private static Path debian(Apt request) throws IOException, InterruptedException {
+        return Cache.ofUser().provide(request.packages().get(0), request.identity(), request::unpack);
+    }
+
+    /** Returns Debian's name for this machine's architecture. */
+    public static String debianArchitecture() throws IOException, InterruptedException {
+        return Tool.DPKG.run(Path.of("."), List.of("--print-architecture")).strip();
+    }
+
+    /**
+     * Creates an environment from conda-forge and returns its prefix, which contains {@code bin}.
+     *
+     * @param specifications package names with optional versions, such as {@code etcd=3.6}
+     */
+    public static Path conda(String... specifications) throws IOException, InterruptedException {
+        String identity = "conda-forge " + System.getProperty("os.arch") + " " + String.join(" ", specifications);
+        return Cache.ofUser().provide(specifications[0], identity, (prefix, scratch) -> {
+            List<String> arguments = new ArrayList<>(List.of("create", "--yes", "--prefix", prefix.toString()));
+            arguments.addAll(List.of("--override-channels", "--channel", "conda-forge"));
+            arguments.addAll(List.of(specifications));
+            Tool.MICROMAMBA.run(scratch, arguments);
+        });
+    }
+}
