@@ -1,0 +1,78 @@
+package io.pbft.guest.cpu;
+
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.function.LongPredicate;
+
+/** The instructions of a region: the blocks that are reachable from its entry without entering a called function. */
+final class FlowGraph {
+    /** Keeps the generated method below 8,000 bytes, above which HotSpot does not compile it. */
+    private static final int BYTECODE_MAX = 7000;
+    /** The greatest distance of an instruction from the entry. */
+    private static final int REACH = 1 << 22;
+
+    final long entry;
+    final TreeMap<Long, Instruction> instructions = new TreeMap<>();
+    /** The addresses that control can reach other than from the preceding instruction. */
+    final TreeSet<Long> blocks = new TreeSet<>();
+
+    private int bytecode;
+
+    /** Collects the code from an entry in constant code, and leaves out the blocks that have never been executed. */
+    FlowGraph(Memory memory, long entry, LongPredicate wasExecuted) {
+        this.entry = entry;
+        TreeSet<Long> waiting = new TreeSet<>();
+        waiting.add(entry);
+        while (!waiting.isEmpty()) {
+            // Prefer the order of the code, which keeps loops together.
+            Long following = waiting.ceiling(entry);
+            long start = following != null ? following : waiting.last();
+            waiting.remove(start);
+            if ((start == entry || wasExecuted.test(start)) && blocks.add(start)) {
+                addBlock(memory, start, waiting);
+            }
+        }
+    }
+
+    private void addBlock(Memory memory, long start, TreeSet<Long> successors) {
+        long pc = start;
+        while (bytecode < BYTECODE_MAX && Math.abs(pc - entry) < REACH && memory.isConstantCode(pc)) {
+            if (instructions.containsKey(pc)) {
+                blocks.add(pc);
+                return;
+            }
+            Instruction instruction = Decoder.decode(memory.fetch(pc));
+            instructions.put(pc, instruction);
+            Op op = instruction.op();
+            bytecode += isCall(instruction) ? 100 : op.endsBlock() ? 60 : 30;
+            long next = pc + instruction.length();
+            if (op.isBranch() || (op == Op.JAL && !isCall(instruction))) {
+                successors.add(pc + instruction.immediate());
+            }
+            if (op.isBranch() || isCall(instruction)) {
+                successors.add(next);
+            }
+            if (op.endsBlock()) {
+                return;
+            }
+            pc = next;
+        }
+    }
+
+    static boolean isCall(Instruction instruction) {
+        return (instruction.op() == Op.JAL || instruction.op() == Op.JALR) && instruction.rd() == Hart.RA;
+    }
+
+    /** Returns whether the memory contains these instructions as constant code. */
+    boolean matches(Memory memory) {
+        for (Map.Entry<Long, Instruction> instruction : instructions.entrySet()) {
+            long pc = instruction.getKey();
+            if (!memory.isConstantCode(pc)
+                    || memory.fetch(pc) != instruction.getValue().bits()) {
+                return false;
+            }
+        }
+        return true;
+    }
+}

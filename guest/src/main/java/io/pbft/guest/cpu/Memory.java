@@ -1,0 +1,509 @@
+package io.pbft.guest.cpu;
+
+import java.lang.invoke.MethodHandles;
+import java.lang.invoke.VarHandle;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.util.Arrays;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The address space of a guest: sparse, little-endian, with permissions for each page.
+ *
+ * <p>Pages are loaded on first use. The memory limit counts private pages, which are the pages that were written since
+ * they were mapped, whether or not they are loaded. Accesses throw {@link Fault}. Methods that change mappings require
+ * page-aligned ranges within {@link #SIZE}, and change no mapping or content if they return false.
+ *
+ * <p>The guest is {@linkplain #takeCharge charged} for work that the host may have to do. Every access can change the
+ * charge, so use the memory only from replicated operations.
+ */
+public final class Memory {
+    public static final int PAGE_SIZE = 4096;
+    /** The size of the address space. */
+    public static final long SIZE = 1L << 38;
+    /** Permission to read. The three permissions have the values of Linux's {@code PROT_*} constants. */
+    public static final int READ = 1;
+    /** Permission to write, which implies permission to read. */
+    public static final int WRITE = 2;
+
+    public static final int EXECUTE = 4;
+    /** The file ID of a mapping that starts as zeros. */
+    public static final long ANONYMOUS = -1;
+
+    public static final int MAPPINGS_MAX = 8192;
+    /** The limit on the total length of executable mappings. Fetching instructions is not charged, so it needs a bound. */
+    public static final long EXECUTABLE_BYTES_MAX = 128L << 20;
+    /** The budget units that it costs to make a page dirty. */
+    public static final int PAGE_CHARGE = 1024;
+    /** The budget units that it costs to read a clean page that was not read recently, whether or not it is loaded. */
+    public static final int READ_CHARGE = 256;
+
+    /** The number of clean pages that count as recently read, and that the cache must therefore retain. */
+    static final int RECENT_PAGES_MAX = 8192;
+
+    private static final int PAGE_SHIFT = 12;
+    private static final int OFFSET_MASK = PAGE_SIZE - 1;
+    private static final int TLB_SIZE = 1 << 15;
+    private static final int CODE_TLB_SIZE = 1 << 10;
+    private static final int CODE_CHANGE_CHARGE = 8192;
+    private static final long NO_PAGE = OFFSET_MASK;
+    private static final VarHandle SHORT = view(short[].class);
+    private static final VarHandle INT = view(int[].class);
+    private static final VarHandle LONG = view(long[].class);
+
+    private final Mappings mappings = new Mappings();
+    private final Pages pages;
+    private final long limitBytes;
+
+    // A direct-mapped translation lookaside buffer (TLB). A tag is the address of the page if the access is allowed.
+    private final long[] readTags = new long[TLB_SIZE];
+    private final long[] writeTags = new long[TLB_SIZE];
+    private final byte[][] tlb = new byte[TLB_SIZE][];
+    private final long[] codeTags = new long[CODE_TLB_SIZE];
+    private final byte[][] codeTlb = new byte[CODE_TLB_SIZE][];
+
+    private long cacheLimit = Long.MAX_VALUE;
+    private long charge;
+    /** The value of {@link #charge} at which an access that would be charged preempts the hart. */
+    private long chargeLimit = Long.MAX_VALUE;
+    /** Replaced whenever executable memory that is not writable may have changed. */
+    private Object codeVersion = new Object();
+
+    /** Creates an empty address space that can have {@code limitBytes} of private pages. */
+    public Memory(PageSource source, long limitBytes) {
+        this.pages = new Pages(source);
+        this.limitBytes = limitBytes;
+        evictCleanPages();
+    }
+
+    private static VarHandle view(Class<?> type) {
+        return MethodHandles.byteArrayViewVarHandle(type, ByteOrder.LITTLE_ENDIAN);
+    }
+
+    /** Maps zeros, like {@link #map(long, long, int, long, long)} with {@link #ANONYMOUS}. */
+    public boolean map(long start, long length, int permissions) {
+        return map(start, length, permissions, ANONYMOUS, 0);
+    }
+
+    /** Maps a range and replaces its previous content. Returns false at a limit on mappings. */
+    public boolean map(long start, long length, int permissions, long file, long offset) {
+        Mapping mapping = new Mapping(start, end(start, length), permissions, file, file == ANONYMOUS ? 0 : offset);
+        if (isTooMuchCode(start, length, permissions) || isFull(2)) {
+            return false;
+        }
+        discard(start, length);
+        if (length > 0) {
+            mappings.put(mapping);
+        }
+        return true;
+    }
+
+    /** Unmaps a range, which may have holes. Returns false if that would split a mapping at {@link #MAPPINGS_MAX}. */
+    public boolean unmap(long start, long length) {
+        Mapping first = mappings.at(start);
+        if (first != null && first.start() < start && first.end() > end(start, length) && isFull(1)) {
+            return false;
+        }
+        discard(start, length);
+        mappings.clear(start, start + length);
+        return true;
+    }
+
+    /** Changes permissions. Returns false if part of the range is not mapped, or at a limit on mappings. */
+    public boolean protect(long start, long length, int permissions) {
+        List<Mapping> parts = beginChange(start, length);
+        if (!covers(parts, length) || isTooMuchCode(start, length, permissions) || isFull(2)) {
+            return false;
+        }
+        for (Mapping part : parts) {
+            mappings.put(new Mapping(part.start(), part.end(), permissions, part.file(), part.offset()));
+        }
+        return true;
+    }
+
+    /** Releases the private pages of a range, so that it reads as zeros or as its file again ({@code MADV_DONTNEED}). */
+    public void discard(long start, long length) {
+        beginChange(start, length);
+        pages.discard(start, start + length);
+    }
+
+    /**
+     * Moves mappings with their content to a free range ({@code mremap}). Returns false if the source has holes, if the
+     * target is not free, or at {@link #MAPPINGS_MAX}.
+     */
+    public boolean move(long start, long length, long target) {
+        List<Mapping> parts = beginChange(start, length);
+        if (!beginChange(target, length).isEmpty() || !covers(parts, length) || isFull(2)) {
+            return false;
+        }
+        long shift = target - start;
+        for (Mapping part : parts) {
+            for (long page : pages.privateWithin(part.start(), part.end())) {
+                pages.move(page, part, page + shift);
+                charge += PAGE_CHARGE;
+            }
+            mappings.put(new Mapping(
+                    part.start() + shift, part.end() + shift, part.permissions(), part.file(), part.offset()));
+        }
+        discard(start, length);
+        mappings.clear(start, start + length);
+        return true;
+    }
+
+    /** Returns the highest address from {@code lowest} at which {@code length} free bytes end by {@code highest}, or -1. */
+    public long findFree(long length, long lowest, long highest) {
+        charge += mappings.all().size() * 4L;
+        return mappings.findFree(length, lowest, highest);
+    }
+
+    public @Nullable Mapping mappingAt(long address) {
+        return mappings.at(address);
+    }
+
+    /** Returns the parts of mappings that lie within a range, in ascending order. The range is free if there are none. */
+    public List<Mapping> mappings(long start, long length) {
+        List<Mapping> parts = mappings.within(start, start + length);
+        charge += parts.size() * 64L;
+        return parts;
+    }
+
+    private static long end(long start, long length) {
+        if (((start | length) & OFFSET_MASK) != 0 || start < 0 || length < 0 || length > SIZE - start) {
+            throw new IllegalArgumentException("Not a range of pages: " + length + " bytes at " + start);
+        }
+        return start + length;
+    }
+
+    private static boolean covers(List<Mapping> parts, long length) {
+        return parts.stream().mapToLong(part -> part.end() - part.start()).sum() == length;
+    }
+
+    private boolean isTooMuchCode(long start, long length, int permissions) {
+        long replaced = mappings(start, length).stream()
+                .mapToLong(Mapping::executableBytes)
+                .sum();
+        return (permissions & EXECUTE) != 0 && mappings.executableBytes() - replaced + length > EXECUTABLE_BYTES_MAX;
+    }
+
+    private boolean isFull(int additionalMappings) {
+        return mappings.all().size() + additionalMappings > MAPPINGS_MAX;
+    }
+
+    /** Drops what is cached about a range, charges for the work, and returns the mappings in the range. */
+    private List<Mapping> beginChange(long start, long length) {
+        invalidate(start, end(start, length) - start);
+        charge += Math.min(length / PAGE_SIZE, TLB_SIZE);
+        List<Mapping> parts = mappings(start, length);
+        for (Mapping part : parts) {
+            if (part.executableBytes() > 0) {
+                codeVersion = new Object();
+                Arrays.fill(codeTags, NO_PAGE);
+                pages.evict(part.start(), part.end());
+                charge += CODE_CHANGE_CHARGE + part.executableBytes() / PAGE_SIZE * READ_CHARGE;
+            }
+        }
+        return parts;
+    }
+
+    private void invalidate(long start, long length) {
+        long count = Math.min(length / PAGE_SIZE, TLB_SIZE);
+        for (long i = 0; i < count; i++) {
+            int slot = slot(start + i * PAGE_SIZE);
+            readTags[slot] = NO_PAGE;
+            writeTags[slot] = NO_PAGE;
+            tlb[slot] = Pages.ZEROS;
+        }
+    }
+
+    /** Returns the size of the private pages, which counts towards the limit. */
+    public long privateBytes() {
+        return (long) pages.privateCount() * PAGE_SIZE;
+    }
+
+    /** Returns the size of the pages that the next snapshot will write. */
+    public long dirtyBytes() {
+        return (long) pages.dirtyCount() * PAGE_SIZE;
+    }
+
+    /**
+     * Returns and resets the budget units that the use of pages and changes of mappings have cost. The caller subtracts them
+     * from the guest's budget, so that a guest cannot cause much host work with few instructions.
+     */
+    public long takeCharge() {
+        long taken = charge;
+        charge = 0;
+        return taken;
+    }
+
+    /**
+     * Writes the changed pages to the sink in a fixed order and marks them as clean. Returns the canonical encoding of
+     * everything else, for {@link #restore}. From now on, the page source must return the pages that the sink received.
+     */
+    public byte[] snapshot(PageSink sink) {
+        pages.flush(sink);
+        resetRecentPages();
+        byte[] ranges = pages.saveRanges();
+        int count = mappings.all().size();
+        ByteBuffer out =
+                ByteBuffer.allocate(2 * Long.BYTES + Integer.BYTES + count * (4 * Long.BYTES + 1) + ranges.length);
+        out.putLong(limitBytes).putLong(charge).putInt(count);
+        for (Mapping mapping : mappings.all()) {
+            out.putLong(mapping.start()).putLong(mapping.end()).put((byte) mapping.permissions());
+            out.putLong(mapping.file()).putLong(mapping.offset());
+        }
+        return out.put(ranges).array();
+    }
+
+    /** Recreates the memory as of a {@link #snapshot}, without loading any page. */
+    public static Memory restore(PageSource source, byte[] saved) {
+        ByteBuffer in = ByteBuffer.wrap(saved);
+        Memory memory = new Memory(source, in.getLong());
+        memory.charge = in.getLong();
+        for (int count = in.getInt(); count > 0; count--) {
+            memory.mappings.put(new Mapping(in.getLong(), in.getLong(), in.get(), in.getLong(), in.getLong()));
+        }
+        memory.pages.restoreRanges(in);
+        return memory;
+    }
+
+    /** Returns the size of the loaded pages that could be evicted. It differs between replicas. */
+    public long cachedBytes() {
+        return (long) pages.cleanCount() * PAGE_SIZE;
+    }
+
+    /**
+     * Sets the size above which clean pages are evicted. The cache can exceed it by 32 MiB of recently read pages and by
+     * the executable pages in use. The guest cannot observe the limit.
+     */
+    public void limitCache(long bytes) {
+        cacheLimit = bytes;
+    }
+
+    /** Evicts only here, so that the guest is charged for every page that must be loaded again. */
+    private void resetRecentPages() {
+        pages.recent.clear();
+        if (cachedBytes() > cacheLimit) {
+            evictCleanPages();
+        } else {
+            invalidate(0, SIZE);
+        }
+    }
+
+    /** Injects a fault: flips the lowest bit of a byte in the loaded copy of its page, unless the page is untouched zeros. */
+    public void flipBit(long address) {
+        byte[] page = pages.forReading(address & -PAGE_SIZE, require(address, READ | WRITE | EXECUTE));
+        if (page != Pages.ZEROS) {
+            page[offset(address)] ^= 1;
+        }
+    }
+
+    /** Evicts all clean pages, which the guest cannot observe. */
+    public void evictCleanPages() {
+        pages.evict(0, SIZE);
+        Arrays.fill(codeTags, NO_PAGE);
+        invalidate(0, SIZE);
+    }
+
+    /** Compares one loaded clean page, in rotation, with its source. Returns false if it was corrupt and is now repaired. */
+    public boolean verifyCleanPage() {
+        boolean intact = pages.verifyNext(mappings);
+        if (!intact) {
+            codeVersion = new Object();
+        }
+        return intact;
+    }
+
+    /** Copies guest memory into an array. */
+    public void read(long address, byte[] into, int offset, int length) {
+        for (int done = 0; done < length; ) {
+            int position = offset(address + done);
+            int count = Math.min(length - done, PAGE_SIZE - position);
+            System.arraycopy(readable(address + done), position, into, offset + done, count);
+            done += count;
+        }
+    }
+
+    /** Copies an array into guest memory. After a fault, the pages before the faulting one have been written. */
+    public void write(long address, byte[] from, int offset, int length) {
+        for (int done = 0; done < length; ) {
+            int position = offset(address + done);
+            int count = Math.min(length - done, PAGE_SIZE - position);
+            System.arraycopy(from, offset + done, writable(address + done), position, count);
+            done += count;
+        }
+    }
+
+    // A tag matches only if the address is also aligned, so the fast paths never cross a page boundary.
+
+    public byte readByte(long address) {
+        return readable(address)[offset(address)];
+    }
+
+    public short readShort(long address) {
+        int slot = slot(address);
+        return readTags[slot] == (address & (-PAGE_SIZE | 1))
+                ? (short) SHORT.get(tlb[slot], offset(address))
+                : (short) readSlowly(address, Short.BYTES);
+    }
+
+    public int readInt(long address) {
+        int slot = slot(address);
+        return readTags[slot] == (address & (-PAGE_SIZE | 3))
+                ? (int) INT.get(tlb[slot], offset(address))
+                : (int) readSlowly(address, Integer.BYTES);
+    }
+
+    public long readLong(long address) {
+        int slot = slot(address);
+        return readTags[slot] == (address & (-PAGE_SIZE | 7))
+                ? (long) LONG.get(tlb[slot], offset(address))
+                : readSlowly(address, Long.BYTES);
+    }
+
+    public void writeByte(long address, byte value) {
+        writable(address)[offset(address)] = value;
+    }
+
+    public void writeShort(long address, short value) {
+        int slot = slot(address);
+        if (writeTags[slot] == (address & (-PAGE_SIZE | 1))) {
+            SHORT.set(tlb[slot], offset(address), value);
+        } else {
+            writeSlowly(address, value, Short.BYTES);
+        }
+    }
+
+    public void writeInt(long address, int value) {
+        int slot = slot(address);
+        if (writeTags[slot] == (address & (-PAGE_SIZE | 3))) {
+            INT.set(tlb[slot], offset(address), value);
+        } else {
+            writeSlowly(address, value, Integer.BYTES);
+        }
+    }
+
+    public void writeLong(long address, long value) {
+        int slot = slot(address);
+        if (writeTags[slot] == (address & (-PAGE_SIZE | 7))) {
+            LONG.set(tlb[slot], offset(address), value);
+        } else {
+            writeSlowly(address, value, Long.BYTES);
+        }
+    }
+
+    private long readSlowly(long address, int size) {
+        long value = 0;
+        for (int i = 0; i < size; i++) {
+            value |= (readByte(address + i) & 0xffL) << (8 * i);
+        }
+        return value;
+    }
+
+    private void writeSlowly(long address, long value, int size) {
+        // Check both pages first, so that a store that faults writes nothing.
+        writable(address);
+        writable(address + size - 1);
+        for (int i = 0; i < size; i++) {
+            writeByte(address + i, (byte) (value >>> (8 * i)));
+        }
+    }
+
+    private byte[] readable(long address) {
+        int slot = slot(address);
+        return readTags[slot] == (address & -PAGE_SIZE) ? tlb[slot] : loadForReading(address);
+    }
+
+    private byte[] writable(long address) {
+        int slot = slot(address);
+        return writeTags[slot] == (address & -PAGE_SIZE) ? tlb[slot] : loadForWriting(address);
+    }
+
+    private byte[] loadForReading(long address) {
+        long page = address & -PAGE_SIZE;
+        Mapping mapping = require(address, READ | WRITE);
+        if (!pages.recent.contains(page) && pages.hasSource(page, mapping)) {
+            addCharge(READ_CHARGE);
+            if (pages.recent.size() == RECENT_PAGES_MAX) {
+                resetRecentPages();
+            }
+            pages.recent.add(page);
+        }
+        return enter(page, pages.forReading(page, mapping), NO_PAGE);
+    }
+
+    private byte[] loadForWriting(long address) {
+        long page = address & -PAGE_SIZE;
+        Mapping mapping = require(address, WRITE);
+        if (!pages.isDirty(page)) {
+            if (!pages.isStored(page) && privateBytes() + PAGE_SIZE > limitBytes) {
+                throw new Fault(Trap.OUT_OF_MEMORY, address);
+            }
+            addCharge(PAGE_CHARGE);
+        }
+        return enter(page, pages.forWriting(page, mapping), page);
+    }
+
+    private byte[] enter(long page, byte[] data, long writeTag) {
+        int slot = slot(page);
+        readTags[slot] = page;
+        writeTags[slot] = writeTag;
+        tlb[slot] = data;
+        return data;
+    }
+
+    private void addCharge(int amount) {
+        if (charge >= chargeLimit) {
+            throw Fault.PREEMPTED;
+        }
+        charge += amount;
+    }
+
+    /** Lets the guest's accesses add about {@code amount} to the charge, but always enough for one instruction. */
+    void limitCharge(long amount) {
+        chargeLimit = charge + Math.min(Math.max(amount, 2 * PAGE_CHARGE), Long.MAX_VALUE - charge);
+    }
+
+    Object codeVersion() {
+        return codeVersion;
+    }
+
+    /** Returns whether an instruction at this address can only change together with the {@link #codeVersion}. */
+    boolean isConstantCode(long pc) {
+        Mapping mapping = mappings.at(pc);
+        return mapping != null && (mapping.permissions() & (WRITE | EXECUTE)) == EXECUTE && pc + 4 <= mapping.end();
+    }
+
+    /** Returns the 16 or 32 bits of an instruction. */
+    int fetch(long pc) {
+        int low = fetchHalf(pc);
+        return Instruction.isCompressed(low) ? low : low | fetchHalf(pc + 2) << 16;
+    }
+
+    private int fetchHalf(long address) {
+        int slot = slot(address) & (CODE_TLB_SIZE - 1);
+        long page = address & -PAGE_SIZE;
+        if (codeTags[slot] != page) {
+            codeTlb[slot] = pages.forReading(page, require(address, EXECUTE));
+            // A write replaces the shared page of zeros, but changes any other page in place.
+            codeTags[slot] = codeTlb[slot] == Pages.ZEROS ? NO_PAGE : page;
+        }
+        return (short) SHORT.get(codeTlb[slot], offset(address)) & 0xffff;
+    }
+
+    private Mapping require(long address, int anyOf) {
+        Mapping mapping = mappings.at(address);
+        if (mapping == null || (mapping.permissions() & anyOf) == 0) {
+            throw new Fault(mapping == null ? Trap.UNMAPPED : Trap.FORBIDDEN, address);
+        }
+        return mapping;
+    }
+
+    private static int slot(long address) {
+        return (int) (address >>> PAGE_SHIFT) & (TLB_SIZE - 1);
+    }
+
+    private static int offset(long address) {
+        return (int) address & OFFSET_MASK;
+    }
+}

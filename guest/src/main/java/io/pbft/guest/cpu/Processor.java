@@ -1,0 +1,160 @@
+package io.pbft.guest.cpu;
+
+import static io.pbft.guest.cpu.Decoder.field;
+
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Executes guest threads, one at a time. Between runs it contains only caches, so keep one for as long as the guest
+ * exists, also when the harts and the memory are restored from a snapshot.
+ */
+public final class Processor {
+    private static final int FFLAGS = 1;
+    private static final int FRM = 2;
+    private static final int FCSR = 3;
+    private static final int CYCLE = 0xc00;
+    private static final int INSTRET = 0xc02;
+
+    final Regions regions;
+    /** The number of instructions that are left in this run. It is negative if the run has exceeded its budget. */
+    long budget;
+
+    private final FloatUnit floatUnit = new FloatUnit();
+    private final Atomics atomics = new Atomics();
+
+    private Hart hart = new Hart();
+    private @Nullable Memory memory;
+    private long granted;
+    private long startNanos;
+    private @Nullable Trap trap;
+    private long trapAddress;
+
+    /** Creates a CPU that translates frequently executed code to JVM bytecode. */
+    public Processor() {
+        this(1000);
+    }
+
+    /**
+     * Creates a CPU with the given threshold for translation, which has no effect on results.
+     *
+     * @param threshold how often a block is interpreted before it is translated, or 0 to translate nothing
+     */
+    public Processor(int threshold) {
+        regions = new Regions(threshold);
+    }
+
+    /**
+     * Runs a hart until it traps or has used its budget of instructions. A run can exceed the budget by one page of
+     * instructions. It also ends when the {@linkplain Memory#takeCharge charge} for the pages that it used reaches
+     * the budget. Each run starts without a load reservation.
+     *
+     * @param nanos the guest's clock, which counter registers report plus 1 for each instruction of this run
+     */
+    public Trap run(Hart hart, Memory memory, long budget, long nanos) {
+        this.hart = hart;
+        this.memory = memory;
+        this.budget = budget;
+        granted = budget;
+        startNanos = nanos;
+        trap = null;
+        atomics.clearReservation();
+        regions.use(memory);
+        memory.limitCharge(budget);
+        try {
+            while (trap == null) {
+                runUntil(hart.pc, Region.STOPPED, hart.registers, memory, 0);
+            }
+            return trap;
+        } finally {
+            memory.limitCharge(Long.MAX_VALUE);
+            regions.earn(executed());
+            this.memory = null;
+        }
+    }
+
+    /** Returns the number of instructions that the last run completed. */
+    public long executed() {
+        return granted - budget;
+    }
+
+    /** Returns the address that caused the last trap: the address of a failed access, or else the program counter. */
+    public long trapAddress() {
+        return trapAddress;
+    }
+
+    /** Returns how many regions of code this CPU has translated. The number differs between replicas. */
+    public long translations() {
+        return regions.translations();
+    }
+
+    // The interpreter and translated code call the remaining methods.
+
+    /** Continues a guest call from {@code pc} until it reaches its return address. Returns false if it stopped instead. */
+    boolean finishCall(long pc, long returnAddress, long[] x, Memory memory, int depth) {
+        return pc == returnAddress || runUntil(pc, returnAddress, x, memory, depth + 1);
+    }
+
+    private boolean runUntil(long start, long end, long[] x, Memory memory, int depth) {
+        long pc = start;
+        while (pc != end && pc != Region.STOPPED) {
+            pc = regions.find(pc, memory, depth).run(this, x, memory, pc, depth);
+        }
+        return pc != Region.STOPPED;
+    }
+
+    /** Preempts the hart if the budget is used up, including {@code uncounted} instructions that it has completed. */
+    void checkBudget(int uncounted) {
+        if (budget <= uncounted) {
+            throw Fault.PREEMPTED;
+        }
+    }
+
+    /** Ends the run before the instruction at {@code pc}. */
+    long stop(Fault fault, long pc, int uncounted) {
+        budget -= uncounted;
+        trap = fault.trap();
+        trapAddress = fault.hasAddress() ? fault.address() : pc;
+        return unwind(pc);
+    }
+
+    long systemCall(long next) {
+        trap = Trap.SYSTEM_CALL;
+        trapAddress = next;
+        return unwind(next);
+    }
+
+    /** Leaves all translated code. Unless there is a trap, the run continues at {@code pc} with an empty Java stack. */
+    long unwind(long pc) {
+        hart.pc = pc;
+        return Region.STOPPED;
+    }
+
+    void executeFloat(int bits) {
+        floatUnit.execute(bits, hart);
+    }
+
+    void executeAtomic(int bits) {
+        atomics.execute(bits, hart, Objects.requireNonNull(memory));
+    }
+
+    void executeCsr(int bits) {
+        int csr = bits >>> 20;
+        int function = field(bits, 12, 2);
+        int source = field(bits, 15, 5);
+        boolean writes = function == 1 || source != 0;
+        if (csr >= CYCLE && csr <= INSTRET && !writes) {
+            hart.set(field(bits, 7, 5), startNanos + executed());
+            return;
+        } else if (csr < FFLAGS || csr > FCSR) {
+            throw Fault.ILLEGAL;
+        }
+        int shift = csr == FRM ? 5 : 0;
+        int mask = csr == FFLAGS ? 0x1f : csr == FRM ? 0xe0 : 0xff;
+        int old = (hart.fcsr & mask) >> shift;
+        int operand = field(bits, 14, 1) != 0 ? source : (int) hart.get(source);
+        int value = function == 1 ? operand : function == 2 ? old | operand : old & ~operand;
+        hart.fcsr = (hart.fcsr & ~mask) | ((value << shift) & mask);
+        hart.set(field(bits, 7, 5), old);
+    }
+}

@@ -1,0 +1,119 @@
+package io.pbft.guest.cpu;
+
+import java.util.Arrays;
+import java.util.Map;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Decides which code is translated, and finds the translations. Both their total size and the rate at which they are
+ * created are limited, so that a guest cannot exhaust the host's memory or time.
+ */
+final class Regions {
+    /** The limit on translated instructions, at which all translations are dropped. */
+    static final int SIZE_MAX = 150_000;
+    /** The number of instructions that the guest must execute to pay for one translation. */
+    static final int PRICE = 20_000;
+    /** The number of translations that the guest can save up for. */
+    static final int BURST = 256;
+
+    private static final int CLASS_SIZE = 32;
+    private static final int DEPTH_MAX = 48;
+    private static final int SLOTS = 1 << 16;
+
+    private static final Region UNWIND = new Region() {
+        @Override
+        long run(Processor cpu, long[] x, Memory memory, long pc, int depth) {
+            return cpu.unwind(pc);
+        }
+    };
+
+    private record Translation(FlowGraph graph, Region region) {}
+
+    private final int threshold;
+    private final Region interpreter = new Interpreter();
+    /** The regions that match the current memory. Each is in the slot of its entry or in the neighboring slot. */
+    private final Region[] active = new Region[SLOTS];
+    /** How often blocks were interpreted. Blocks may share a slot, which only affects what is translated. */
+    private final int[] counts = new int[SLOTS];
+    /** All translations, which are reused after a change of the memory if their instructions are still the same. */
+    private final Map<Long, Translation> known = new TreeMap<>();
+
+    private @Nullable Object codeVersion;
+    private int size;
+    private long credit = (long) BURST * PRICE;
+    private long translations;
+
+    Regions(int threshold) {
+        this.threshold = threshold;
+    }
+
+    long translations() {
+        return translations;
+    }
+
+    /** Prepares for a run. Mappings cannot change during a run, and writable code is never translated. */
+    void use(Memory memory) {
+        if (codeVersion != memory.codeVersion()) {
+            codeVersion = memory.codeVersion();
+            Arrays.fill(active, interpreter);
+        }
+    }
+
+    void earn(long instructions) {
+        credit = Math.min(credit + instructions, (long) BURST * PRICE);
+    }
+
+    Region find(long pc, Memory memory, int depth) {
+        Region region = active[slot(pc)];
+        return region.entry == pc && depth < DEPTH_MAX ? region : findSlowly(pc, memory, depth);
+    }
+
+    private Region findSlowly(long pc, Memory memory, int depth) {
+        int slot = slot(pc);
+        if (depth >= DEPTH_MAX) {
+            return UNWIND;
+        } else if (active[slot ^ 1].entry == pc) {
+            return active[slot ^ 1];
+        } else if (threshold == 0 || ++counts[slot] < threshold) {
+            return interpreter;
+        }
+        counts[slot] = 1;
+        int free = active[slot] == interpreter ? slot : slot ^ 1;
+        if (active[free] != interpreter) {
+            return interpreter;
+        }
+        Region region = translate(pc, memory);
+        active[free] = region;
+        return region;
+    }
+
+    private Region translate(long pc, Memory memory) {
+        Translation translation = known.get(pc);
+        if (translation == null || !translation.graph.matches(memory)) {
+            if (credit < PRICE || !memory.isConstantCode(pc)) {
+                return interpreter;
+            }
+            credit -= PRICE;
+            FlowGraph graph = new FlowGraph(memory, pc, block -> counts[slot(block)] > 0);
+            if (size > SIZE_MAX) {
+                known.clear();
+                Arrays.fill(active, interpreter);
+                size = 0;
+            }
+            translation = new Translation(graph, Translator.translate(graph));
+            known.put(pc, translation);
+            size += graph.instructions.size() + CLASS_SIZE;
+            translations++;
+        }
+        // The other blocks are about to reach the threshold too, but need no regions of their own.
+        for (long block : translation.graph.blocks) {
+            counts[slot(block)] = Math.min(counts[slot(block)], 1);
+        }
+        return translation.region;
+    }
+
+    private static int slot(long pc) {
+        return (int) (pc >>> 1 ^ pc >>> 17) & (SLOTS - 1);
+    }
+}
