@@ -1,0 +1,171 @@
+package io.pbft.guest.cpu;
+
+import static io.pbft.guest.cpu.assembler.Assembler.A0;
+import static io.pbft.guest.cpu.assembler.Assembler.A1;
+import static io.pbft.guest.cpu.assembler.Assembler.RA;
+import static io.pbft.guest.cpu.assembler.Assembler.SP;
+import static io.pbft.guest.cpu.assembler.Assembler.ZERO;
+import static io.pbft.guest.cpu.assembler.ElfWriter.CODE;
+import static io.pbft.guest.cpu.assembler.ElfWriter.DATA;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.pbft.guest.cpu.assembler.Assembler;
+import io.pbft.guest.cpu.assembler.BareProcess;
+import io.pbft.guest.cpu.assembler.RandomProgram;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Random;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+class TranslatorTest {
+    private final Processor interpreting = new Processor(0);
+
+    @ParameterizedTest
+    @ValueSource(ints = {1, 2, 3, 4, 5, 6})
+    void translationEvictionAndRestoreDoNotChangeRandomPrograms(int seed) {
+        byte[] code = RandomProgram.generate(seed, 250, 20);
+        BareProcess expected = new BareProcess(code, RandomProgram.DATA_BYTES);
+        BareProcess actual = new BareProcess(code, RandomProgram.DATA_BYTES);
+        Processor translating = new Processor(seed);
+        Random random = new Random(seed);
+        for (boolean running = true; running; ) {
+            long budget = 1L + random.nextInt(1 << random.nextInt(14));
+            running = expected.step(interpreting, budget);
+            actual.step(translating, budget);
+            assertThat(state(actual, translating)).isEqualTo(state(expected, interpreting));
+            if (random.nextInt(100) == 0) {
+                actual.memory.evictCleanPages();
+            } else if (random.nextInt(100) == 0) {
+                byte[] saved = actual.memory.snapshot(actual);
+                assertThat(saved).isEqualTo(expected.memory.snapshot(expected));
+                actual.memory = Memory.restore(actual, saved);
+            }
+        }
+        assertThat(actual.output()).hasSizeGreaterThan(100_000).isEqualTo(expected.output());
+        assertThat(translating.translations()).isGreaterThan(20);
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {1, 2, 3})
+    void randomBytesTrapIdenticallyInBothEngines(int seed) {
+        Random random = new Random(seed);
+        Assembler asm = new Assembler();
+        for (int i = 0; i < 3000; i++) {
+            int bits = random.nextInt();
+            while (Decoder.decode(bits).op() == Op.ILLEGAL && random.nextInt(20) != 0) {
+                bits = random.nextInt();
+            }
+            if (Instruction.isCompressed(bits)) {
+                asm.half(bits);
+            } else {
+                asm.word(bits);
+            }
+        }
+        byte[] code = asm.assemble();
+        BareProcess expected = new BareProcess(code, 1 << 16);
+        BareProcess actual = new BareProcess(code, 1 << 16);
+        Processor translating = new Processor(2);
+        for (int run = 0; run < 3000; run++) {
+            long pc = CODE + 62L * random.nextInt(code.length / 62);
+            for (int register = 1; register < 32; register++) {
+                long value = (random.nextInt(4) == 0 ? CODE : DATA) + random.nextInt(1 << 13);
+                expected.hart.set(register, value);
+                actual.hart.set(register, value);
+            }
+            expected.hart.setPc(pc);
+            actual.hart.setPc(pc);
+            compareRun(expected, actual, translating, random.nextInt(40));
+        }
+        assertThat(translating.translations()).isGreaterThan(100);
+    }
+
+    @Test
+    void deepRecursionNeedsNoDeepJavaStack() {
+        Assembler asm = new Assembler()
+                .li(SP, DATA + (1 << 20))
+                .li(A0, 100_000)
+                .call("sum")
+                .ecall();
+        asm.label("sum").beq(A0, ZERO, "done").add(A1, A1, A0).addi(A0, A0, -1);
+        asm.addi(SP, SP, -8)
+                .sd(RA, SP, 0)
+                .call("sum")
+                .ld(RA, SP, 0)
+                .addi(SP, SP, 8)
+                .label("done")
+                .ret();
+        BareProcess actual = new BareProcess(asm.assemble(), 1 << 20);
+        compareRun(new BareProcess(asm.assemble(), 1 << 20), actual, new Processor(2), 10_000_000);
+        assertThat(actual.hart.get(A1)).isEqualTo(5_000_050_000L);
+    }
+
+    @Test
+    void changedCodeReplacesItsTranslation() {
+        Processor processor = new Processor(1);
+        BareProcess process = new BareProcess(new byte[0], 1 << 16);
+        for (int value : new int[] {1, 2, 2}) {
+            byte[] code = new Assembler().li(A0, value).ecall().assemble();
+            process.memory.protect(CODE, Memory.PAGE_SIZE, Memory.WRITE);
+            process.memory.write(CODE, code, 0, code.length);
+            process.memory.protect(CODE, Memory.PAGE_SIZE, Memory.EXECUTE);
+            process.hart.setPc(CODE);
+            assertThat(processor.run(process.hart, process.memory, 100, 0)).isEqualTo(Trap.SYSTEM_CALL);
+            assertThat(process.hart.get(A0)).isEqualTo(value);
+        }
+        assertThat(processor.translations()).as("unchanged code is reused").isEqualTo(2);
+
+        process.memory.protect(CODE, Memory.PAGE_SIZE, Memory.READ);
+        process.hart.setPc(CODE);
+        assertThat(processor.run(process.hart, process.memory, 100, 0)).isEqualTo(Trap.FORBIDDEN);
+    }
+
+    @Test
+    void selfModifyingCodeSeesEachWriteAndIsNotTranslated() {
+        // Each round increments the immediate of the instruction that follows the store.
+        Assembler asm = new Assembler().la(SP, "patched").li(RA, 1 << 20);
+        asm.label("loop")
+                .lw(A1, SP, 0)
+                .add(A1, A1, RA)
+                .sw(A1, SP, 0)
+                .label("patched")
+                .addi(A0, A0, 0);
+        asm.srli(A1, A1, 20).addi(A1, A1, -100).bne(A1, ZERO, "loop").ecall();
+        BareProcess process = new BareProcess(asm.assemble(), 1 << 16);
+        process.memory.protect(CODE, Memory.PAGE_SIZE, Memory.WRITE | Memory.EXECUTE);
+        Processor processor = new Processor(1);
+
+        assertThat(processor.run(process.hart, process.memory, 10_000, 0)).isEqualTo(Trap.SYSTEM_CALL);
+        assertThat(process.hart.get(A0)).isEqualTo(5050);
+        assertThat(processor.translations()).isZero();
+    }
+
+    @Test
+    void guestMustExecuteInstructionsToEarnTranslations() {
+        Assembler asm = new Assembler();
+        for (int i = 0; i < 2000; i++) {
+            asm.ecall();
+        }
+        BareProcess process = new BareProcess(asm.assemble(), 1 << 16);
+        Processor processor = new Processor(1);
+        for (int i = 0; i < 2000; i++) {
+            assertThat(processor.run(process.hart, process.memory, 10, 0)).isEqualTo(Trap.SYSTEM_CALL);
+        }
+        assertThat(processor.translations()).isEqualTo(Regions.BURST);
+    }
+
+    private void compareRun(BareProcess expected, BareProcess actual, Processor translating, long budget) {
+        Trap trap = interpreting.run(expected.hart, expected.memory, budget, 1000);
+        assertThat(translating.run(actual.hart, actual.memory, budget, 1000)).isEqualTo(trap);
+        assertThat(state(actual, translating)).isEqualTo(state(expected, interpreting));
+    }
+
+    private static List<Object> state(BareProcess process, Processor processor) {
+        return List.of(
+                processor.executed(),
+                processor.trapAddress(),
+                process.memory.takeCharge(),
+                Arrays.toString(process.hart.save()));
+    }
+}
