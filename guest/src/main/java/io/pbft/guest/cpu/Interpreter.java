@@ -42,6 +42,7 @@ final class Interpreter extends Region {
     }
 
     /** Executes an instruction, or returns false if it ends the block. */
+    @SuppressWarnings("IntLongMath") // Operations on words compute 32 bits and extend the sign.
     private static boolean execute(Processor cpu, long[] x, Memory memory, Instruction instruction, long pc) {
         int rd = instruction.rd();
         long a = x[instruction.rs1()];
