@@ -1,6 +1,5 @@
 package io.pbft.guest.cpu.assembler;
 
-import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
@@ -15,7 +14,6 @@ import java.util.function.IntToLongFunction;
  * Assembles position-independent RV64 code. Operands are in the order of RISC-V assembly, except that loads and stores
  * take the base register before the offset. Labels may be used before they are defined.
  */
-@CanIgnoreReturnValue
 public final class Assembler {
     public static final int ZERO = 0;
     public static final int RA = 1;

@@ -23,7 +23,7 @@ public final class BareProcess implements PageSource, PageSink {
     public BareProcess(byte[] code, long dataBytes) {
         this.code = code.clone();
         memory = new Memory(this, dataBytes);
-        long codeBytes = (code.length + Memory.PAGE_SIZE) & -Memory.PAGE_SIZE;
+        long codeBytes = ((long) code.length + Memory.PAGE_SIZE) & -Memory.PAGE_SIZE;
         memory.map(ElfWriter.CODE, codeBytes, Memory.READ | Memory.EXECUTE, 0, 0);
         memory.map(ElfWriter.DATA, dataBytes, Memory.READ | Memory.WRITE);
         hart.setPc(ElfWriter.CODE);

@@ -18,7 +18,7 @@ final class Operands {
     private static long floatingPoint(Random random, int exponentBits, int fractionBits) {
         int max = (1 << exponentBits) - 1;
         int bias = max / 2;
-        long exponent = switch (random.nextInt(10)) {
+        int exponent = switch (random.nextInt(10)) {
             case 0 -> 0;
             case 1 -> random.nextInt(3);
             case 2 -> max - random.nextInt(3);

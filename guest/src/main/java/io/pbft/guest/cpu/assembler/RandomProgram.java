@@ -122,15 +122,18 @@ public final class RandomProgram {
     private void instruction() {
         int rd = random.nextInt(16) == 0 ? ZERO : register();
         int common = rd << 7 | random.nextInt(8) << 12;
-        switch (random.nextInt(16)) {
+        // The other widths encode vector accesses, some of which QEMU executes even without the V extension.
+        int floatLoad = rd << 7 | (1 + random.nextInt(4)) << 12 | 0x07;
+        switch (random.nextInt(18)) {
             case 0, 1 -> emit(common | pick(0x33, 0x3b) | operand() << 15 | operand() << 20 | funct7());
             case 2 -> emit(common | pick(0x13, 0x1b) | operand() << 15 | random.nextInt(64) << 20 | funct7());
             case 3 -> emit(common | pick(0x13, 0x13, 0x1b, 0x17, 0x37) | operand() << 15 | random.nextInt() << 20);
-            case 4 -> emit(common | pick(0x03, 0x03, 0x07) | SP << 15 | random.nextInt(128) << 20);
-            case 5 -> asm.s(pick(0x23, 0x23, 0x27), random.nextInt(5), operand(), SP, random.nextInt(128));
-            case 6 -> atomic(rd);
-            case 7, 8 -> compressed();
-            case 9 -> emit(common | 0x73 | register() << 15 | pick(1, 2, 3, 3, 0x300) << 20 | 1 << 12);
+            case 4 -> emit(pick(common | 0x03, common | 0x03, floatLoad) | SP << 15 | random.nextInt(128) << 20);
+            case 5 -> asm.s(0x23, random.nextInt(5), operand(), SP, random.nextInt(128));
+            case 6 -> asm.s(0x27, 1 + random.nextInt(4), floatOperand(), SP, random.nextInt(128));
+            case 7 -> atomic(rd);
+            case 8, 9 -> compressed();
+            case 10 -> emit(common | 0x73 | register() << 15 | pick(1, 2, 3, 3, 0x300) << 20 | 1 << 12);
             default -> floatingPoint(rd);
         }
     }
