@@ -1,0 +1,51 @@
+package io.pbft.guest.linux;
+
+import java.util.Arrays;
+
+/** A FIFO queue of bytes. Operations take amortized linear time, and the heap use is proportional to the size. */
+final class ByteQueue {
+    private static final int RETAINED = 1024;
+
+    private byte[] data = new byte[0];
+    private int start;
+    private int end;
+
+    int size() {
+        return end - start;
+    }
+
+    void add(byte[] bytes, int length) {
+        if (length > data.length - end) {
+            resize(2 * size() + length);
+        }
+        System.arraycopy(bytes, 0, data, end, length);
+        end += length;
+    }
+
+    byte[] peek(int max) {
+        return Arrays.copyOfRange(data, start, start + Math.min(max, size()));
+    }
+
+    void remove(int count) {
+        start += count;
+        if (data.length > RETAINED && size() < data.length / 4) {
+            resize(2 * size());
+        } else if (start == end) {
+            start = 0;
+            end = 0;
+        }
+    }
+
+    private void resize(int capacity) {
+        data = Arrays.copyOfRange(data, start, start + capacity);
+        end -= start;
+        start = 0;
+    }
+
+    void code(Coder coder) {
+        byte[] bytes = coder.bytes(peek(size()));
+        if (coder.decoding) {
+            add(bytes, bytes.length);
+        }
+    }
+}

@@ -1,0 +1,255 @@
+package io.pbft.guest.linux;
+
+import io.pbft.guest.cpu.Memory;
+import io.pbft.guest.cpu.Processor;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A Linux process and its kernel. The same calls always give the same results, and a guest behaves identically whether it
+ * continues after {@link #snapshot()} or is restored from that snapshot. Not thread-safe.
+ *
+ * <p>The caller chooses the ID of each connection, and must {@link #close} every connection that it opened, even after the
+ * guest has closed its side. Calls with an unknown ID have no effect. Methods that only return a value have no side effects.
+ */
+public final class Guest {
+    public static final int SIGKILL = 9;
+    public static final int SIGTERM = 15;
+    private static final int PART_BYTES = 16 << 10;
+
+    /**
+     * The end of a process.
+     *
+     * @param status the exit code, 128 plus the number of a fatal signal, or 127 if the program could not be loaded
+     */
+    public record Exit(int status, String reason) {}
+
+    private final Store store;
+    final Kernel kernel;
+
+    private Guest(Image image, Store store, Processor processor) {
+        this.store = store;
+        this.kernel = new Kernel(image, store, processor);
+    }
+
+    /** Creates a guest with no process and no writable files. The store must be empty. */
+    public static Guest create(Image image, Store store) {
+        return new Guest(image, store, new Processor());
+    }
+
+    /** Loads the last snapshot. Memory pages and file blocks are read on demand. */
+    public static Guest restore(Image image, Store store) {
+        return restore(image, store, new Processor());
+    }
+
+    /** Like {@link #restore(Image, Store)}, but reuses a CPU and with it the code that the CPU has translated. */
+    public static Guest restore(Image image, Store store, Processor processor) {
+        Guest guest = new Guest(image, store, processor);
+        List<byte[]> parts = new ArrayList<>();
+        for (byte[] part; (part = store.get(partKey(parts.size()))) != null; ) {
+            parts.add(part);
+        }
+        ByteBuffer encoded = ByteBuffer.allocate(parts.size() * PART_BYTES);
+        parts.forEach(encoded::put);
+        guest.kernel.code(Coder.decoder(encoded.array()));
+        return guest;
+    }
+
+    /**
+     * Replaces the process, if any, without running guest code. Writable files and the log are retained, memory is discarded,
+     * and connections end. A program that cannot be loaded results in an {@link #exit()}. If the image is a different one,
+     * the caller must take a snapshot before it restores the guest again.
+     */
+    public void start(Image image, Program program, long timeMillis, byte[] seed) {
+        kernel.advance(timeMillis, seed);
+        kernel.start(image, program);
+        kernel.settle();
+    }
+
+    /**
+     * Runs until all threads wait or the budget is spent, and returns the cost in instructions. The cost can exceed the budget
+     * by one basic block or one system call.
+     */
+    public long run(long budget, long timeMillis, byte[] seed) {
+        kernel.advance(timeMillis, seed);
+        return kernel.scheduler.run(budget);
+    }
+
+    /** Returns whether a run would make progress without new input or a later time. */
+    public boolean runnable() {
+        return kernel.scheduler.runnable();
+    }
+
+    /** Returns the time of the next timeout, or {@link Long#MAX_VALUE} if there is none. */
+    public long deadlineMillis() {
+        long nanos = kernel.scheduler.deadline();
+        return nanos == Task.NEVER ? Long.MAX_VALUE : (nanos + Kernel.NANOS_PER_MILLI - 1) / Kernel.NANOS_PER_MILLI;
+    }
+
+    /** Returns how the process ended, or null while it is alive. */
+    public @Nullable Exit exit() {
+        return kernel.exit;
+    }
+
+    /** Sends a signal to the process. {@link #SIGKILL} ends it immediately. */
+    public void signal(int signal) {
+        if (Signals.isValid(signal)) {
+            kernel.signals.sendToProcess(signal);
+            kernel.settle();
+        }
+    }
+
+    /**
+     * Opens a connection, whose peer address is 127.0.0.0 plus the low 24 bits of {@code client + 1}. Returns false if the ID
+     * is in use, no socket listens on the port, or the guest has too many connections.
+     */
+    public boolean connect(long id, int port, int client) {
+        return kernel.network.connectFromOutside(id, port, client);
+    }
+
+    /** Returns how many bytes {@link #send} accepts. Only sending or the end of the connection lowers the number. */
+    public int capacity(long id) {
+        Socket remote = remote(id);
+        return remote == null || remote.peer == null || remote.outputEnded ? 0 : remote.peer.free();
+    }
+
+    /** Appends at most {@link #capacity} bytes to the guest's input, and returns their number. */
+    public int send(long id, byte[] bytes) {
+        Socket remote = remote(id);
+        int count = Math.min(bytes.length, capacity(id));
+        if (remote != null) {
+            remote.append(bytes, count);
+        }
+        return count;
+    }
+
+    /** Ends the guest's input, while its output stays open. */
+    public void shutdown(long id) {
+        Socket remote = remote(id);
+        if (remote != null) {
+            remote.endOutput();
+        }
+    }
+
+    /** Closes the connection, discards its output and releases its ID. The guest can still read the remaining input. */
+    public void close(long id) {
+        Socket remote = kernel.network.connections.remove(id);
+        if (remote != null) {
+            kernel.descriptors.release(remote);
+        }
+    }
+
+    /** Removes and returns at most {@code max} bytes of output. */
+    public byte[] receive(long id, int max) {
+        Socket remote = remote(id);
+        if (remote == null) {
+            return new byte[0];
+        }
+        byte[] bytes = remote.input.peek(Math.max(0, max));
+        remote.consume(bytes.length);
+        return bytes;
+    }
+
+    /** Returns whether the guest has ended its output and all of it has been received. It may still read input. */
+    public boolean ended(long id) {
+        Socket remote = remote(id);
+        return remote == null || (remote.inputEnded && remote.input.size() == 0);
+    }
+
+    /** Returns whether the guest has closed its socket or exited. Output may remain, and no further input is accepted. */
+    public boolean closed(long id) {
+        Socket remote = remote(id);
+        return remote == null || remote.peer == null;
+    }
+
+    /** Returns, in ascending order, the connections that have output or whose output has ended. */
+    public List<Long> pending() {
+        List<Long> ids = new ArrayList<>();
+        kernel.network.connections.forEach((id, remote) -> {
+            if (remote.inputEnded || remote.input.size() > 0) {
+                ids.add(id);
+            }
+        });
+        return ids;
+    }
+
+    /** Returns, in ascending order, the connections that the caller has not closed. */
+    public List<Long> connections() {
+        return List.copyOf(kernel.network.connections.keySet());
+    }
+
+    /** Returns the TCP ports that the guest listens on, in ascending order. */
+    public List<Integer> ports() {
+        return kernel.network.listeningPorts();
+    }
+
+    /** Returns the last 64 KiB of standard output and standard error. */
+    public byte[] log() {
+        return kernel.log.peek(Kernel.LOG_BYTES);
+    }
+
+    /** Returns a range of a file, which is shorter at the end of the file, or null if the path is not a regular file. */
+    public byte @Nullable [] readFile(String path, long position, int length) {
+        try {
+            Node node = kernel.files.existing(kernel.files.resolve("/", FileSystem.toBytes(path), true));
+            return node.type == Node.FileType.FILE && position >= 0 ? kernel.files.read(node, position, length) : null;
+        } catch (Errno e) {
+            return null;
+        } finally {
+            // A query must not change the cost of the next run.
+            kernel.files.takeCharge();
+        }
+    }
+
+    /** Returns how often each unsupported system call was made, by number. */
+    public SortedMap<Integer, Long> unsupportedCalls() {
+        return new TreeMap<>(kernel.unsupported);
+    }
+
+    /** Returns the size of the memory pages that hold data. */
+    public long memoryBytes() {
+        return kernel.space.memory.privateBytes();
+    }
+
+    /** Returns the size of the memory pages and file blocks that were changed since the last snapshot. */
+    public long dirtyBytes() {
+        return kernel.space.memory.dirtyBytes() + kernel.files.dirtyBytes();
+    }
+
+    /** Writes all changes to the store. */
+    public void snapshot() {
+        Coder coder = Coder.encoder();
+        kernel.code(coder);
+        byte[] encoded = coder.encoded();
+        int index = 0;
+        for (int start = 0; start < encoded.length; start += PART_BYTES) {
+            store.put(
+                    partKey(index++), Arrays.copyOfRange(encoded, start, Math.min(start + PART_BYTES, encoded.length)));
+        }
+        while (store.get(partKey(index)) != null) {
+            store.delete(partKey(index++));
+        }
+    }
+
+    /** Returns the memory of the process, for scrubbing and fault injection. */
+    public Memory memory() {
+        return kernel.space.memory;
+    }
+
+    public Processor processor() {
+        return kernel.processor;
+    }
+
+    private @Nullable Socket remote(long id) {
+        return kernel.network.connections.get(id);
+    }
+
+    private static byte[] partKey(int index) {
+        return ByteBuffer.allocate(5).put((byte) 'k').putInt(index).array();
+    }
+}

@@ -1,0 +1,156 @@
+package io.pbft.guest.linux;
+
+import io.pbft.guest.cpu.Processor;
+import java.nio.charset.StandardCharsets;
+import java.security.MessageDigest;
+import java.security.NoSuchAlgorithmException;
+import java.util.Arrays;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Connects the parts of the kernel, and holds the state that they share: the clock, the cost, the entropy and the log.
+ *
+ * <p>Cost is measured in instructions. Code whose duration a guest can influence calls {@link #charge} in proportion to it.
+ */
+final class Kernel {
+    static final int PROCESS_ID = 100;
+    static final int USER_ID = 1000;
+    static final long NANOS_PER_MILLI = 1_000_000;
+    static final long NANOS_PER_SECOND = 1_000_000_000;
+    static final int LOG_BYTES = 64 << 10;
+
+    final Processor processor;
+    final FileSystem files;
+    final AddressSpace space;
+    final Descriptors descriptors = new Descriptors(this);
+    final Network network = new Network(this);
+    final Scheduler scheduler = new Scheduler(this);
+    final Signals signals = new Signals(this);
+    final ProcessCalls process = new ProcessCalls(this);
+    final FileCalls paths = new FileCalls(this);
+    final SystemCalls calls = new SystemCalls(this);
+    final ByteQueue log = new ByteQueue();
+    final TreeMap<Integer, Long> unsupported = new TreeMap<>();
+
+    /** Nanoseconds since 1970. The clock rises to the agreed time before each run, and by the cost within a run. */
+    long now;
+
+    long cpuNanos;
+    Guest.@Nullable Exit exit = new Guest.Exit(0, "The program has not been started.");
+
+    private final MessageDigest sha256;
+    private byte[] entropy = new byte[0];
+    private long cost;
+
+    Kernel(Image image, Store store, Processor processor) {
+        this.processor = processor;
+        files = new FileSystem(image, store);
+        space = new AddressSpace(this, store);
+        try {
+            sha256 = MessageDigest.getInstance("SHA-256");
+        } catch (NoSuchAlgorithmException e) {
+            throw new IllegalStateException("Every JDK provides SHA-256", e);
+        }
+    }
+
+    void start(Image image, Program program) {
+        terminate(0, "");
+        exit = null;
+        cpuNanos = 0;
+        files.mount(image, program.filesMax());
+        space.reset(program.memoryMax());
+        process.reset();
+        signals.reset();
+        paths.reset();
+        descriptors.openStandardStreams();
+        try {
+            scheduler.startMain(new Loader(this).load(program));
+        } catch (Loader.Failure e) {
+            terminate(127, e.reason);
+            appendLog((e.reason + "\n").getBytes(StandardCharsets.UTF_8));
+        }
+    }
+
+    /** Ends the process and releases everything except its files and its unread output. */
+    void terminate(int status, String reason) {
+        if (exit == null) {
+            exit = new Guest.Exit(status, reason);
+            scheduler.tasks.clear();
+            signals.reset();
+            descriptors.closeAll();
+            space.unmapAll();
+        }
+    }
+
+    void terminateOutOfMemory() {
+        terminate(128 + Guest.SIGKILL, "The program exceeded its memory limit.");
+    }
+
+    void advance(long timeMillis, byte[] seed) {
+        // The cap is in the year 2109. It keeps the sum of the clock and any timeout within a long.
+        now = Math.max(now, Math.max(0, Math.min(timeMillis, 1L << 42)) * NANOS_PER_MILLI);
+        sha256.update((byte) 0);
+        sha256.update(entropy);
+        entropy = sha256.digest(seed);
+    }
+
+    void charge(long instructions) {
+        cost += instructions;
+    }
+
+    /** Advances the clock by the cost since the previous call, and returns that cost. */
+    long settle() {
+        long total = cost + space.memory.takeCharge() + files.takeCharge();
+        cost = 0;
+        now += total;
+        cpuNanos += total;
+        return total;
+    }
+
+    byte[] randomBytes(int length) {
+        charge(100 + 4L * length);
+        byte[] bytes = new byte[length];
+        for (int i = 0; i < length; i += entropy.length) {
+            sha256.update((byte) 1);
+            System.arraycopy(sha256.digest(entropy), 0, bytes, i, Math.min(entropy.length, length - i));
+            sha256.update((byte) 2);
+            entropy = sha256.digest(entropy);
+        }
+        return bytes;
+    }
+
+    void appendLog(byte[] bytes) {
+        byte[] tail = Arrays.copyOfRange(bytes, Math.max(0, bytes.length - LOG_BYTES), bytes.length);
+        log.add(tail, tail.length);
+        log.remove(Math.max(0, log.size() - LOG_BYTES));
+    }
+
+    /** Counts a call that is not implemented, and returns its result. Invalid numbers share one counter. */
+    long unsupported(long number) {
+        unsupported.merge(number >= 0 && number < 1024 ? (int) number : -1, 1L, Long::sum);
+        return -Errno.ENOSYS;
+    }
+
+    /** Codes all state. An encoder also writes the changed memory pages and file blocks to the store. */
+    void code(Coder coder) {
+        now = coder.number(now);
+        cpuNanos = coder.number(cpuNanos);
+        cost = coder.number(cost);
+        entropy = coder.bytes(entropy);
+        Guest.Exit ended = exit == null ? new Guest.Exit(0, "") : exit;
+        exit = coder.flag(exit == null)
+                ? null
+                : new Guest.Exit(coder.integer(ended.status()), coder.text(ended.reason()));
+        process.code(coder);
+        signals.code(coder);
+        paths.code(coder);
+        files.code(coder);
+        scheduler.code(coder);
+        log.code(coder);
+        coder.map(unsupported, 0, coder::integer, 0L, coder::number);
+        descriptors.code(coder);
+        network.code(coder);
+        space.code(coder);
+    }
+}

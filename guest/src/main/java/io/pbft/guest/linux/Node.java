@@ -1,0 +1,66 @@
+package io.pbft.guest.linux;
+
+import java.util.BitSet;
+import java.util.TreeMap;
+
+/** An inode. Nodes of the image never change. {@link FileSystem} replaces one with a writable copy when necessary. */
+final class Node {
+    /** The lowest ID of a writable node. The ID of a node in the image is its position in path order, from 1. */
+    static final long FIRST_WRITABLE = 1L << 32;
+
+    enum FileType {
+        FILE(8),
+        DIRECTORY(4),
+        SYMLINK(10),
+        DEVICE(2),
+        /** Hides a path of the image that the guest has deleted. */
+        WHITEOUT(0);
+
+        /** The {@code d_type} value, which is also the top four bits of {@code st_mode}. */
+        final int code;
+
+        FileType(int code) {
+            this.code = code;
+        }
+    }
+
+    long id;
+    FileType type;
+    int mode;
+    long size;
+    long modified;
+    /** The target of a symbolic link, the name of a device, or the path of a file in the image. */
+    String text;
+
+    int links;
+    int opens;
+    /** The blocks that changed since the last snapshot. */
+    final TreeMap<Integer, byte[]> dirty = new TreeMap<>();
+    /** The blocks that the store holds. A block that is neither dirty nor stored reads as zeros. */
+    BitSet stored = new BitSet();
+
+    Node(long id, FileType type, int mode, String text) {
+        this.id = id;
+        this.type = type;
+        this.mode = mode & 07777;
+        this.text = text;
+        this.size = type == FileType.SYMLINK ? text.length() : 0;
+    }
+
+    boolean inImage() {
+        return id < FIRST_WRITABLE;
+    }
+
+    Node code(Coder coder) {
+        id = coder.number(id);
+        type = coder.constant(type);
+        mode = coder.integer(mode);
+        size = coder.number(size);
+        modified = coder.number(modified);
+        text = coder.text(text);
+        links = coder.integer(links);
+        opens = coder.integer(opens);
+        stored = coder.bits(stored);
+        return this;
+    }
+}

@@ -1,0 +1,227 @@
+package io.pbft.guest.linux;
+
+import static io.pbft.guest.linux.Errno.EINVAL;
+import static io.pbft.guest.linux.Errno.require;
+
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/** An open file description, which any number of descriptors can refer to. */
+abstract class OpenFile {
+    static final int O_WRONLY = 1;
+    static final int O_RDWR = 2;
+    static final int O_ACCMODE = 3;
+    static final int O_APPEND = 0x400;
+    static final int O_NONBLOCK = 0x800;
+    static final int O_CLOEXEC = 0x80000;
+
+    // Events, which have the same values for poll and epoll.
+    static final int IN = 1;
+    static final int OUT = 4;
+    static final int ERR = 8;
+    static final int HUP = 0x10;
+    static final int RDHUP = 0x2000;
+
+    enum Kind {
+        NAMED,
+        SOCKET,
+        EVENT_COUNTER,
+        EPOLL
+    }
+
+    final Kernel kernel;
+    final Kind kind;
+    /** The epoll registrations for this file. Their order has no effect, so a restore may change it. */
+    final List<Epoll.Item> watchers = new ArrayList<>();
+
+    long id;
+    int flags = O_RDWR;
+    int references;
+
+    OpenFile(Kernel kernel, Kind kind) {
+        this.kernel = kernel;
+        this.kind = kind;
+    }
+
+    final boolean readable() {
+        return (flags & O_ACCMODE) != O_WRONLY;
+    }
+
+    final boolean writable() {
+        return (flags & O_ACCMODE) != 0;
+    }
+
+    /** Returns up to {@code max} bytes without consuming them: none at the end of the file, and null if a read would block. */
+    byte @Nullable [] peek(int max) {
+        throw new Errno(EINVAL);
+    }
+
+    void consume(int count) {}
+
+    /** Returns the number of unread bytes, for {@code FIONREAD}. */
+    int available() {
+        throw new Errno(Errno.ENOTTY);
+    }
+
+    /** Returns how many of the bytes {@link #write} accepts now, which is 0 if a write would block. */
+    int capacity(int wanted) {
+        return wanted;
+    }
+
+    void write(byte[] bytes) {
+        throw new Errno(EINVAL);
+    }
+
+    /** Returns how long a blocking read or write may wait. */
+    long timeout(boolean writing) {
+        return Task.NEVER;
+    }
+
+    int events() {
+        return IN | OUT;
+    }
+
+    /** Called when the last reference is gone. */
+    void release() {}
+
+    /** Notifies threads and epoll instances that the given events may have occurred. */
+    final void changed(int events) {
+        kernel.scheduler.wakeWaitersOf(this);
+        for (Epoll.Item item : watchers) {
+            item.notice(events);
+        }
+    }
+
+    void code(Coder coder) {
+        flags = coder.integer(flags);
+        references = coder.integer(references);
+    }
+
+    /** A regular file, directory or device. */
+    static final class Named extends OpenFile {
+        Node node;
+        /** The path at the time of opening, which is used for directories only. */
+        String path = "";
+
+        long position;
+        /** The last name that a directory has listed. */
+        String listed = "";
+
+        Named(Kernel kernel, Node node) {
+            super(kernel, Kind.NAMED);
+            this.node = node;
+        }
+
+        /** Returns an unregistered view with its own position. */
+        Named at(long start) {
+            Named view = new Named(kernel, node);
+            view.flags = flags;
+            view.position = start;
+            return view;
+        }
+
+        @Override
+        byte[] peek(int max) {
+            require(node.type != Node.FileType.DIRECTORY, Errno.EISDIR);
+            if (node.type == Node.FileType.FILE) {
+                return kernel.files.read(node, position, max);
+            }
+            kernel.charge(max / 64);
+            return switch (node.text) {
+                case "zero" -> new byte[max];
+                case "random", "urandom" -> kernel.randomBytes(max);
+                default -> new byte[0];
+            };
+        }
+
+        @Override
+        void consume(int count) {
+            position += node.type == Node.FileType.FILE ? count : 0;
+        }
+
+        @Override
+        int available() {
+            return node.type == Node.FileType.FILE ? (int) (node.size - position) : super.available();
+        }
+
+        @Override
+        void write(byte[] bytes) {
+            if (node.type == Node.FileType.FILE) {
+                long start = (flags & O_APPEND) != 0 ? node.size : position;
+                kernel.files.write(node, start, bytes);
+                node.modified = kernel.now;
+                position = start + bytes.length;
+            } else if (node.text.startsWith("std")) {
+                kernel.appendLog(bytes);
+            }
+        }
+
+        @Override
+        void release() {
+            kernel.files.countOpen(node, -1);
+        }
+
+        @Override
+        void code(Coder coder) {
+            super.code(coder);
+            node = kernel.files.byId(coder.number(node.id));
+            path = coder.text(path);
+            position = coder.number(position);
+            listed = coder.text(listed);
+        }
+    }
+
+    /** An eventfd. A write that would overflow the counter fails with {@code EAGAIN}, even in blocking mode. */
+    static final class EventCounter extends OpenFile {
+        long count;
+        boolean semaphore;
+
+        EventCounter(Kernel kernel) {
+            super(kernel, Kind.EVENT_COUNTER);
+        }
+
+        @Override
+        byte @Nullable [] peek(int max) {
+            require(max >= 8, EINVAL);
+            byte[] bytes = new byte[8];
+            for (int i = 0; i < 8; i++) {
+                bytes[i] = (byte) ((semaphore ? 1 : count) >>> (8 * i));
+            }
+            return count == 0 ? null : bytes;
+        }
+
+        @Override
+        void consume(int length) {
+            count = semaphore ? count - 1 : 0;
+            changed(OUT);
+        }
+
+        @Override
+        int capacity(int wanted) {
+            require(wanted >= 8, EINVAL);
+            return 8;
+        }
+
+        @Override
+        void write(byte[] bytes) {
+            long value = AddressSpace.struct(8).put(bytes).getLong(0);
+            require(value != -1, EINVAL);
+            require(Long.compareUnsigned(value, -2 - count) <= 0, Errno.EAGAIN);
+            count += value;
+            changed(IN);
+        }
+
+        @Override
+        int events() {
+            return (count != 0 ? IN : 0) | (count != -2 ? OUT : 0);
+        }
+
+        @Override
+        void code(Coder coder) {
+            super.code(coder);
+            count = coder.number(count);
+            semaphore = coder.flag(semaphore);
+        }
+    }
+}

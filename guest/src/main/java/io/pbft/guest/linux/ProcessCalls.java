@@ -1,0 +1,147 @@
+package io.pbft.guest.linux;
+
+import static io.pbft.guest.linux.Errno.EINVAL;
+import static io.pbft.guest.linux.Errno.require;
+
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.util.Arrays;
+import java.util.List;
+
+/** The calls for clocks, resource limits, and facts about the process and the system. */
+final class ProcessCalls {
+    private static final int RESOURCES = 16;
+    private static final int RLIMIT_STACK = 3;
+    private static final int RLIMIT_NOFILE = 7;
+    private static final long UNLIMITED = -1;
+    private static final int PR_SET_DUMPABLE = 4;
+    private static final int PR_SET_NAME = 15;
+    private static final int PR_GET_NAME = 16;
+    private static final long NANOS_PER_TICK = 10_000_000;
+
+    private final Kernel kernel;
+    // Only the limit on descriptors is enforced.
+    private final long[] softLimits = new long[RESOURCES];
+    private final long[] hardLimits = new long[RESOURCES];
+
+    ProcessCalls(Kernel kernel) {
+        this.kernel = kernel;
+    }
+
+    void reset() {
+        Arrays.fill(hardLimits, UNLIMITED);
+        hardLimits[RLIMIT_STACK] = AddressSpace.STACK_BYTES;
+        hardLimits[RLIMIT_NOFILE] = Descriptors.MAX;
+        System.arraycopy(hardLimits, 0, softLimits, 0, RESOURCES);
+    }
+
+    int descriptorLimit() {
+        return (int) softLimits[RLIMIT_NOFILE];
+    }
+
+    long prlimit(int process, int resource, long limits, long old) {
+        require(process == 0 || process == Kernel.PROCESS_ID, Errno.ESRCH);
+        require(resource >= 0 && resource < RESOURCES, EINVAL);
+        long[] previous = {softLimits[resource], hardLimits[resource]};
+        if (limits != 0) {
+            long soft = kernel.space.memory.readLong(limits);
+            long hard = kernel.space.memory.readLong(limits + 8);
+            require(Long.compareUnsigned(soft, hard) <= 0, EINVAL);
+            require(Long.compareUnsigned(hard, hardLimits[resource]) <= 0, Errno.EPERM);
+            softLimits[resource] = soft;
+            hardLimits[resource] = hard;
+        }
+        return old == 0 ? 0 : kernel.space.writeLongs(old, previous);
+    }
+
+    /** Reads a clock. All clocks show the same time, except that the CPU-time clocks show the cost of the process so far. */
+    long clockGettime(int clock, long result) {
+        require(clock <= 11, EINVAL);
+        return kernel.space.writeTime(result, clock < 0 || clock == 2 || clock == 3 ? kernel.cpuNanos : kernel.now, 1);
+    }
+
+    long clockGetres(int clock, long result) {
+        require(clock <= 11, EINVAL);
+        return result == 0 ? 0 : kernel.space.writeTime(result, 1, 1);
+    }
+
+    long gettimeofday(long time, long zone) {
+        if (zone != 0) {
+            kernel.space.writeLongs(zone, 0);
+        }
+        return time == 0 ? 0 : kernel.space.writeTime(time, kernel.now, 1000);
+    }
+
+    long times(long result) {
+        if (result != 0) {
+            kernel.space.writeLongs(result, kernel.cpuNanos / NANOS_PER_TICK, 0, 0, 0);
+        }
+        return kernel.now / NANOS_PER_TICK;
+    }
+
+    long getrusage(int who, long result) {
+        kernel.space.write(result, new byte[144]);
+        if (who >= 0) {
+            kernel.space.writeTime(result, kernel.cpuNanos, 1000);
+            kernel.space.writeLongs(result + 32, kernel.space.memory.privateBytes() / 1024);
+        }
+        return 0;
+    }
+
+    long sysinfo(long result) {
+        long total = kernel.space.limitBytes;
+        ByteBuffer out = AddressSpace.struct(112).putLong(kernel.now / Kernel.NANOS_PER_SECOND);
+        out.putLong(32, total).putLong(40, total - kernel.space.memory.privateBytes());
+        return kernel.space.write(result, out.putShort(80, (short) 1).putInt(104, 1));
+    }
+
+    long uname(long result) {
+        ByteBuffer out = AddressSpace.struct(6 * 65);
+        List<String> fields = List.of("Linux", "guest", "6.1.0", "#1 pbft", "riscv64", "(none)");
+        for (int i = 0; i < fields.size(); i++) {
+            out.put(65 * i, fields.get(i).getBytes(StandardCharsets.US_ASCII));
+        }
+        return kernel.space.write(result, out);
+    }
+
+    long getrandom(long buffer, long length) {
+        require(length >= 0, EINVAL);
+        byte[] bytes = kernel.randomBytes((int) Math.min(length, Descriptors.TRANSFER_MAX));
+        kernel.space.write(buffer, bytes);
+        return bytes.length;
+    }
+
+    long getAffinity(int size, long result) {
+        require(size >= 8, EINVAL);
+        kernel.space.writeLongs(result, 1);
+        return 8;
+    }
+
+    long getcpu(long cpu, long node) {
+        for (long address : new long[] {cpu, node}) {
+            if (address != 0) {
+                kernel.space.memory.writeInt(address, 0);
+            }
+        }
+        return 0;
+    }
+
+    long prctl(Task task, int option, long argument) {
+        return switch (option) {
+            case PR_SET_DUMPABLE -> 0;
+            case PR_SET_NAME -> {
+                String name = kernel.space.readPath(argument);
+                task.name = Arrays.copyOf(name.getBytes(StandardCharsets.ISO_8859_1), 16);
+                task.name[15] = 0;
+                yield 0;
+            }
+            case PR_GET_NAME -> kernel.space.write(argument, task.name);
+            default -> -EINVAL;
+        };
+    }
+
+    void code(Coder coder) {
+        coder.numbers(softLimits);
+        coder.numbers(hardLimits);
+    }
+}

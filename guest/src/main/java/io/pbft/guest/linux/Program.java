@@ -1,0 +1,18 @@
+package io.pbft.guest.linux;
+
+import java.util.List;
+
+/**
+ * The command that a guest runs, and its limits.
+ *
+ * @param argv the arguments, of which the first is the path of the executable in the image
+ * @param env the environment, as {@code NAME=value}
+ * @param memoryMax the limit in bytes for memory pages that hold data
+ * @param filesMax the limit in bytes for writable files
+ */
+public record Program(List<String> argv, List<String> env, long memoryMax, long filesMax) {
+    public Program {
+        argv = List.copyOf(argv);
+        env = List.copyOf(env);
+    }
+}

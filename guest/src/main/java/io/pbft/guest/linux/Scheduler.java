@@ -1,0 +1,283 @@
+package io.pbft.guest.linux;
+
+import static io.pbft.guest.linux.Errno.EAGAIN;
+import static io.pbft.guest.linux.Errno.EINVAL;
+import static io.pbft.guest.linux.Errno.ETIMEDOUT;
+import static io.pbft.guest.linux.Errno.require;
+
+import io.pbft.guest.cpu.Fault;
+import io.pbft.guest.cpu.Hart;
+import io.pbft.guest.cpu.Trap;
+import io.pbft.guest.linux.Task.Wait;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/** Runs threads round-robin on one CPU, and implements the calls that create, suspend and wake them. */
+final class Scheduler {
+    static final int THREADS_MAX = 256;
+    private static final int TIME_SLICE = 100_000;
+    private static final int THREAD_ID_MAX = 1 << 22;
+    /** CLONE_VM, CLONE_FS, CLONE_FILES, CLONE_SIGHAND and CLONE_THREAD. */
+    private static final int CLONE_AS_THREAD = 0x10f00;
+
+    private static final int CLONE_SETTLS = 0x80000;
+    private static final int CLONE_PARENT_SETTID = 0x100000;
+    private static final int CLONE_CHILD_CLEARTID = 0x200000;
+    private static final int CLONE_CHILD_SETTID = 0x1000000;
+
+    /** The threads in order of creation. */
+    final List<Task> tasks = new ArrayList<>();
+
+    private final Kernel kernel;
+    private int current;
+    private long sliceLeft;
+    private int lastId;
+    /** No deadline is earlier than this time. */
+    private long earliest;
+
+    Scheduler(Kernel kernel) {
+        this.kernel = kernel;
+    }
+
+    void startMain(Task main) {
+        main.id = Kernel.PROCESS_ID;
+        lastId = main.id;
+        tasks.add(main);
+    }
+
+    long run(long budget) {
+        long used = kernel.settle();
+        while (used < budget && kernel.exit == null) {
+            if (kernel.now >= earliest) {
+                expireDeadlines();
+            }
+            Task task = pick();
+            if (task == null) {
+                break;
+            }
+            step(task, Math.min(sliceLeft, budget - used));
+            earliest = Math.min(earliest, task.deadline);
+            long cost = kernel.settle();
+            used += cost;
+            sliceLeft -= cost;
+        }
+        return used;
+    }
+
+    private @Nullable Task pick() {
+        if (sliceLeft > 0 && current < tasks.size() && tasks.get(current).waiting == Wait.NONE) {
+            return tasks.get(current);
+        }
+        for (int i = 1; i <= tasks.size(); i++) {
+            int index = (current + i) % tasks.size();
+            if (tasks.get(index).waiting == Wait.NONE) {
+                kernel.charge(i);
+                current = index;
+                sliceLeft = TIME_SLICE;
+                return tasks.get(index);
+            }
+        }
+        return null;
+    }
+
+    private void step(Task task, long budget) {
+        if (task.blocked) {
+            kernel.calls.execute(task);
+        } else if (!kernel.signals.deliverPending(task)) {
+            Trap trap = kernel.processor.run(task.hart, kernel.space.memory, budget, kernel.now);
+            kernel.charge(kernel.processor.executed() + 1);
+            switch (trap) {
+                case PREEMPTED -> {}
+                case SYSTEM_CALL -> kernel.calls.execute(task);
+                case OUT_OF_MEMORY -> kernel.terminateOutOfMemory();
+                default -> kernel.signals.deliverFault(task, trap, kernel.processor.trapAddress());
+            }
+        }
+    }
+
+    private void expireDeadlines() {
+        kernel.signals.expireTimer();
+        kernel.charge(tasks.size());
+        for (Task task : tasks) {
+            if (task.deadline <= kernel.now) {
+                task.waiting = Wait.NONE;
+            }
+        }
+        earliest = deadline();
+    }
+
+    /** Makes the scheduler check all deadlines again, after a change to one that is not the current thread's. */
+    void deadlineChanged() {
+        earliest = 0;
+    }
+
+    long deadline() {
+        long deadline = kernel.signals.timerDeadline();
+        for (Task task : tasks) {
+            deadline = Math.min(deadline, task.deadline);
+        }
+        return deadline;
+    }
+
+    boolean runnable() {
+        return deadline() <= kernel.now || tasks.stream().anyMatch(task -> task.waiting == Wait.NONE);
+    }
+
+    void wakeWaitersOf(OpenFile file) {
+        kernel.charge(tasks.size());
+        for (Task task : tasks) {
+            if (task.waiting == Wait.ANY_FILE || (task.waiting == Wait.FILE && task.waitKey == file.id)) {
+                task.waiting = Wait.NONE;
+            }
+        }
+    }
+
+    @Nullable
+    Task find(int id) {
+        kernel.charge(tasks.size());
+        return tasks.stream().filter(task -> task.id == id).findFirst().orElse(null);
+    }
+
+    long endSlice() {
+        sliceLeft = 0;
+        return 0;
+    }
+
+    static boolean createsThread(long cloneFlags) {
+        return (cloneFlags & CLONE_AS_THREAD) == CLONE_AS_THREAD;
+    }
+
+    long createThread(Task parent, long flags, long stack, long parentId, long tls, long childId) {
+        require(tasks.size() < THREADS_MAX, EAGAIN);
+        kernel.charge(1000);
+        do {
+            lastId = lastId == THREAD_ID_MAX ? Kernel.PROCESS_ID + 1 : lastId + 1;
+        } while (find(lastId) != null);
+        Task child = new Task();
+        child.id = lastId;
+        child.name = parent.name;
+        child.setSignalMask(parent.signalMask);
+        child.hart = parent.hart.copy();
+        child.hart.set(Hart.A0, 0);
+        if (stack != 0) {
+            child.hart.set(Hart.SP, stack);
+        }
+        if ((flags & CLONE_SETTLS) != 0) {
+            child.hart.set(Hart.TP, tls);
+        }
+        if ((flags & CLONE_PARENT_SETTID) != 0) {
+            kernel.space.memory.writeInt(parentId, child.id);
+        }
+        if ((flags & CLONE_CHILD_SETTID) != 0) {
+            kernel.space.memory.writeInt(childId, child.id);
+        }
+        child.exitFutex = (flags & CLONE_CHILD_CLEARTID) != 0 ? childId : 0;
+        tasks.add(child);
+        return child.id;
+    }
+
+    long setExitFutex(Task task, long address) {
+        task.exitFutex = address;
+        return task.id;
+    }
+
+    long exitThread(Task task, int status) {
+        tasks.remove(task);
+        if (tasks.isEmpty()) {
+            return exitProcess(status);
+        }
+        try {
+            kernel.space.memory.writeInt(task.exitFutex, 0);
+            return wakeFutex(task.exitFutex, 1, -1);
+        } catch (Fault e) {
+            // Linux also ignores an invalid address here.
+            return 0;
+        }
+    }
+
+    long exitProcess(int status) {
+        kernel.terminate(status & 0xff, "The program exited with status " + (status & 0xff) + ".");
+        return 0;
+    }
+
+    long sleep(Task task, boolean absolute, long time, long remaining) {
+        long duration = kernel.space.readTimespec(time) - (absolute ? kernel.now : 0);
+        if (task.timesOut(kernel.now, duration)) {
+            return 0;
+        }
+        if (!absolute && remaining != 0 && kernel.signals.next(task) != 0) {
+            kernel.space.writeTime(remaining, task.deadline - kernel.now, 1);
+        }
+        return task.block(Wait.SLEEP, 0, false);
+    }
+
+    long futex(Task task, long address, int operation, int value, long timeout, long address2, int value3) {
+        require((address & 3) == 0, EINVAL);
+        // The private and real-time flags make no difference with one process and one clock.
+        return switch (operation & 0x7f) {
+            case 0 -> awaitFutex(task, address, value, kernel.space.readTimeout(timeout), -1);
+            case 1 -> wakeFutex(address, value, -1);
+            case 3 -> requeueFutex(address, value, address2, (int) timeout);
+            case 4 ->
+                kernel.space.memory.readInt(address) != value3
+                        ? -EAGAIN
+                        : requeueFutex(address, value, address2, (int) timeout);
+            case 9 -> {
+                long duration = timeout == 0 ? Task.NEVER : kernel.space.readTimespec(timeout) - kernel.now;
+                yield awaitFutex(task, address, value, duration, value3);
+            }
+            case 10 -> wakeFutex(address, value, value3);
+            default -> kernel.unsupported(task.hart.get(Hart.A7));
+        };
+    }
+
+    private long awaitFutex(Task task, long address, int expected, long duration, int bits) {
+        require(bits != 0, EINVAL);
+        if (kernel.space.memory.readInt(address) != expected) {
+            return -EAGAIN;
+        }
+        if (task.timesOut(kernel.now, duration)) {
+            return -ETIMEDOUT;
+        }
+        task.futexBits = bits;
+        task.waitingSince = kernel.now;
+        return task.block(Wait.FUTEX, address, duration == Task.NEVER);
+    }
+
+    private long wakeFutex(long address, int count, int bits) {
+        require(bits != 0, EINVAL);
+        List<Task> waiters = futexWaiters(address, bits, Math.max(count, 1));
+        waiters.forEach(waiter -> waiter.complete(0));
+        return waiters.size();
+    }
+
+    private long requeueFutex(long address, int wakeCount, long target, int moveCount) {
+        require(wakeCount >= 0 && moveCount >= 0, EINVAL);
+        long woken = wakeCount == 0 ? 0 : wakeFutex(address, wakeCount, -1);
+        List<Task> waiters = futexWaiters(address, -1, moveCount);
+        waiters.forEach(waiter -> waiter.waitKey = target);
+        return woken + waiters.size();
+    }
+
+    private List<Task> futexWaiters(long address, int bits, int max) {
+        List<Task> waiters = new ArrayList<>();
+        for (Task task : tasks) {
+            if (task.waiting == Wait.FUTEX && task.waitKey == address && (task.futexBits & bits) != 0) {
+                waiters.add(task);
+            }
+        }
+        kernel.charge(tasks.size() + 20L * waiters.size());
+        waiters.sort(Comparator.comparingLong(task -> task.waitingSince));
+        return waiters.subList(0, Math.min(max, waiters.size()));
+    }
+
+    void code(Coder coder) {
+        current = coder.integer(current);
+        sliceLeft = coder.number(sliceLeft);
+        lastId = coder.integer(lastId);
+        earliest = coder.number(earliest);
+        coder.collection(tasks, new Task(), task -> (coder.decoding ? new Task() : task).code(coder));
+    }
+}

@@ -1,0 +1,382 @@
+package io.pbft.guest.linux;
+
+import static io.pbft.guest.linux.Errno.EAGAIN;
+import static io.pbft.guest.linux.Errno.EINTR;
+import static io.pbft.guest.linux.Errno.EINVAL;
+import static io.pbft.guest.linux.Errno.ENOMEM;
+import static io.pbft.guest.linux.Errno.EPERM;
+import static io.pbft.guest.linux.Errno.ESRCH;
+import static io.pbft.guest.linux.Errno.require;
+
+import io.pbft.guest.cpu.Fault;
+import io.pbft.guest.cpu.Hart;
+import io.pbft.guest.cpu.Trap;
+import io.pbft.guest.linux.Task.Wait;
+import java.nio.ByteBuffer;
+import java.util.Arrays;
+
+/** Signal handlers, masks, delivery and the interval timer. Real-time signals are merged like standard ones, not queued. */
+final class Signals {
+    static final int SIGPIPE = 13;
+    private static final int SIGILL = 4;
+    private static final int SIGTRAP = 5;
+    private static final int SIGBUS = 7;
+    private static final int SIGSEGV = 11;
+    private static final int SIGALRM = 14;
+    private static final int SIGSTOP = 19;
+    private static final int COUNT = 64;
+    private static final long UNBLOCKABLE = bit(Guest.SIGKILL) | bit(SIGSTOP);
+    /** SIGCHLD to SIGURG, and SIGWINCH. They include the stop signals, because nothing could continue the process. */
+    private static final long IGNORED_BY_DEFAULT = (bit(24) - bit(17)) | bit(28);
+
+    private static final long SIG_DFL = 0;
+    private static final long SIG_IGN = 1;
+    private static final long SA_ONSTACK = 0x08000000L;
+    private static final long SA_RESTART = 0x10000000L;
+    private static final long SA_NODEFER = 0x40000000L;
+    private static final long SA_RESETHAND = 0x80000000L;
+    private static final int SS_ONSTACK = 1;
+    private static final int SS_DISABLE = 2;
+    private static final int SI_TKILL = -6;
+
+    // The layout of a signal frame, which is a siginfo_t followed by a ucontext_t.
+    private static final int INFO_BYTES = 128;
+    private static final int FRAME_STACK = INFO_BYTES + 16;
+    private static final int FRAME_MASK = INFO_BYTES + 40;
+    private static final int FRAME_REGISTERS = INFO_BYTES + 176;
+    private static final int FRAME_FLOATS = FRAME_REGISTERS + 256;
+    private static final int FRAME_BYTES = FRAME_FLOATS + 528;
+
+    private final Kernel kernel;
+    private final long[] handlers = new long[COUNT + 1];
+    private final long[] flags = new long[COUNT + 1];
+    private final long[] masks = new long[COUNT + 1];
+    /** Signals for the process that every thread blocked when they were sent. */
+    private long pending;
+
+    private long timerDeadline = Task.NEVER;
+    private long timerInterval;
+
+    Signals(Kernel kernel) {
+        this.kernel = kernel;
+    }
+
+    void reset() {
+        Arrays.fill(handlers, SIG_DFL);
+        Arrays.fill(flags, 0);
+        Arrays.fill(masks, 0);
+        pending = 0;
+        timerDeadline = Task.NEVER;
+        timerInterval = 0;
+    }
+
+    private static long bit(int signal) {
+        return 1L << (signal - 1);
+    }
+
+    static boolean isValid(int signal) {
+        return signal >= 1 && signal <= COUNT;
+    }
+
+    void sendToProcess(int signal) {
+        if (signal == Guest.SIGKILL) {
+            terminate(signal, "");
+        }
+        kernel.charge(kernel.scheduler.tasks.size());
+        for (Task task : kernel.scheduler.tasks) {
+            if ((task.signalMask & bit(signal)) == 0) {
+                sendToThread(task, signal);
+                return;
+            }
+        }
+        pending |= bit(signal);
+        // One of the threads may be in sigtimedwait.
+        kernel.scheduler.tasks.forEach(task -> task.waiting = Wait.NONE);
+    }
+
+    void sendToThread(Task task, int signal) {
+        task.pendingSignals |= bit(signal);
+        task.waiting = Wait.NONE;
+    }
+
+    /** Returns the signal that the thread must handle next, or 0. Discards ignored signals. */
+    int next(Task task) {
+        for (long set = (task.pendingSignals | pending) & ~task.signalMask; set != 0; set &= set - 1) {
+            int signal = Long.numberOfTrailingZeros(set) + 1;
+            if (!isIgnored(signal)) {
+                return signal;
+            }
+            take(task, signal);
+        }
+        return 0;
+    }
+
+    private boolean isIgnored(int signal) {
+        return handlers[signal] == SIG_IGN || (handlers[signal] == SIG_DFL && (IGNORED_BY_DEFAULT & bit(signal)) != 0);
+    }
+
+    /** Removes a pending signal, and returns its {@code si_code}. */
+    private int take(Task task, int signal) {
+        int code = (task.directedSignals & bit(signal)) != 0 ? SI_TKILL : 0;
+        if ((task.pendingSignals & bit(signal)) == 0) {
+            pending &= ~bit(signal);
+        }
+        task.pendingSignals &= ~bit(signal);
+        task.directedSignals &= ~bit(signal);
+        return code;
+    }
+
+    /** Delivers one pending signal, and returns whether there was one. */
+    boolean deliverPending(Task task) {
+        int signal = next(task);
+        if (signal != 0) {
+            deliver(task, signal, senderInfo(signal, take(task, signal)), "");
+        }
+        return signal != 0;
+    }
+
+    /** Ends or restarts the blocked system call of a thread if a signal is pending. */
+    void interrupt(Task task) {
+        int signal = next(task);
+        if (signal == 0) {
+            return;
+        }
+        if (task.progress == 0 && task.restartable && (flags[signal] & SA_RESTART) != 0) {
+            task.hart.setPc(task.hart.pc() - 4);
+            task.complete(task.argument(0));
+        } else {
+            task.complete(task.progress > 0 ? task.progress : -EINTR);
+        }
+        deliverPending(task);
+    }
+
+    void deliverFault(Task task, Trap trap, long address) {
+        int signal = switch (trap) {
+            case BREAKPOINT -> SIGTRAP;
+            case ILLEGAL_INSTRUCTION -> SIGILL;
+            case MISALIGNED -> SIGBUS;
+            default -> SIGSEGV;
+        };
+        if (handlers[signal] == SIG_IGN || (task.signalMask & bit(signal)) != 0) {
+            handlers[signal] = SIG_DFL;
+        }
+        ByteBuffer info = info(signal, trap == Trap.FORBIDDEN ? 2 : 1).putLong(16, address);
+        deliver(task, signal, info, " at instruction 0x" + Long.toHexString(task.hart.pc()));
+    }
+
+    private static ByteBuffer info(int signal, int code) {
+        return AddressSpace.struct(INFO_BYTES).putInt(0, signal).putInt(8, code);
+    }
+
+    private static ByteBuffer senderInfo(int signal, int code) {
+        return info(signal, code).putInt(16, Kernel.PROCESS_ID).putInt(20, Kernel.USER_ID);
+    }
+
+    private void deliver(Task task, int signal, ByteBuffer info, String location) {
+        if (handlers[signal] == SIG_DFL) {
+            terminate(signal, location);
+            return;
+        }
+        kernel.charge(500);
+        Hart hart = task.hart;
+        boolean switchStack = (flags[signal] & SA_ONSTACK) != 0 && stackFlags(task) == 0;
+        long address =
+                ((switchStack ? task.signalStack + task.signalStackSize : hart.get(Hart.SP)) - FRAME_BYTES) & -16;
+        ByteBuffer frame = AddressSpace.struct(FRAME_BYTES).put(info);
+        frame.position(FRAME_STACK)
+                .putLong(task.signalStack)
+                .putLong(stackFlags(task))
+                .putLong(task.signalStackSize);
+        frame.putLong(FRAME_MASK, task.outerMask).putInt(FRAME_FLOATS + 256, hart.fcsr());
+        for (int i = 0; i < 32; i++) {
+            frame.putLong(FRAME_REGISTERS + 8 * i, i == 0 ? hart.pc() : hart.get(i));
+            frame.putLong(FRAME_FLOATS + 8 * i, hart.getFloatBits(i));
+        }
+        try {
+            kernel.space.write(address, frame);
+        } catch (Fault e) {
+            if (e.trap() == Trap.OUT_OF_MEMORY) {
+                kernel.terminateOutOfMemory();
+            }
+            terminate(SIGSEGV, " because a signal frame did not fit on its stack");
+            return;
+        }
+        hart.setPc(handlers[signal]);
+        hart.set(Hart.RA, AddressSpace.SIGNAL_RETURN);
+        hart.set(Hart.SP, address);
+        hart.set(Hart.A0, signal);
+        hart.set(Hart.A0 + 1, address);
+        hart.set(Hart.A0 + 2, address + INFO_BYTES);
+        long deferred = (flags[signal] & SA_NODEFER) != 0 ? 0 : bit(signal);
+        task.setSignalMask(task.signalMask | masks[signal] | deferred);
+        if ((flags[signal] & SA_RESETHAND) != 0) {
+            handlers[signal] = SIG_DFL;
+        }
+    }
+
+    private void terminate(int signal, String detail) {
+        kernel.terminate(128 + signal, "The program was terminated by signal " + signal + detail + ".");
+    }
+
+    long sigreturn(Task task) {
+        Hart hart = task.hart;
+        ByteBuffer frame = kernel.space.readStruct(hart.get(Hart.SP), FRAME_BYTES);
+        for (int i = 0; i < 32; i++) {
+            hart.set(i, frame.getLong(FRAME_REGISTERS + 8 * i));
+            hart.setFloatBits(i, frame.getLong(FRAME_FLOATS + 8 * i));
+        }
+        hart.setPc(frame.getLong(FRAME_REGISTERS));
+        hart.setFcsr(frame.getInt(FRAME_FLOATS + 256));
+        task.setSignalMask(frame.getLong(FRAME_MASK) & ~UNBLOCKABLE);
+        return hart.get(Hart.A0);
+    }
+
+    long kill(int process, int signal) {
+        require(signal == 0 || isValid(signal), EINVAL);
+        require(process == 0 || Math.abs(process) == Kernel.PROCESS_ID, ESRCH);
+        if (signal != 0) {
+            sendToProcess(signal);
+        }
+        return 0;
+    }
+
+    long tgkill(int process, int thread, int signal) {
+        require(signal == 0 || isValid(signal), EINVAL);
+        Task target = kernel.scheduler.find(thread);
+        if (target == null || process != Kernel.PROCESS_ID) {
+            return -ESRCH;
+        }
+        if (signal != 0) {
+            target.directedSignals |= bit(signal);
+            sendToThread(target, signal);
+        }
+        return 0;
+    }
+
+    long sigaction(int signal, long action, long old) {
+        require(isValid(signal) && (action == 0 || (bit(signal) & UNBLOCKABLE) == 0), EINVAL);
+        long[] previous = {handlers[signal], flags[signal], masks[signal]};
+        if (action != 0) {
+            ByteBuffer struct = kernel.space.readStruct(action, 24);
+            handlers[signal] = struct.getLong();
+            flags[signal] = struct.getLong();
+            masks[signal] = struct.getLong() & ~UNBLOCKABLE;
+            if (isIgnored(signal)) {
+                kernel.charge(kernel.scheduler.tasks.size());
+                kernel.scheduler.tasks.forEach(task -> take(task, signal));
+                pending &= ~bit(signal);
+            }
+        }
+        return old == 0 ? 0 : kernel.space.writeLongs(old, previous);
+    }
+
+    long sigprocmask(Task task, int how, long set, long old) {
+        long previous = task.signalMask;
+        if (set != 0) {
+            long given = readSet(set);
+            task.setSignalMask(
+                    switch (how) {
+                        case 0 -> previous | given;
+                        case 1 -> previous & ~given;
+                        case 2 -> given;
+                        default -> throw new Errno(EINVAL);
+                    });
+        }
+        return old == 0 ? 0 : kernel.space.writeLongs(old, previous);
+    }
+
+    private long readSet(long address) {
+        return kernel.space.memory.readLong(address) & ~UNBLOCKABLE;
+    }
+
+    /** Replaces the mask for the duration of the current system call, unless the address is null. */
+    void useTemporaryMask(Task task, long set) {
+        if (set != 0) {
+            task.signalMask = readSet(set);
+        }
+    }
+
+    long sigpending(Task task, long set) {
+        return kernel.space.writeLongs(set, (task.pendingSignals | pending) & task.signalMask);
+    }
+
+    long sigsuspend(Task task, long set) {
+        task.signalMask = readSet(set);
+        return task.block(Wait.SLEEP, 0, false);
+    }
+
+    long sigtimedwait(Task task, long set, long info, long timeout) {
+        long available = readSet(set) & (task.pendingSignals | pending);
+        if (available == 0) {
+            return task.timesOut(kernel.now, kernel.space.readTimeout(timeout))
+                    ? -EAGAIN
+                    : task.block(Wait.SLEEP, 0, false);
+        }
+        int signal = Long.numberOfTrailingZeros(available) + 1;
+        int code = take(task, signal);
+        if (info != 0) {
+            kernel.space.write(info, senderInfo(signal, code));
+        }
+        return signal;
+    }
+
+    long sigaltstack(Task task, long stack, long old) {
+        long[] previous = {task.signalStack, stackFlags(task), task.signalStackSize};
+        if (stack != 0) {
+            ByteBuffer struct = kernel.space.readStruct(stack, 24);
+            boolean disable = struct.getInt(8) == SS_DISABLE;
+            require(stackFlags(task) != SS_ONSTACK, EPERM);
+            require(disable || struct.getInt(8) == 0, EINVAL);
+            require(disable || struct.getLong(16) >= 2048, ENOMEM);
+            task.signalStack = disable ? 0 : struct.getLong(0);
+            task.signalStackSize = disable ? 0 : struct.getLong(16);
+        }
+        return old == 0 ? 0 : kernel.space.writeLongs(old, previous);
+    }
+
+    private static int stackFlags(Task task) {
+        if (task.signalStackSize == 0) {
+            return SS_DISABLE;
+        }
+        long offset = task.hart.get(Hart.SP) - task.signalStack;
+        return offset > 0 && offset <= task.signalStackSize ? SS_ONSTACK : 0;
+    }
+
+    /** Implements getitimer and setitimer, for {@code ITIMER_REAL} only. */
+    long itimer(int which, long value, long old) {
+        require(which == 0, EINVAL);
+        long interval = timerInterval;
+        long remaining = timerDeadline == Task.NEVER ? 0 : Math.max(1000, timerDeadline - kernel.now);
+        if (value != 0) {
+            long delay = kernel.space.readTime(value + 16, 1000);
+            timerInterval = kernel.space.readTime(value, 1000);
+            timerDeadline = delay == 0 ? Task.NEVER : kernel.now + delay;
+            kernel.scheduler.deadlineChanged();
+        }
+        if (old != 0) {
+            kernel.space.writeTime(old, interval, 1000);
+            kernel.space.writeTime(old + 16, remaining, 1000);
+        }
+        return 0;
+    }
+
+    long timerDeadline() {
+        return timerDeadline;
+    }
+
+    void expireTimer() {
+        if (timerDeadline <= kernel.now) {
+            timerDeadline = timerInterval == 0 ? Task.NEVER : kernel.now + timerInterval;
+            sendToProcess(SIGALRM);
+        }
+    }
+
+    void code(Coder coder) {
+        coder.numbers(handlers);
+        coder.numbers(flags);
+        coder.numbers(masks);
+        pending = coder.number(pending);
+        timerDeadline = coder.number(timerDeadline);
+        timerInterval = coder.number(timerInterval);
+    }
+}

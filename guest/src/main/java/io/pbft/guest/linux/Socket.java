@@ -1,0 +1,177 @@
+package io.pbft.guest.linux;
+
+import static io.pbft.guest.linux.Errno.require;
+
+import java.util.ArrayDeque;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A stream socket or one end of a pipe. A write appends directly to the peer's input. The remote end of a connection from
+ * outside is also a socket, which {@link Guest} operates instead of a descriptor.
+ */
+final class Socket extends OpenFile {
+    static final int PIPE = 0;
+    static final int AF_UNIX = 1;
+    static final int AF_INET = 2;
+    static final int AF_INET6 = 10;
+    static final int WINDOW = 256 << 10;
+    /** The buffer size that a socket always gets. Writes to a pipe are atomic up to this size. */
+    static final int WINDOW_MIN = 4096;
+
+    enum State {
+        NEW,
+        LISTENING,
+        CONNECTED
+    }
+
+    int family;
+    State state = State.NEW;
+    /** The other end, or null if it is closed or there is none. */
+    @Nullable
+    Socket peer;
+
+    final ByteQueue input = new ByteQueue();
+    /** The most bytes that {@link #input} holds. */
+    int window = WINDOW;
+    /** Whether the input comes from outside. Its window is then reserved, so that the sender can rely on it. */
+    boolean reserved;
+
+    boolean inputEnded;
+    boolean outputEnded;
+    final ArrayDeque<Socket> backlog = new ArrayDeque<>(0);
+    int port;
+    boolean wildcard = true;
+    int peerPort;
+    int peerAddress;
+    /** The boolean options that are set, by their position in {@link Network}'s list. */
+    int options;
+    /** The timeouts for receiving and sending in nanoseconds, or 0 for none. */
+    final long[] timeouts = new long[2];
+
+    Socket(Kernel kernel, int family) {
+        super(kernel, Kind.SOCKET);
+        this.family = family;
+    }
+
+    void connectTo(Socket other) {
+        peer = other;
+        other.peer = this;
+        state = State.CONNECTED;
+        other.state = State.CONNECTED;
+    }
+
+    @Override
+    byte @Nullable [] peek(int max) {
+        require(state == State.CONNECTED, Errno.ENOTCONN);
+        return input.size() == 0 && !inputEnded ? null : input.peek(max);
+    }
+
+    @Override
+    void consume(int count) {
+        input.remove(count);
+        kernel.network.bufferedBytes -= reserved ? 0 : count;
+        if (peer != null && count > 0) {
+            peer.changed(OUT);
+        }
+    }
+
+    @Override
+    int available() {
+        return (peer != null && !readable() ? peer.input : input).size();
+    }
+
+    int free() {
+        return Math.max(0, (reserved || !kernel.network.isUnderPressure() ? window : WINDOW_MIN) - input.size());
+    }
+
+    @Override
+    int capacity(int wanted) {
+        if (peer == null || outputEnded) {
+            throw new Errno(Errno.EPIPE);
+        }
+        int free = peer.free();
+        return family == PIPE && wanted <= WINDOW_MIN && free < wanted ? 0 : Math.min(wanted, free);
+    }
+
+    @Override
+    void write(byte[] bytes) {
+        append(bytes, bytes.length);
+    }
+
+    void append(byte[] bytes, int length) {
+        if (peer != null && length > 0) {
+            peer.input.add(bytes, length);
+            kernel.network.bufferedBytes += peer.reserved ? 0 : length;
+            peer.changed(IN);
+        }
+    }
+
+    @Override
+    long timeout(boolean writing) {
+        long timeout = timeouts[writing ? 1 : 0];
+        return timeout == 0 ? Task.NEVER : timeout;
+    }
+
+    @Override
+    int events() {
+        if (state != State.CONNECTED) {
+            return state == State.NEW ? OUT | HUP : backlog.isEmpty() ? 0 : IN;
+        }
+        int in = input.size() > 0 ? IN : 0;
+        int out = peer == null || outputEnded || peer.free() >= (family == PIPE ? WINDOW_MIN : 1) ? OUT : 0;
+        if (family == PIPE) {
+            return readable() ? in | (peer == null ? HUP : 0) : out | (peer == null ? ERR : 0);
+        }
+        boolean hungUp = inputEnded && (outputEnded || (family == AF_UNIX && peer == null));
+        return in | out | (inputEnded ? IN | RDHUP : 0) | (hungUp ? HUP : 0);
+    }
+
+    void endInput() {
+        inputEnded = true;
+        changed(IN | RDHUP);
+        if (family == AF_UNIX && peer != null) {
+            peer.endOutput();
+        }
+    }
+
+    void endOutput() {
+        outputEnded = true;
+        changed(OUT | HUP);
+        if (peer != null) {
+            peer.inputEnded = true;
+            peer.changed(IN | RDHUP);
+        }
+    }
+
+    @Override
+    void release() {
+        consume(input.size());
+        if (peer != null) {
+            peer.peer = null;
+            peer.inputEnded = true;
+            peer.changed(IN | OUT | RDHUP | HUP);
+        }
+        backlog.forEach(kernel.descriptors::release);
+        kernel.network.released(this);
+    }
+
+    @Override
+    void code(Coder coder) {
+        super.code(coder);
+        family = coder.integer(family);
+        state = coder.constant(state);
+        peer = coder.flag(peer == null) ? null : kernel.network.code(coder, peer == null ? this : peer);
+        input.code(coder);
+        window = coder.integer(window);
+        reserved = coder.flag(reserved);
+        inputEnded = coder.flag(inputEnded);
+        outputEnded = coder.flag(outputEnded);
+        coder.collection(backlog, this, socket -> kernel.network.code(coder, socket));
+        port = coder.integer(port);
+        wildcard = coder.flag(wildcard);
+        peerPort = coder.integer(peerPort);
+        peerAddress = coder.integer(peerAddress);
+        options = coder.integer(options);
+        coder.numbers(timeouts);
+    }
+}

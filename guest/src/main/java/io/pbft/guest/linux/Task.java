@@ -1,0 +1,114 @@
+package io.pbft.guest.linux;
+
+import io.pbft.guest.cpu.Hart;
+
+/**
+ * A guest thread. A blocked system call keeps its arguments in the registers and runs again when the thread wakes, so no Java
+ * stack holds guest state.
+ */
+final class Task {
+    static final long NEVER = Long.MAX_VALUE;
+
+    /** The event that wakes a thread. A signal or the deadline wakes it in any case. */
+    enum Wait {
+        NONE,
+        /** A change of the open file whose ID is {@link Task#waitKey}. */
+        FILE,
+        /** A change of any open file. */
+        ANY_FILE,
+        /** A wake-up of the futex whose address is {@link Task#waitKey}. */
+        FUTEX,
+        SLEEP
+    }
+
+    int id;
+    Hart hart = new Hart();
+    byte[] name = new byte[16];
+    /** The address of the futex that is cleared when the thread exits. */
+    long exitFutex;
+
+    /** Whether the current system call is incomplete. */
+    boolean blocked;
+    /** Whether the current system call has blocked before. */
+    boolean retrying;
+    /** Whether {@code SA_RESTART} applies to the blocked call. */
+    boolean restartable;
+
+    Wait waiting = Wait.NONE;
+    long waitKey;
+    int futexBits;
+    long waitingSince;
+    long deadline = NEVER;
+    /** The bytes that the current system call has transferred so far. */
+    long progress;
+
+    long signalMask;
+    /** The signal mask to restore after the current system call, which may use a temporary one. */
+    long outerMask;
+
+    long pendingSignals;
+    /** The pending signals that were sent to this thread instead of the process. */
+    long directedSignals;
+
+    long signalStack;
+    long signalStackSize;
+
+    long argument(int index) {
+        return hart.get(Hart.A0 + index);
+    }
+
+    /** Leaves the current system call incomplete. Returns a placeholder for its result. */
+    long block(Wait wait, long key, boolean restart) {
+        blocked = true;
+        waiting = wait;
+        waitKey = key;
+        restartable = restart;
+        return 0;
+    }
+
+    /** Sets the deadline of the current system call, unless an earlier attempt has set it. Returns whether it has passed. */
+    boolean timesOut(long now, long duration) {
+        if (!retrying && duration != NEVER) {
+            deadline = now + duration;
+        }
+        return deadline <= now;
+    }
+
+    /** Completes the current system call. */
+    void complete(long result) {
+        hart.set(Hart.A0, result);
+        blocked = false;
+        retrying = false;
+        waiting = Wait.NONE;
+        deadline = NEVER;
+        progress = 0;
+    }
+
+    void setSignalMask(long mask) {
+        signalMask = mask;
+        outerMask = mask;
+    }
+
+    Task code(Coder coder) {
+        id = coder.integer(id);
+        hart = Hart.restore(coder.bytes(hart.save()));
+        name = coder.bytes(name);
+        exitFutex = coder.number(exitFutex);
+        blocked = coder.flag(blocked);
+        retrying = coder.flag(retrying);
+        restartable = coder.flag(restartable);
+        waiting = coder.constant(waiting);
+        waitKey = coder.number(waitKey);
+        futexBits = coder.integer(futexBits);
+        waitingSince = coder.number(waitingSince);
+        deadline = coder.number(deadline);
+        progress = coder.number(progress);
+        signalMask = coder.number(signalMask);
+        outerMask = coder.number(outerMask);
+        pendingSignals = coder.number(pendingSignals);
+        directedSignals = coder.number(directedSignals);
+        signalStack = coder.number(signalStack);
+        signalStackSize = coder.number(signalStackSize);
+        return this;
+    }
+}

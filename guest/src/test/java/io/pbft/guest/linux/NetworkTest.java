@@ -1,0 +1,142 @@
+package io.pbft.guest.linux;
+
+import static io.pbft.guest.linux.TestGuests.PORT;
+import static io.pbft.guest.linux.TestProcess.BUFFER;
+import static io.pbft.guest.linux.TestProcess.NONBLOCK;
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.pbft.guest.linux.TestProcess.Call;
+import java.nio.ByteBuffer;
+import java.util.Random;
+import org.junit.jupiter.api.Test;
+
+class NetworkTest {
+    private static final long EDGE_TRIGGERED = 1L << 31;
+
+    private final TestProcess process = new TestProcess();
+    private final long listener = process.listen();
+
+    private long accept(long id) {
+        assertThat(process.guest.connect(id, PORT, 0x0102)).isTrue();
+        return process.call(Call.ACCEPT, listener, 0, 0);
+    }
+
+    @Test
+    void peerAddressIdentifiesTheClient() {
+        assertThat(process.guest.ports()).containsExactly(PORT);
+        assertThat(process.guest.connect(1, PORT + 1, 0)).isFalse();
+        process.call(Call.GETPEERNAME, accept(1), BUFFER, new long[] {16});
+        assertThat(process.buffer(8).substring(4).chars()).containsExactly(127, 0, 1, 3);
+        assertThat(process.guest.connect(1, PORT, 0)).isFalse();
+    }
+
+    @Test
+    void halfClosedConnectionStillCarriesOutput() {
+        long fd = accept(1);
+        process.guest.send(1, "ping".getBytes(ISO_8859_1));
+        process.guest.shutdown(1);
+        assertThat(process.buffer(process.call(Call.READ, fd, BUFFER, 100))).isEqualTo("ping");
+        assertThat(process.call(Call.READ, fd, BUFFER, 100)).isZero();
+        process.call(Call.WRITE, fd, "pong", 4);
+        process.call(Call.CLOSE, fd);
+        assertThat(process.guest.pending()).containsExactly(1L);
+        assertThat(process.guest.closed(1)).isTrue();
+        assertThat(process.guest.ended(1)).isFalse();
+        assertThat(process.guest.receive(1, 100)).asString(ISO_8859_1).isEqualTo("pong");
+        assertThat(process.guest.ended(1)).isTrue();
+    }
+
+    @Test
+    void blockingWriteContinuesAcrossRestores() {
+        byte[] sent = new byte[1 << 20];
+        new Random(1).nextBytes(sent);
+        process.guest.kernel.space.write(BUFFER, sent);
+        process.block(Call.WRITE, accept(1), BUFFER, sent.length);
+        ByteBuffer received = ByteBuffer.allocate(sent.length);
+        for (int i = 0; i < 11; i++) {
+            process.snapshotAndRestore();
+            received.put(process.guest.receive(1, 100_000));
+            process.run(0);
+        }
+        assertThat(process.result()).isEqualTo(sent.length);
+        assertThat(received.flip()).isEqualTo(ByteBuffer.wrap(sent));
+    }
+
+    @Test
+    void writeToAClosedConnectionRaisesSigpipe() {
+        long fd = accept(1);
+        process.guest.close(1);
+        assertThat(process.call(Call.WRITE, fd, "x", 1)).isEqualTo(-Errno.EPIPE);
+        process.run(0);
+        assertThat(process.guest.exit().status()).isEqualTo(128 + 13);
+    }
+
+    @Test
+    void edgeTriggerReportsInputOnceAndLevelTriggerRepeatedly() {
+        long epoll = process.call(Call.EPOLL_CREATE, 0);
+        process.call(Call.EPOLL_CTL, epoll, 1, accept(1), new long[] {1 | EDGE_TRIGGERED, 11});
+        long level = accept(2);
+        process.call(Call.EPOLL_CTL, epoll, 1, level, new long[] {1, 22});
+        process.block(Call.EPOLL_WAIT, epoll, BUFFER, 8, -1);
+        process.snapshotAndRestore();
+        assertThat(process.guest.runnable()).isFalse();
+        process.guest.send(1, new byte[1]);
+        process.guest.send(2, new byte[1]);
+        process.run(0);
+        assertThat(process.result()).isEqualTo(2);
+        assertThat(process.call(Call.EPOLL_WAIT, epoll, BUFFER, 8, 0)).isEqualTo(1);
+        assertThat(process.guest.memory().readLong(BUFFER + 8)).isEqualTo(22);
+        process.call(Call.CLOSE, level);
+        assertThat(process.call(Call.EPOLL_WAIT, epoll, BUFFER, 8, 0)).isZero();
+    }
+
+    @Test
+    void outgoingConnectionsReachOnlyTheGuestItself() {
+        long fd = process.call(Call.SOCKET, 2, 1, 0);
+        assertThat(process.call(Call.CONNECT, fd, TestProcess.address(0xc0000201, PORT), 16))
+                .isEqualTo(-Errno.ENETUNREACH);
+        assertThat(process.call(Call.CONNECT, fd, TestProcess.address(0x7f000001, 1), 16))
+                .isEqualTo(-Errno.ECONNREFUSED);
+        assertThat(process.call(Call.CONNECT, fd, TestProcess.address(0x7f000001, PORT), 16))
+                .isZero();
+    }
+
+    @Test
+    void exitEndsConnectionsAndKeepsTheirOutput() {
+        process.call(Call.WRITE, accept(1), "bye", 3);
+        process.guest.connect(2, PORT, 0);
+        process.guest.signal(Guest.SIGKILL);
+        process.snapshotAndRestore();
+        assertThat(process.guest.pending()).containsExactly(1L, 2L);
+        assertThat(process.guest.receive(1, 10)).asString(ISO_8859_1).isEqualTo("bye");
+        assertThat(process.guest.ports()).isEmpty();
+    }
+
+    @Test
+    void connectionsAndTheirInputAreLimited() {
+        long accepted = 0;
+        for (int id = 0; process.guest.connect(id, PORT, 0); id++) {
+            accepted += process.guest.capacity(id);
+        }
+        assertThat(process.guest.connections()).hasSize(Network.CONNECTIONS_MAX);
+        assertThat(accepted).isLessThan(16 << 20);
+        assertThat(process.guest.send(0, new byte[1 << 20])).isEqualTo(64 << 10);
+        assertThat(process.guest.capacity(0)).isZero();
+    }
+
+    @Test
+    void descriptorsAndTheirBuffersAreLimited() {
+        long buffered = 0;
+        long result;
+        while ((result = process.call(Call.SOCKETPAIR, 1, 1 | NONBLOCK, 0, BUFFER)) == 0) {
+            for (int i = 0; i < 2; i++) {
+                buffered += process.call(Call.WRITE, process.guest.memory().readInt(BUFFER + 4L * i), BUFFER, 1 << 20);
+            }
+        }
+        assertThat(result).isEqualTo(-Errno.EMFILE);
+        assertThat(buffered).isBetween(8L << 20, 25L << 20);
+        process.restart();
+        assertThat(process.guest.kernel.network.bufferedBytes).isZero();
+    }
+}
