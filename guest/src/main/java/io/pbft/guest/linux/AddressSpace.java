@@ -31,7 +31,7 @@ final class AddressSpace implements PageSource {
     static final long MAP_END = Memory.SIZE - (128 << 20);
     static final int READ_WRITE = Memory.READ | Memory.WRITE;
     /** The most memory that one call copies or moves, which bounds the duration of that call. */
-    private static final int COPY_MAX = 16 << 20;
+    static final int COPY_MAX = 16 << 20;
 
     private static final int MAP_PRIVATE = 2;
     private static final int MAP_FIXED = 0x10;

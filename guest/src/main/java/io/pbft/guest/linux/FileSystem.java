@@ -111,9 +111,11 @@ final class FileSystem {
 
     /** Switches to an image while no file is open or mapped, and creates the directories that writable files need in it. */
     void mount(Image next, long limit) {
-        image = next;
         limitBytes = limit;
-        indexImage();
+        if (next != image) {
+            image = next;
+            indexImage();
+        }
         for (String path : new ArrayList<>(upper.keySet())) {
             for (String child = path; find(child) != null && !child.equals("/"); child = parent(child)) {
                 Node directory = find(parent(child));

@@ -72,8 +72,8 @@ public final class Guest {
     }
 
     /**
-     * Runs until all threads wait or the budget is spent, and returns the cost in instructions. The cost can exceed the budget
-     * by one basic block or one system call.
+     * Runs until all threads wait or the budget is spent, and returns the cost in instructions. The result is at most the budget.
+     * If the last system call costs more than was left, the following runs pay the excess before the guest continues.
      */
     public long run(long budget, long timeMillis, byte[] seed) {
         kernel.advance(timeMillis, seed);

@@ -121,6 +121,9 @@ final class Loader {
         List<Segment> segments = readSegments(node, header);
         List<Segment> loads = segments.stream().filter(s -> s.type == PT_LOAD).toList();
         check(!loads.isEmpty(), "it has no loadable segment");
+        check(
+                node.inImage() || loads.stream().mapToLong(s -> s.fileBytes).sum() <= AddressSpace.COPY_MAX,
+                "it is too large for an executable that the guest has written");
         long start = loads.stream().mapToLong(s -> s.address).min().orElseThrow() & -PAGE_SIZE;
         long end =
                 loads.stream().mapToLong(s -> s.address + s.memoryBytes).max().orElseThrow();

@@ -36,6 +36,8 @@ final class Scheduler {
     private int lastId;
     /** No deadline is earlier than this time. */
     private long earliest;
+    /** The cost by which earlier runs exceeded their budget. It keeps expensive calls within the budget on average. */
+    private long debt;
 
     Scheduler(Kernel kernel) {
         this.kernel = kernel;
@@ -48,7 +50,7 @@ final class Scheduler {
     }
 
     long run(long budget) {
-        long used = kernel.settle();
+        long used = debt + kernel.settle();
         while (used < budget && kernel.exit == null) {
             if (kernel.now >= earliest) {
                 expireDeadlines();
@@ -63,7 +65,8 @@ final class Scheduler {
             used += cost;
             sliceLeft -= cost;
         }
-        return used;
+        debt = kernel.exit == null ? Math.max(0, used - budget) : 0;
+        return Math.min(used, budget);
     }
 
     private @Nullable Task pick() {
@@ -122,7 +125,9 @@ final class Scheduler {
     }
 
     boolean runnable() {
-        return deadline() <= kernel.now || tasks.stream().anyMatch(task -> task.waiting == Wait.NONE);
+        return (debt > 0 && kernel.exit == null)
+                || deadline() <= kernel.now
+                || tasks.stream().anyMatch(task -> task.waiting == Wait.NONE);
     }
 
     void wakeWaitersOf(OpenFile file) {
@@ -278,6 +283,7 @@ final class Scheduler {
         sliceLeft = coder.number(sliceLeft);
         lastId = coder.integer(lastId);
         earliest = coder.number(earliest);
+        debt = coder.number(debt);
         coder.collection(tasks, new Task(), task -> (coder.decoding ? new Task() : task).code(coder));
     }
 }

@@ -4,6 +4,7 @@ import static io.pbft.guest.cpu.assembler.Assembler.A0;
 import static io.pbft.guest.cpu.assembler.Assembler.A1;
 import static io.pbft.guest.cpu.assembler.Assembler.A2;
 import static io.pbft.guest.cpu.assembler.Assembler.SP;
+import static io.pbft.guest.cpu.assembler.ElfWriter.DATA;
 import static io.pbft.guest.linux.TestProcess.SEED;
 import static io.pbft.guest.linux.TestProcess.START_MILLIS;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
@@ -75,6 +76,25 @@ class LoaderTest {
         Image image = TestGuests.image(TestGuests.endlessLoop());
         assertThat(run(image, List.of()).exit().reason()).contains("no command");
         assertThat(run(image, List.of("/etc")).exit().reason()).contains("not a regular file");
+    }
+
+    @Test
+    void guestCannotMakeItsRestartExpensive() {
+        ByteBuffer header = edit(Arrays.copyOf(TestGuests.endlessLoop(), 4096)).putShort(56, (short) 64);
+        for (int at = 64; at < 64 + 64 * 56; at += 56) {
+            header.position(at)
+                    .putLong(1)
+                    .putLong(0)
+                    .putLong(DATA)
+                    .putLong(0)
+                    .putLong(1 << 20)
+                    .putLong(1 << 20);
+        }
+        TestProcess process = new TestProcess();
+        process.writeFile(TestGuests.PATH, ISO_8859_1.decode(header.clear()).toString());
+        process.call(TestProcess.Call.TRUNCATE, TestGuests.PATH, 1 << 20);
+        process.restart();
+        assertThat(process.guest.exit().reason()).contains("too large");
     }
 
     @Test

@@ -43,15 +43,20 @@ class SchedulerTest {
 
     @Test
     void endlessLoopStopsAtTheBudget() {
-        assertThat(process.guest.run(1_000_000, START_MILLIS, SEED)).isBetween(1_000_000L, 1_001_000L);
+        assertThat(process.guest.run(1_000_000, START_MILLIS, SEED)).isEqualTo(1_000_000);
         assertThat(process.guest.runnable()).isTrue();
     }
 
     @Test
-    void largeTransferIsChargedAndPreempted() {
+    void expensiveCallIsPaidForBeforeItContinues() {
         process.begin(Call.READ.number, process.call(Call.OPEN, CWD, "/dev/urandom", 0), BUFFER, 2 << 20);
-        assertThat(process.guest.run(1, START_MILLIS, SEED)).isGreaterThan(1_000_000);
+        for (int i = 0; i < 10; i++) {
+            assertThat(process.guest.run(100_000, START_MILLIS, SEED)).isEqualTo(100_000);
+            process.snapshotAndRestore();
+        }
         assertThat(process.task().progress).isEqualTo(Descriptors.TRANSFER_MAX);
+        process.guest.run(20_000_000, START_MILLIS, SEED);
+        assertThat(process.result()).isEqualTo(2 << 20);
     }
 
     @Test
