@@ -1,2 +1,5 @@
-/** Experimental: unmodified Linux servers on a pbft cluster. */
+/**
+ * Runs unmodified riscv64 Linux servers on a cluster. This module is experimental: its API, its stored data and the
+ * behavior of its machine may change in any release.
+ */
 package io.pbft.guest;

@@ -1,0 +1,144 @@
+package io.pbft.guest.front;
+
+import io.pbft.client.PbftClient;
+import io.pbft.client.Reply;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.guest.image.RootFileSystem;
+import io.pbft.guest.wire.Fields;
+import io.pbft.guest.wire.GuestLimits;
+import io.pbft.guest.wire.GuestRequest;
+import io.pbft.guest.wire.GuestStatus;
+import io.pbft.guest.wire.Launch;
+import io.pbft.guest.wire.StepResult;
+import io.pbft.protocol.service.Service;
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
+import java.util.function.Predicate;
+
+/**
+ * Manages the guests of a cluster. The methods block, and throw the exceptions of {@link PbftClient#call}. This class is
+ * thread-safe.
+ */
+public final class GuestClient {
+    static final Bytes PREFIX = Service.prefix(GuestRequest.SERVICE);
+
+    private static final int UPLOADS_OUTSTANDING = 16;
+    private static final long IDLE_MILLIS = 50;
+
+    private final PbftClient client;
+
+    /** The caller remains responsible for closing {@code client}. */
+    public GuestClient(PbftClient client) {
+        this.client = client;
+    }
+
+    /** Uploads an image unless this client has already done so, and returns its name for a {@link Launch}. */
+    public Digest upload(RootFileSystem files) {
+        List<Bytes> chunks = files.pack();
+        Digest image = Digest.of(Fields.encode(out -> chunks.forEach(chunk -> out.digest(Digest.of(chunk)))));
+        if (flag(new GuestRequest.Prepare(image, chunks.size()))) {
+            return image;
+        }
+        collect();
+        Deque<CompletableFuture<Reply>> outstanding = new ArrayDeque<>();
+        for (int i = 0; i < chunks.size(); i++) {
+            if (outstanding.size() == UPLOADS_OUTSTANDING) {
+                PbftClient.await(outstanding.remove());
+            }
+            outstanding.add(client.submit(PREFIX.concat(new GuestRequest.Upload(image, i, chunks.get(i)).encode())));
+        }
+        outstanding.forEach(PbftClient::await);
+        return image;
+    }
+
+    /** Creates a guest. It runs only while a {@link Forwarder} or {@link #awaitListening} sends steps. */
+    public void start(String name, Launch launch) {
+        call(new GuestRequest.Start(name, launch));
+    }
+
+    /** Runs a guest until it listens on a port and is idle, its process has ended, or the time is up. */
+    public GuestStatus awaitListening(String name, Duration timeout) throws InterruptedException {
+        return runUntil(
+                name,
+                timeout,
+                status -> !status.ports().isEmpty() || !status.lastExit().isEmpty());
+    }
+
+    /** Sends SIGTERM, runs the guest until its process has ended, and returns whether it did so in time. */
+    public boolean stop(String name, Duration timeout) throws InterruptedException {
+        call(new GuestRequest.Stop(name));
+        Predicate<GuestStatus> stopped = status -> status.phase() == GuestStatus.Phase.STOPPED;
+        return stopped.test(runUntil(name, timeout, stopped));
+    }
+
+    private GuestStatus runUntil(String name, Duration timeout, Predicate<GuestStatus> done)
+            throws InterruptedException {
+        long start = System.nanoTime();
+        while (true) {
+            boolean busy = StepResult.decode(call(GuestRequest.Step.idle(name))).busy();
+            boolean late = System.nanoTime() - start > timeout.toNanos();
+            if (!busy || late) {
+                GuestStatus status = status(name);
+                if (late || done.test(status)) {
+                    return status;
+                }
+                Thread.sleep(IDLE_MILLIS);
+            }
+        }
+    }
+
+    /** Replaces a guest's process immediately. Its memory is lost, and its writable files are retained. */
+    public void restart(String name, Launch changes) {
+        call(new GuestRequest.Restart(name, changes));
+        collect();
+    }
+
+    /** Deletes a guest with its memory and files. */
+    public void remove(String name) {
+        call(new GuestRequest.Remove(name));
+        collect();
+    }
+
+    private void collect() {
+        for (boolean more = true; more; ) {
+            more = flag(new GuestRequest.Collect());
+        }
+    }
+
+    public List<String> names() {
+        return Fields.decode(call(new GuestRequest.Names()), in -> Fields.words(in, "names"));
+    }
+
+    public GuestStatus status(String name) {
+        return GuestStatus.decode(call(new GuestRequest.Status(name)));
+    }
+
+    /** Returns the last 64 KiB of a guest's standard output and standard error. */
+    public Bytes log(String name) {
+        return call(new GuestRequest.Log(name));
+    }
+
+    /** Copies a file of a guest. A large file is read in parts, between which the guest may change it. */
+    public void readFile(String name, String path, Consumer<Bytes> parts) {
+        for (long position = 0; ; position += GuestLimits.STEP_BYTES_MAX) {
+            Bytes part = call(new GuestRequest.ReadFile(name, path, position));
+            parts.accept(part);
+            if (part.size() < GuestLimits.STEP_BYTES_MAX) {
+                return;
+            }
+        }
+    }
+
+    private boolean flag(GuestRequest request) {
+        return Fields.decode(call(request), in -> in.bool("result"));
+    }
+
+    private Bytes call(GuestRequest request) {
+        return client.call(PREFIX.concat(request.encode())).result();
+    }
+}

@@ -1,0 +1,83 @@
+package io.pbft.guest.front.core;
+
+import io.pbft.crypto.Bytes;
+import io.pbft.guest.wire.SocketInput;
+import io.pbft.guest.wire.SocketOutput;
+
+/** The input of one client that the guest has not yet accepted. */
+final class Connection {
+    /** The unaccepted input above which the forwarder stops reading from the client. */
+    static final int BUFFER_BYTES = 128 << 10;
+
+    private final int number;
+    private Bytes unaccepted = Bytes.EMPTY;
+
+    /** The last capacity that the guest reported. It is a hint, because the guest reports what it has accepted. */
+    private int capacity = BUFFER_BYTES;
+
+    private boolean opened;
+    private boolean inputEnded;
+    private boolean shutdownDelivered;
+    private boolean gone;
+
+    /** The size of the data that the outstanding step carries along with a shutdown, or -1. */
+    private int shutdownAfter = -1;
+
+    Connection(int number) {
+        this.number = number;
+    }
+
+    void append(Bytes data) {
+        unaccepted = unaccepted.concat(data);
+    }
+
+    void endInput() {
+        inputEnded = true;
+    }
+
+    void disconnect() {
+        gone = true;
+    }
+
+    boolean isGone() {
+        return gone;
+    }
+
+    boolean wantsInput() {
+        return !inputEnded && unaccepted.size() < BUFFER_BYTES;
+    }
+
+    /** Returns whether this connection has a reason to start a step. */
+    boolean hasInput() {
+        return !opened || gone || (unaccepted.isEmpty() ? inputEnded && !shutdownDelivered : capacity > 0);
+    }
+
+    /** Returns whether each step must include this connection, in order to learn when the guest has read its input. */
+    boolean isFull() {
+        return capacity == 0;
+    }
+
+    /** Returns the input for the next step, with at most {@code max} bytes. */
+    SocketInput next(int port, int max) {
+        Bytes data = unaccepted.view(0, Math.min(unaccepted.size(), Math.min(capacity, max)));
+        SocketInput.End end = SocketInput.End.NONE;
+        if (gone && (data.size() == unaccepted.size() || data.size() == capacity)) {
+            end = SocketInput.End.CLOSE;
+        } else if (inputEnded && !shutdownDelivered && data.size() == unaccepted.size()) {
+            end = SocketInput.End.SHUTDOWN;
+            shutdownAfter = data.size();
+        }
+        SocketInput input = new SocketInput(number, opened ? 0 : port, data, end);
+        opened = true;
+        return input;
+    }
+
+    void acknowledge(SocketOutput output) {
+        unaccepted = output.accepted() == unaccepted.size()
+                ? Bytes.EMPTY
+                : unaccepted.view(output.accepted(), unaccepted.size());
+        capacity = output.capacity();
+        shutdownDelivered |= shutdownAfter == output.accepted();
+        shutdownAfter = -1;
+    }
+}

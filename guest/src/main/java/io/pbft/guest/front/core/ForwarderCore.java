@@ -1,0 +1,279 @@
+package io.pbft.guest.front.core;
+
+import io.pbft.crypto.Bytes;
+import io.pbft.guest.wire.GuestLimits;
+import io.pbft.guest.wire.GuestRequest;
+import io.pbft.guest.wire.SocketInput;
+import io.pbft.guest.wire.SocketOutput;
+import io.pbft.guest.wire.StepResult;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.NavigableMap;
+import java.util.NavigableSet;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Turns the traffic of client connections into steps of a guest.
+ *
+ * <p>Only one step is outstanding, because the cluster may reorder concurrent operations. Input that arrives in the
+ * meantime forms the next step. Steps are numbered, so a step whose outcome is unknown can be sent again without
+ * repeating its input. If a result is lost for good, all connections are reset, so that no client sees a gap.
+ *
+ * <p>Times are milliseconds on a monotonic clock. Not thread-safe.
+ */
+public final class ForwarderCore {
+    static final long HEARTBEAT_MILLIS = 1_000;
+    static final long TIMER_MILLIS_MIN = 50;
+    static final long RETRY_MILLIS = 100;
+    static final long WARNING_MILLIS = 10_000;
+
+    private final String guest;
+    private final int port;
+    private final Effects effects;
+    private final NavigableMap<Integer, Connection> connections = new TreeMap<>();
+
+    /** The connections that may belong into the next step, so that idle connections cost nothing. */
+    private final NavigableSet<Integer> active = new TreeSet<>();
+
+    private final NavigableSet<Integer> blocked = new TreeSet<>();
+    private long session;
+    private long nextStep;
+
+    /** The step whose outcome is not known yet. */
+    private GuestRequest.@Nullable Step unresolved;
+
+    private boolean outstanding;
+
+    /** Whether the guest has work or output waiting. */
+    private boolean busy;
+
+    private long dueMillis = Long.MIN_VALUE;
+    private long backoffUntilMillis = Long.MIN_VALUE;
+    private long quietUntilMillis = Long.MIN_VALUE;
+
+    /** The connection that the last step served last. The next step starts after it. */
+    private int cursor;
+
+    private boolean stopping;
+    private boolean stopped;
+
+    public ForwarderCore(String guest, int port, Effects effects) {
+        this.guest = GuestLimits.requireName(guest);
+        this.port = port;
+        this.effects = effects;
+        this.session = effects.newSessionId();
+    }
+
+    /** Returns whether a new client may use this number. */
+    public boolean isFree(int connection) {
+        return !connections.containsKey(connection);
+    }
+
+    /** Registers a new client, and returns false if there are too many. */
+    public boolean connected(int connection) {
+        if (connections.size() >= GuestLimits.CONNECTIONS_MAX) {
+            return false;
+        }
+        connections.put(connection, new Connection(connection));
+        active.add(connection);
+        return true;
+    }
+
+    public void received(int connection, Bytes data) {
+        Connection known = activate(connection);
+        if (known != null) {
+            known.append(data);
+        }
+    }
+
+    /** Reports that a client will send no more. It may still be waiting for output. */
+    public void inputEnded(int connection) {
+        Connection known = activate(connection);
+        if (known != null) {
+            known.endInput();
+        }
+    }
+
+    /** Reports that a client's socket has failed. */
+    public void disconnected(int connection) {
+        Connection known = activate(connection);
+        if (known != null) {
+            known.disconnect();
+        }
+    }
+
+    private @Nullable Connection activate(int connection) {
+        Connection known = connections.get(connection);
+        if (known != null) {
+            active.add(connection);
+        }
+        return known;
+    }
+
+    /** Returns whether the driver should read from this client. */
+    public boolean wantsInput(int connection) {
+        Connection known = connections.get(connection);
+        return known != null && known.wantsInput();
+    }
+
+    /** Reports whether a client has so much unwritten output that further output should stay in the guest. */
+    public void setBlocked(int connection, boolean isBlocked) {
+        if (isBlocked && connections.containsKey(connection)) {
+            blocked.add(connection);
+        } else if (blocked.remove(connection)) {
+            busy = true;
+        }
+    }
+
+    /** Reports the key of an event of the guest service. */
+    public void notified(Bytes key) {
+        busy |= key.equals(GuestRequest.wakeKey(session));
+    }
+
+    /** Makes the next step end the session, so that the guest sees its connections close immediately. */
+    public void stop() {
+        stopping = true;
+    }
+
+    public boolean isStopped() {
+        return stopped;
+    }
+
+    /** Submits a step if one is needed. Returns the time by which it must be called again, unless an input arrives. */
+    public long poll(long nowMillis) {
+        if (outstanding || stopped) {
+            return Long.MAX_VALUE;
+        }
+        if (nowMillis < backoffUntilMillis) {
+            return backoffUntilMillis;
+        }
+        if (unresolved == null) {
+            if (!busy && !stopping && nowMillis < dueMillis && !hasInput()) {
+                return dueMillis;
+            }
+            busy = false;
+            List<SocketInput> inputs = nextStep == 0 ? List.of() : takeInputs();
+            unresolved = new GuestRequest.Step(guest, session, nextStep, inputs, List.copyOf(blocked), stopping);
+        }
+        outstanding = true;
+        effects.submit(unresolved);
+        return Long.MAX_VALUE;
+    }
+
+    private boolean hasInput() {
+        return active.stream().map(connections::get).anyMatch(known -> known != null && known.hasInput());
+    }
+
+    private List<SocketInput> takeInputs() {
+        List<Integer> candidates = new ArrayList<>(active.tailSet(cursor, false));
+        candidates.addAll(active.headSet(cursor, true));
+        List<SocketInput> inputs = new ArrayList<>();
+        int space = GuestLimits.STEP_BYTES_MAX;
+        for (int number : candidates) {
+            Connection connection = connections.get(number);
+            if (connection == null || !(connection.hasInput() || connection.isFull())) {
+                active.remove(number);
+                continue;
+            }
+            if (space == 0 || inputs.size() == GuestLimits.STEP_CONNECTIONS_MAX) {
+                break;
+            }
+            SocketInput input = connection.next(port, space);
+            inputs.add(input);
+            space -= input.data().size();
+            cursor = number;
+            if (input.end() == SocketInput.End.CLOSE) {
+                forget(number);
+            }
+        }
+        inputs.sort(Comparator.comparingInt(SocketInput::connection));
+        return inputs;
+    }
+
+    /** Reports the result of the outstanding step, as confirmed by f + 1 replicas. */
+    public void completed(StepResult result, long nowMillis) {
+        if (!result.executed()) {
+            reset("Its session has expired, or a result was lost", nowMillis);
+            return;
+        }
+        stopped = unresolved != null && unresolved.last();
+        outstanding = false;
+        unresolved = null;
+        nextStep++;
+        busy |= result.busy();
+        dueMillis = nowMillis + Math.min(HEARTBEAT_MILLIS, Math.max(TIMER_MILLIS_MIN, result.waitMillis()));
+        result.outputs().forEach(output -> deliver(output, nowMillis));
+    }
+
+    private void deliver(SocketOutput output, long nowMillis) {
+        int number = output.connection();
+        Connection connection = activate(number);
+        if (connection == null) {
+            return;
+        }
+        connection.acknowledge(output);
+        if (!output.data().isEmpty() && !connection.isGone()) {
+            effects.write(number, output.data());
+        }
+        switch (output.end()) {
+            case NONE -> {}
+            case SHUTDOWN -> effects.shutdown(number);
+            case CLOSE -> {
+                forget(number);
+                effects.close(number);
+            }
+            case REFUSED -> {
+                forget(number);
+                effects.abort(number);
+                warn(
+                        "The guest " + guest + " refused a connection to port " + port
+                                + ". To see its ports and connections, run: pbft guest status",
+                        nowMillis);
+            }
+        }
+    }
+
+    /** Reports that the outstanding step has no known result. It is sent again under the same number. */
+    public void retry(long nowMillis) {
+        outstanding = false;
+        backoffUntilMillis = nowMillis + RETRY_MILLIS;
+    }
+
+    /** Reports that the service has rejected the outstanding step, for example because the guest was removed. */
+    public void rejected(String reason, long nowMillis) {
+        reset(reason, nowMillis);
+        backoffUntilMillis = nowMillis + HEARTBEAT_MILLIS;
+    }
+
+    private void reset(String reason, long nowMillis) {
+        warn(
+                "Cannot continue to forward to the guest " + guest + ". " + reason + ". All connections were reset",
+                nowMillis);
+        connections.keySet().forEach(effects::abort);
+        connections.clear();
+        active.clear();
+        blocked.clear();
+        stopped = stopping;
+        outstanding = false;
+        unresolved = null;
+        session = effects.newSessionId();
+        nextStep = 0;
+        dueMillis = nowMillis;
+    }
+
+    private void forget(int connection) {
+        connections.remove(connection);
+        active.remove(connection);
+        blocked.remove(connection);
+    }
+
+    private void warn(String message, long nowMillis) {
+        if (nowMillis >= quietUntilMillis) {
+            quietUntilMillis = nowMillis + WARNING_MILLIS;
+            effects.warn(message);
+        }
+    }
+}

@@ -1,0 +1,132 @@
+package io.pbft.guest.image;
+
+import static io.pbft.guest.wire.GuestLimits.CHUNK_BYTES;
+
+import io.pbft.crypto.Bytes;
+import io.pbft.guest.linux.Image;
+import io.pbft.guest.wire.GuestLimits;
+import io.pbft.protocol.wire.WireReader;
+import io.pbft.protocol.wire.WireWriter;
+import java.nio.charset.StandardCharsets;
+import java.util.Collections;
+import java.util.Map;
+import java.util.NavigableMap;
+import java.util.Objects;
+import java.util.TreeMap;
+import java.util.function.IntFunction;
+
+/**
+ * An image that reads its files on demand from chunks of equal size. The concatenated chunks contain the length of the
+ * index, the index, and the contents of the files. The chunks are untrusted. Not thread-safe.
+ */
+public final class PackedImage implements Image {
+    static final int ENTRIES_MAX = 20_000;
+    static final int INDEX_BYTES_MAX = 2 << 20;
+
+    private static final int MODE_MAX = 07777;
+
+    private final IntFunction<Bytes> chunks;
+    private final NavigableMap<String, Entry> entries = new TreeMap<>();
+    private final Map<String, Long> positions = new TreeMap<>();
+
+    /** The most recently used chunk, because neighboring pages are often loaded one after another. */
+    private Bytes recent = Bytes.EMPTY;
+
+    private int recentIndex = -1;
+
+    /**
+     * Reads and validates the index.
+     *
+     * @throws RuntimeException if the chunks are not a valid image. The message is deterministic
+     */
+    public PackedImage(int count, IntFunction<Bytes> chunks) {
+        this.chunks = chunks;
+        long size = (long) count * CHUNK_BYTES;
+        require(count > 0, "it is empty");
+        int indexBytes = chunks.apply(0).getInt(0);
+        require(
+                indexBytes >= 0 && indexBytes <= Math.min(INDEX_BYTES_MAX, size - Integer.BYTES),
+                "its index is too long");
+        byte[] index = new byte[indexBytes];
+        copy(Integer.BYTES, index, 0, indexBytes);
+        long contents = (long) Integer.BYTES + indexBytes;
+        WireReader in = new WireReader(index);
+        for (int left = in.count("entries", ENTRIES_MAX, 1); left > 0; left--) {
+            readEntry(in, contents, size - contents);
+        }
+        in.end();
+    }
+
+    static void putEntry(WireWriter out, String path, Entry entry, long offset) {
+        out.bytes(Bytes.wrap(path.getBytes(StandardCharsets.ISO_8859_1)));
+        out.u8(
+                switch (entry.type()) {
+                    case FILE -> 0;
+                    case DIRECTORY -> 1;
+                    case SYMLINK -> 2;
+                });
+        out.u32(entry.mode());
+        out.i64(entry.size());
+        out.bytes(Bytes.wrap(entry.target().getBytes(StandardCharsets.ISO_8859_1)));
+        out.i64(offset);
+    }
+
+    private void readEntry(WireReader in, long contents, long contentBytes) {
+        String path = path(in);
+        Type type = switch (in.u8("type", 2)) {
+            case 0 -> Type.FILE;
+            case 1 -> Type.DIRECTORY;
+            default -> Type.SYMLINK;
+        };
+        Entry entry = new Entry(type, in.u32("mode", MODE_MAX), in.i64("size"), path(in));
+        long offset = in.i64("offset");
+        require(offset <= contentBytes && entry.size() <= contentBytes - offset, "a file lies outside of it");
+        require(type == Type.FILE || entry.size() == 0, "a directory or link has contents");
+        require((type == Type.SYMLINK) != entry.target().isEmpty(), "a link target is invalid");
+        require(path.startsWith("/") && (entries.isEmpty() || entries.lastKey().compareTo(path) < 0), "it is unsorted");
+        int slash = path.lastIndexOf('/');
+        String name = path.substring(slash + 1);
+        require(!name.isEmpty() && !name.equals(".") && !name.equals(".."), "a path is invalid");
+        Entry parent = entries.get(path.substring(0, slash));
+        require(slash == 0 || (parent != null && parent.type() == Type.DIRECTORY), "a directory is missing");
+        entries.put(path, entry);
+        positions.put(path, contents + offset);
+    }
+
+    private static String path(WireReader in) {
+        String path =
+                new String(in.bytes("path", GuestLimits.WORD_BYTES_MAX).toByteArray(), StandardCharsets.ISO_8859_1);
+        require(path.indexOf('\0') < 0, "a path contains a NUL character");
+        return path;
+    }
+
+    private static void require(boolean valid, String problem) {
+        if (!valid) {
+            throw new IllegalArgumentException("The image is invalid, because " + problem);
+        }
+    }
+
+    @Override
+    public NavigableMap<String, Entry> entries() {
+        return Collections.unmodifiableNavigableMap(entries);
+    }
+
+    @Override
+    public void read(String path, long position, byte[] target, int offset, int length) {
+        copy(Objects.requireNonNull(positions.get(path)) + position, target, offset, length);
+    }
+
+    private void copy(long position, byte[] target, int offset, int length) {
+        for (int done = 0; done < length; ) {
+            int index = (int) ((position + done) / CHUNK_BYTES);
+            int from = (int) ((position + done) % CHUNK_BYTES);
+            int count = Math.min(length - done, CHUNK_BYTES - from);
+            if (index != recentIndex) {
+                recent = chunks.apply(index);
+                recentIndex = index;
+            }
+            recent.view(from, from + count).copyTo(target, offset + done);
+            done += count;
+        }
+    }
+}

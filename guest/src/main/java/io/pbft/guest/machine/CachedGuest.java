@@ -1,0 +1,189 @@
+package io.pbft.guest.machine;
+
+import io.pbft.checkpoint.State;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.guest.cpu.Processor;
+import io.pbft.guest.image.PackedImage;
+import io.pbft.guest.linux.Guest;
+import io.pbft.guest.linux.Image;
+import io.pbft.guest.linux.Store;
+import io.pbft.guest.wire.Fields;
+import io.pbft.guest.wire.StepResult;
+import io.pbft.protocol.wire.WireWriter;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A running guest, which caches the snapshot and the log in the state.
+ *
+ * <p>The cache is valid only if its digest equals {@link Head#chain}. Otherwise, {@link #load} rebuilds it. This one rule
+ * covers a restart of the replica, a state transfer, a rollback to a checkpoint and an operation that was undone. The
+ * digest is cleared before the guest changes and set by {@link #commit}, so an exception leaves the cache invalid.
+ */
+final class CachedGuest {
+    private final String name;
+    private final GuestListener listener;
+    private @Nullable Guest guest;
+    private @Nullable Digest digest;
+    private long space;
+    private long cacheBytes;
+
+    /** The state of the current operation, through which the guest loads pages on demand. */
+    private @Nullable State state;
+
+    /** The keys and value digests that the current snapshot has written, and the size of the values. */
+    private final WireWriter written = new WireWriter();
+
+    private long writtenBytes;
+
+    CachedGuest(String name, GuestListener listener) {
+        this.name = name;
+        this.listener = listener;
+    }
+
+    /** Sets the state to load pages from, and the heap that unchanged pages may occupy. */
+    void attach(@Nullable State current, long bytes) {
+        state = current;
+        cacheBytes = bytes;
+    }
+
+    /** Returns the guest that {@code head} describes. The caller may only inspect it. */
+    Guest load(Head head) {
+        if (digest == null || !digest.equals(head.chain)) {
+            reload(head);
+        }
+        return guest();
+    }
+
+    private void reload(Head head) {
+        listener.began();
+        digest = null;
+        // The processor holds only translated code, which takes seconds to create and is validated before each use.
+        Processor processor = guest == null ? null : guest.processor();
+        guest = null;
+        Definition definition = Definition.of(state(), name);
+        space = definition.space();
+        guest = processor == null
+                ? Guest.restore(image(definition), new SnapshotStore())
+                : Guest.restore(image(definition), new SnapshotStore(), processor);
+        guest.memory().limitCache(cacheBytes);
+        boolean same = true;
+        for (int i = 0; i < head.logEntries; i++) {
+            Bytes stored = state().get(Keys.log(space, i)).orElseThrow();
+            LogEntry entry = Fields.decode(stored.view(Digest.SIZE, stored.size()), LogEntry::read);
+            // Memory may have been corrupt during the first execution. The replica must then keep running, because it
+            // repairs its state only after its next checkpoint differs from those of its peers.
+            if (!outcome(entry.execute(guest())).isAt(stored, 0) && same) {
+                same = false;
+                listener.replayDiffered(name, head.steps - head.logEntries + i);
+            }
+        }
+        digest = head.chain;
+        listener.reloaded(name, head.logEntries);
+    }
+
+    /** Starts the program. Unless this is the guest's first start, {@link #load} must have been called. */
+    void start(Head head, Definition definition, long timeMillis, Digest seed) {
+        Image image = image(definition);
+        digest = null;
+        if (head.starts == 0) {
+            space = definition.space();
+            guest = Guest.create(image, new SnapshotStore());
+        }
+        guest().start(image, definition.program(), timeMillis, seed.toBytes().toByteArray());
+        head.extend(definition.encode());
+        head.starts++;
+        head.startedMillis = timeMillis;
+    }
+
+    /** Executes an entry on the loaded guest, without writing to the state. */
+    LogEntry.Effect execute(LogEntry entry) {
+        digest = null;
+        guest().memory().limitCache(cacheBytes);
+        if (!guest().memory().verifyCleanPage()) {
+            listener.pageRepaired(name);
+        }
+        return entry.execute(guest());
+    }
+
+    /** Appends an executed entry to the log. */
+    void append(Head head, LogEntry entry, LogEntry.Effect effect) {
+        Bytes stored = outcome(effect).toBytes().concat(entry.encode());
+        state().put(Keys.log(space, head.logEntries++), stored);
+        head.extend(stored);
+        head.logBytes += stored.size();
+        head.logInstructions += effect.instructions();
+        head.instructions += effect.instructions();
+        head.steps++;
+    }
+
+    private static Digest outcome(LogEntry.Effect effect) {
+        return Digest.ofBoth(
+                Fields.encode(out -> out.i64(effect.instructions())),
+                new StepResult(true, effect.truncated(), 0, effect.outputs()).encode());
+    }
+
+    /** Replaces the log by a snapshot, and returns the number of bytes written. */
+    long snapshot(Head head) {
+        listener.began();
+        digest = null;
+        written.clear();
+        writtenBytes = 0;
+        guest().snapshot();
+        for (int i = 0; i < head.logEntries; i++) {
+            state().delete(Keys.log(space, i));
+        }
+        head.extend(written.digest().toBytes());
+        head.logEntries = 0;
+        head.logBytes = 0;
+        head.logInstructions = 0;
+        head.snapshots++;
+        listener.snapshotTaken(name, writtenBytes);
+        return writtenBytes;
+    }
+
+    /** Stores {@code head}, which must describe the guest as it is now. */
+    void commit(Head head) {
+        state().put(Keys.head(name), head.encode());
+        digest = head.chain;
+    }
+
+    Guest guest() {
+        return Objects.requireNonNull(guest);
+    }
+
+    private State state() {
+        return Objects.requireNonNull(state);
+    }
+
+    private Image image(Definition definition) {
+        return new PackedImage(
+                definition.imageChunks(),
+                index -> state().get(Keys.chunk(definition.imageSpace(), index)).orElseThrow());
+    }
+
+    private final class SnapshotStore implements Store {
+        @Override
+        public byte @Nullable [] get(byte[] key) {
+            return state().get(Keys.snapshot(space, key))
+                    .map(Bytes::toByteArray)
+                    .orElse(null);
+        }
+
+        @Override
+        public void put(byte[] key, byte[] value) {
+            state().put(Keys.snapshot(space, key), Bytes.wrap(value));
+            written.bytes(Bytes.wrap(key));
+            written.digest(Digest.of(value));
+            writtenBytes += value.length;
+        }
+
+        @Override
+        public void delete(byte[] key) {
+            state().delete(Keys.snapshot(space, key));
+            written.bytes(Bytes.wrap(key));
+            written.digest(Digest.ZERO);
+        }
+    }
+}

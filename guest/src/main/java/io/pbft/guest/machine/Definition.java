@@ -1,0 +1,59 @@
+package io.pbft.guest.machine;
+
+import io.pbft.checkpoint.StateView;
+import io.pbft.crypto.Bytes;
+import io.pbft.guest.linux.Program;
+import io.pbft.guest.wire.Fields;
+import io.pbft.guest.wire.GuestLimits;
+import io.pbft.guest.wire.Launch;
+import java.util.SortedMap;
+import java.util.TreeMap;
+
+/**
+ * The part of a guest's record that only its owner changes.
+ *
+ * @param space contains the guest's snapshot and log
+ */
+record Definition(int owner, long space, long imageSpace, int imageChunks, Launch launch) {
+    static Definition of(StateView state, String name) {
+        return state.get(Keys.definition(name)).map(Definition::decode).orElseThrow(() -> missing(name));
+    }
+
+    static IllegalArgumentException missing(String name) {
+        return new IllegalArgumentException("There is no guest named " + name);
+    }
+
+    static SortedMap<String, Definition> all(StateView state) {
+        SortedMap<String, Definition> all = new TreeMap<>();
+        for (StateView.Entry entry : state.scan(Keys.DEFINITIONS, Bytes.EMPTY, GuestLimits.GUESTS_MAX)) {
+            Bytes name = entry.key().slice(Keys.DEFINITIONS.size(), entry.key().size());
+            all.put(name.toUtf8(), decode(entry.value()));
+        }
+        return all;
+    }
+
+    Program program() {
+        return new Program(launch.argv(), launch.env(), launch.memoryBytes(), GuestLimits.FILE_BYTES_MAX);
+    }
+
+    Bytes encode() {
+        return Fields.encode(out -> {
+            out.u32(owner);
+            out.i64(space);
+            out.i64(imageSpace);
+            out.u32(imageChunks);
+            launch.put(out);
+        });
+    }
+
+    private static Definition decode(Bytes bytes) {
+        return Fields.decode(
+                bytes,
+                in -> new Definition(
+                        Fields.number(in, "owner"),
+                        in.i64("space"),
+                        in.i64("image"),
+                        Fields.number(in, "chunks"),
+                        Launch.read(in)));
+    }
+}

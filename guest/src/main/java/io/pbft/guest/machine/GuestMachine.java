@@ -1,0 +1,182 @@
+package io.pbft.guest.machine;
+
+import io.pbft.checkpoint.State;
+import io.pbft.checkpoint.StateView;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.guest.cpu.Memory;
+import io.pbft.guest.wire.Fields;
+import io.pbft.guest.wire.GuestLimits;
+import io.pbft.guest.wire.GuestRequest;
+import io.pbft.guest.wire.Launch;
+import io.pbft.protocol.Rights;
+import io.pbft.replica.Operation;
+import io.pbft.replica.StateMachine;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.function.Consumer;
+
+/**
+ * Runs unmodified riscv64 Linux programs as a replicated service. The state describes every guest completely after each
+ * operation. The running guests in this object are a cache that never affects a result; see {@link CachedGuest}.
+ */
+public final class GuestMachine implements StateMachine {
+    private static final Launch DEFAULTS =
+            new Launch(Digest.ZERO, List.of(), List.of(), GuestLimits.MEMORY_BYTES_DEFAULT);
+
+    private final SnapshotPolicy policy;
+    private final long cacheBytes;
+    private final GuestListener listener;
+    private final Map<String, CachedGuest> caches = new TreeMap<>();
+
+    /** @param cacheBytes the heap that unchanged pages of all guests may occupy; replicas may use different values */
+    public GuestMachine(long cacheBytes, GuestListener listener) {
+        this(SnapshotPolicy.DEFAULT, cacheBytes, listener);
+    }
+
+    GuestMachine(SnapshotPolicy policy, long cacheBytes, GuestListener listener) {
+        this.policy = policy;
+        this.cacheBytes = cacheBytes;
+        this.listener = listener;
+    }
+
+    @Override
+    public Bytes apply(Operation operation, State state) {
+        if (!operation.rights().equals(Rights.ALL)) {
+            throw new IllegalStateException("Client " + operation.client()
+                    + " cannot use guests, because its permissions are restricted. Use an unrestricted client");
+        }
+        GuestRequest request = GuestRequest.decode(operation.payloadView());
+        try {
+            return execute(request, operation, state);
+        } finally {
+            detach();
+        }
+    }
+
+    @Override
+    public Bytes query(Operation operation, StateView state) {
+        throw new IllegalArgumentException("All requests of the guest service must be ordered");
+    }
+
+    private Bytes execute(GuestRequest request, Operation operation, State state) {
+        Images images = new Images(state, operation.client());
+        if (request instanceof GuestRequest.Step step) {
+            return supervisor(step.name(), operation, state).step(step).encode();
+        } else if (request instanceof GuestRequest.Prepare prepare) {
+            boolean complete = images.prepare(prepare, operation.timeMillis());
+            return Fields.encode(out -> out.bool(complete));
+        } else if (request instanceof GuestRequest.Upload upload) {
+            images.upload(upload);
+        } else if (request instanceof GuestRequest.Start start) {
+            start(start, operation, state, images);
+        } else if (request instanceof GuestRequest.Stop stop) {
+            owned(stop.name(), operation, state);
+            supervisor(stop.name(), operation, state).stop();
+        } else if (request instanceof GuestRequest.Restart restart) {
+            Definition old = owned(restart.name(), operation, state);
+            supervisor(restart.name(), operation, state)
+                    .start(define(operation, old.space(), restart.changes().or(old.launch()), images));
+            images.release(old.launch().image());
+        } else if (request instanceof GuestRequest.Remove remove) {
+            remove(remove.name(), operation, state, images);
+        } else if (request instanceof GuestRequest.Collect) {
+            images.expire(operation.timeMillis());
+            boolean more = Spaces.collect(state);
+            return Fields.encode(out -> out.bool(more));
+        } else {
+            return inspect(request, operation, state);
+        }
+        return Bytes.EMPTY;
+    }
+
+    private Bytes inspect(GuestRequest request, Operation operation, State state) {
+        if (request instanceof GuestRequest.Status status) {
+            return supervisor(status.name(), operation, state).status().encode();
+        } else if (request instanceof GuestRequest.Log log) {
+            owned(log.name(), operation, state);
+            return Bytes.wrap(supervisor(log.name(), operation, state).guest().log());
+        } else if (request instanceof GuestRequest.ReadFile read) {
+            owned(read.name(), operation, state);
+            byte[] content = supervisor(read.name(), operation, state)
+                    .guest()
+                    .readFile(read.path(), read.position(), GuestLimits.STEP_BYTES_MAX);
+            if (content == null) {
+                throw new IllegalArgumentException("The guest " + read.name() + " has no regular file " + read.path());
+            }
+            return Bytes.wrap(content);
+        }
+        List<String> names = List.copyOf(Definition.all(state).keySet());
+        return Fields.encode(out -> Fields.putWords(out, names));
+    }
+
+    private void start(GuestRequest.Start start, Operation operation, State state, Images images) {
+        Set<String> names = Definition.all(state).keySet();
+        if (names.contains(start.name())) {
+            throw new IllegalStateException("A guest named " + start.name() + " already exists. Restart or remove it");
+        }
+        if (names.size() >= GuestLimits.GUESTS_MAX) {
+            throw new IllegalStateException(
+                    "The cluster already runs " + GuestLimits.GUESTS_MAX + " guests. Remove one of them first");
+        }
+        if (start.launch().argv().isEmpty()) {
+            throw new IllegalArgumentException("A guest needs a program to run");
+        }
+        Definition definition =
+                define(operation, Spaces.allocate(state), start.launch().or(DEFAULTS), images);
+        supervisor(start.name(), new Head(), operation, state).start(definition);
+    }
+
+    private static Definition define(Operation operation, long space, Launch launch, Images images) {
+        Images.Stored image = images.complete(launch.image());
+        return new Definition(operation.client(), space, image.space(), image.chunks(), launch);
+    }
+
+    /** Works without loading the guest, so that its owner can always get rid of it. */
+    private void remove(String name, Operation operation, State state, Images images) {
+        Definition definition = owned(name, operation, state);
+        state.delete(Keys.definition(name));
+        state.delete(Keys.head(name));
+        Spaces.discard(state, definition.space());
+        images.release(definition.launch().image());
+        caches.remove(name);
+    }
+
+    private static Definition owned(String name, Operation operation, State state) {
+        Definition definition = Definition.of(state, name);
+        if (definition.owner() != operation.client()) {
+            throw new IllegalStateException("Only client " + definition.owner()
+                    + " may do this, because it started the guest " + name + ". Use that client");
+        }
+        return definition;
+    }
+
+    private Supervisor supervisor(String name, Operation operation, State state) {
+        return supervisor(name, Head.of(state, name), operation, state);
+    }
+
+    private Supervisor supervisor(String name, Head head, Operation operation, State state) {
+        if (!caches.containsKey(name)) {
+            // A state transfer or a rollback can remove a guest without an operation.
+            caches.keySet().retainAll(Definition.all(state).keySet());
+        }
+        CachedGuest cache = caches.computeIfAbsent(name, absent -> new CachedGuest(name, listener));
+        cache.attach(state, cacheBytes / caches.size());
+        return new Supervisor(name, head, cache, operation, state, policy, listener);
+    }
+
+    /** Passes a guest's cached memory to {@code fault}, which may corrupt it. Only for testing, between operations. */
+    public void injectFault(String name, Operation operation, State state, Consumer<Memory> fault) {
+        try {
+            fault.accept(supervisor(name, operation, state).guest().memory());
+        } finally {
+            detach();
+        }
+    }
+
+    private void detach() {
+        caches.values().forEach(cache -> cache.attach(null, cacheBytes / caches.size()));
+    }
+}

@@ -1,0 +1,88 @@
+package io.pbft.guest.machine;
+
+import io.pbft.checkpoint.StateView;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.guest.wire.Fields;
+import io.pbft.protocol.wire.WireReader;
+import java.util.List;
+
+/** The part of a guest's record that changes with every step. Each operation decodes its own mutable copy. */
+final class Head {
+    /** Covers instruction counting, scheduling, the results of system calls and all stored formats. */
+    static final int MACHINE_VERSION = 1;
+
+    /** Covers the guest's whole history: its definition, its log entries with their outputs, and its snapshots. */
+    Digest chain = Digest.ZERO;
+
+    int logEntries;
+    long logBytes;
+    long logInstructions;
+
+    /** The batch of the last snapshot, and how many batches must pass before the next one. */
+    long snapshotSeq;
+
+    long snapshotBatches;
+    long startedMillis;
+
+    /** Whether the owner has asked the process to end, so that it must not be restarted. */
+    boolean stopping;
+
+    String lastExit = "";
+    long starts;
+    long steps;
+    long instructions;
+    long snapshots;
+    final Sessions sessions = new Sessions();
+
+    static Head of(StateView state, String name) {
+        return Fields.decode(state.get(Keys.head(name)).orElseThrow(() -> Definition.missing(name)), Head::read);
+    }
+
+    /** Returns whether enough batches have passed since the last snapshot. A restored backup may restart the count. */
+    boolean maySnapshot(long seq) {
+        return seq < snapshotSeq || seq - snapshotSeq >= snapshotBatches;
+    }
+
+    void extend(Bytes event) {
+        chain = Digest.ofBoth(chain.toBytes(), event);
+    }
+
+    Bytes encode() {
+        return Fields.encode(out -> {
+            out.u32(MACHINE_VERSION);
+            out.digest(chain);
+            out.u32(logEntries);
+            List.of(logBytes, logInstructions, snapshotSeq, snapshotBatches, startedMillis)
+                    .forEach(out::i64);
+            out.bool(stopping);
+            Fields.putText(out, lastExit);
+            List.of(starts, steps, instructions, snapshots).forEach(out::i64);
+            sessions.put(out);
+        });
+    }
+
+    private static Head read(WireReader in) {
+        int version = Fields.number(in, "version");
+        if (version != MACHINE_VERSION) {
+            throw new IllegalStateException("The guest was started on machine version " + version
+                    + ", which this build does not contain. Remove the guest with --force and start it again");
+        }
+        Head head = new Head();
+        head.chain = in.digest("chain");
+        head.logEntries = Fields.number(in, "entries");
+        head.logBytes = in.i64("log");
+        head.logInstructions = in.i64("log");
+        head.snapshotSeq = in.i64("snapshot");
+        head.snapshotBatches = in.i64("snapshot");
+        head.startedMillis = in.i64("started");
+        head.stopping = in.bool("stopping");
+        head.lastExit = Fields.text(in, "exit");
+        head.starts = in.i64("starts");
+        head.steps = in.i64("steps");
+        head.instructions = in.i64("instructions");
+        head.snapshots = in.i64("snapshots");
+        head.sessions.read(in);
+        return head;
+    }
+}

@@ -1,0 +1,63 @@
+package io.pbft.guest.machine;
+
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.guest.wire.Fields;
+import java.nio.ByteBuffer;
+
+/**
+ * The layout of the service's state. The bulk data of each guest and image lies in a <em>space</em>, which is a key range
+ * with a number that is never reused. A space can therefore be deleted gradually.
+ */
+final class Keys {
+    static final Bytes BUDGET = Bytes.utf8("b");
+    static final Bytes DEFINITIONS = Bytes.utf8("d");
+    static final Bytes IMAGES = Bytes.utf8("i");
+    static final Bytes NEXT_SPACE = Bytes.utf8("n");
+    static final Bytes GARBAGE = Bytes.utf8("x");
+
+    private Keys() {}
+
+    static Bytes definition(String name) {
+        return DEFINITIONS.concat(Bytes.utf8(name));
+    }
+
+    static Bytes head(String name) {
+        return Bytes.utf8("h" + name);
+    }
+
+    /** Each client has its own image names, so that no client can replace the contents of another client's image. */
+    static Bytes image(int client, Digest digest) {
+        return Fields.encode(out -> {
+            out.raw(IMAGES);
+            out.u32(client);
+            out.digest(digest);
+        });
+    }
+
+    static Bytes garbage(long space) {
+        return GARBAGE.concat(space(space));
+    }
+
+    static Bytes space(long space) {
+        return Bytes.wrap(start(space, 0).array());
+    }
+
+    static Bytes chunk(long space, int index) {
+        return Bytes.wrap(start(space, Integer.BYTES).putInt(index).array());
+    }
+
+    static Bytes log(long space, int index) {
+        return Bytes.wrap(
+                start(space, 1 + Integer.BYTES).put((byte) 'l').putInt(index).array());
+    }
+
+    /** Returns the key of a snapshot entry. The guest's kernel defines {@code key}. */
+    static Bytes snapshot(long space, byte[] key) {
+        return Bytes.wrap(start(space, 1 + key.length).put((byte) 'm').put(key).array());
+    }
+
+    private static ByteBuffer start(long space, int remaining) {
+        return ByteBuffer.allocate(1 + Long.BYTES + remaining).put((byte) 's').putLong(space);
+    }
+}

@@ -1,0 +1,151 @@
+package io.pbft.guest.machine;
+
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.guest.linux.Guest;
+import io.pbft.guest.wire.Fields;
+import io.pbft.guest.wire.GuestLimits;
+import io.pbft.guest.wire.SocketInput;
+import io.pbft.guest.wire.SocketOutput;
+import io.pbft.protocol.wire.WireReader;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.SortedMap;
+import java.util.SortedSet;
+import java.util.TreeMap;
+import java.util.TreeSet;
+
+/**
+ * Everything that happens to a guest in one step. The first execution and a replay both call {@link #execute}.
+ *
+ * @param signal the signal to send, or 0
+ * @param serial the session that receives output, or 0
+ * @param ended the sessions whose connections are closed
+ */
+record LogEntry(
+        long timeMillis,
+        Digest seed,
+        long budget,
+        int signal,
+        int client,
+        int serial,
+        List<SocketInput> inputs,
+        List<Integer> blocked,
+        List<Integer> ended) {
+    /**
+     * The outcome of a log entry.
+     *
+     * @param truncated whether more output was ready than a result can carry
+     */
+    record Effect(long instructions, List<SocketOutput> outputs, boolean truncated) {}
+
+    /** Returns the session that owns a connection of the guest's kernel. */
+    static int serial(long id) {
+        return (int) (id >>> Integer.SIZE);
+    }
+
+    private long id(int connection) {
+        return (long) serial << Integer.SIZE | connection;
+    }
+
+    /** Returns an entry that kills the process instead of running it. */
+    LogEntry asKill() {
+        return new LogEntry(timeMillis, seed, 0, Guest.SIGKILL, client, serial, inputs, blocked, ended);
+    }
+
+    Effect execute(Guest guest) {
+        if (signal != 0) {
+            guest.signal(signal);
+        }
+        // The connections that appear in the result, with the input that each has accepted.
+        SortedMap<Integer, Integer> accepted = new TreeMap<>();
+        List<SocketOutput> outputs = new ArrayList<>();
+        for (SocketInput input : inputs) {
+            long id = id(input.connection());
+            if (input.port() != 0 && !guest.connect(id, input.port(), client)) {
+                outputs.add(new SocketOutput(input.connection(), 0, 0, Bytes.EMPTY, SocketOutput.End.REFUSED));
+                continue;
+            }
+            int count = input.data().isEmpty() ? 0 : guest.send(id, input.data().toByteArray());
+            if (input.end() == SocketInput.End.CLOSE) {
+                guest.close(id);
+                continue;
+            }
+            if (input.end() == SocketInput.End.SHUTDOWN && count == input.data().size()) {
+                guest.shutdown(id);
+            }
+            accepted.put(input.connection(), count);
+        }
+        if (!ended.isEmpty()) {
+            List.copyOf(guest.connections()).stream()
+                    .filter(id -> ended.contains(serial(id)))
+                    .forEach(guest::close);
+        }
+        long instructions =
+                budget == 0 ? 0 : guest.run(budget, timeMillis, seed.toBytes().toByteArray());
+        boolean truncated = receive(guest, accepted, outputs);
+        return new Effect(instructions, outputs, truncated);
+    }
+
+    /** Adds the session's output, and returns whether some of it did not fit. */
+    private boolean receive(Guest guest, SortedMap<Integer, Integer> accepted, List<SocketOutput> outputs) {
+        SortedSet<Integer> skipped = new TreeSet<>(blocked);
+        List<Integer> ready = new ArrayList<>();
+        for (long id : guest.pending()) {
+            if (serial(id) == serial && !skipped.contains((int) id)) {
+                ready.add((int) id);
+            }
+        }
+        // Start at a different connection in each step, so that a large response cannot starve the others.
+        Collections.rotate(ready, (int) seed.prefix());
+        int space = GuestLimits.STEP_BYTES_MAX;
+        int served = 0;
+        for (; served < Math.min(ready.size(), GuestLimits.STEP_CONNECTIONS_MAX) && space > 0; served++) {
+            int connection = ready.get(served);
+            long id = id(connection);
+            byte[] data = guest.receive(id, space);
+            space -= data.length;
+            SocketOutput.End end = SocketOutput.End.NONE;
+            if (guest.ended(id)) {
+                end = guest.closed(id) ? SocketOutput.End.CLOSE : SocketOutput.End.SHUTDOWN;
+            }
+            Integer count = accepted.remove(connection);
+            outputs.add(
+                    new SocketOutput(connection, count == null ? 0 : count, guest.capacity(id), Bytes.wrap(data), end));
+            if (end == SocketOutput.End.CLOSE) {
+                guest.close(id);
+            }
+        }
+        accepted.forEach((connection, count) -> outputs.add(new SocketOutput(
+                connection, count, guest.capacity(id(connection)), Bytes.EMPTY, SocketOutput.End.NONE)));
+        return space == 0 || served < ready.size();
+    }
+
+    Bytes encode() {
+        return Fields.encode(out -> {
+            out.i64(timeMillis);
+            out.digest(seed);
+            out.i64(budget);
+            out.u8(signal);
+            out.u32(client);
+            out.u32(serial);
+            Fields.putList(out, inputs, input -> input.put(out));
+            Fields.putList(out, blocked, out::u32);
+            Fields.putList(out, ended, out::u32);
+        });
+    }
+
+    static LogEntry read(WireReader in) {
+        return new LogEntry(
+                in.i64("time"),
+                in.digest("seed"),
+                in.i64("budget"),
+                in.u8("signal", 0xFF),
+                Fields.number(in, "client"),
+                Fields.number(in, "serial"),
+                Fields.list(in, "inputs", GuestLimits.STEP_CONNECTIONS_MAX, () -> SocketInput.read(in)),
+                Fields.list(in, "blocked", GuestLimits.CONNECTIONS_MAX, () -> Fields.number(in, "blocked")),
+                Fields.list(in, "ended", GuestLimits.SESSIONS_MAX + 1, () -> Fields.number(in, "ended")));
+    }
+}

@@ -1,0 +1,212 @@
+package io.pbft.guest.machine;
+
+import io.pbft.checkpoint.State;
+import io.pbft.checkpoint.StorageFailure;
+import io.pbft.crypto.Bytes;
+import io.pbft.guest.linux.Guest;
+import io.pbft.guest.wire.GuestRequest;
+import io.pbft.guest.wire.GuestStatus;
+import io.pbft.guest.wire.Launch;
+import io.pbft.guest.wire.StepResult;
+import io.pbft.replica.Operation;
+import java.util.List;
+import java.util.SortedSet;
+import java.util.TreeSet;
+
+/** Starts, runs and stops one guest during one operation. */
+final class Supervisor {
+    /** The minimum time between two automatic starts of a program. */
+    static final long RESTART_MILLIS = 1_000;
+
+    private static final int TEXT_CHARS_MAX = 300;
+    private static final int CALLS_SHOWN_MAX = 256;
+
+    private final String name;
+    private final Head head;
+    private final CachedGuest cache;
+    private final Operation operation;
+    private final State state;
+    private final SnapshotPolicy policy;
+    private final GuestListener listener;
+
+    Supervisor(
+            String name,
+            Head head,
+            CachedGuest cache,
+            Operation operation,
+            State state,
+            SnapshotPolicy policy,
+            GuestListener listener) {
+        this.name = name;
+        this.head = head;
+        this.cache = cache;
+        this.operation = operation;
+        this.state = state;
+        this.policy = policy;
+        this.listener = listener;
+    }
+
+    /** Returns the guest for inspection. */
+    Guest guest() {
+        return cache.load(head);
+    }
+
+    /** Stores the definition and starts its program at the owner's request. */
+    void start(Definition definition) {
+        if (head.starts > 0) {
+            cache.load(head);
+        }
+        state.put(Keys.definition(name), definition.encode());
+        head.stopping = false;
+        head.lastExit = "";
+        boot(definition);
+        cache.commit(head);
+    }
+
+    /** A start is not a log entry, so it ends with a snapshot. */
+    private void boot(Definition definition) {
+        cache.start(head, definition, operation.timeMillis(), operation.seed());
+        recordExit();
+        snapshot();
+    }
+
+    void stop() {
+        cache.load(head);
+        head.stopping = true;
+        run(new LogEntry(
+                operation.timeMillis(), operation.seed(), 0, Guest.SIGTERM, 0, 0, List.of(), List.of(), List.of()));
+        cache.commit(head);
+    }
+
+    StepResult step(GuestRequest.Step step) {
+        Sessions.Session session = null;
+        if (step.session() != 0) {
+            session = head.sessions.admit(step, operation.client());
+            if (session == null) {
+                return StepResult.OUT_OF_SEQUENCE;
+            }
+        }
+        List<Integer> ended = head.sessions.advance(operation.timeMillis(), session, step.last());
+        if (cache.load(head).exit() != null && millisUntilDue() == 0 && head.maySnapshot(operation.seq())) {
+            boot(Definition.of(state, name));
+        }
+        BatchBudget budget = new BatchBudget(state, operation.seq());
+        // If a snapshot is still due from an earlier step, it had to be postponed, and the guest waits for it.
+        long grant = isSnapshotDue() ? 0 : budget.grant();
+        LogEntry.Effect effect = run(new LogEntry(
+                operation.timeMillis(),
+                operation.seed(),
+                grant,
+                0,
+                operation.client(),
+                session == null ? 0 : session.serial,
+                step.inputs(),
+                step.blocked(),
+                ended));
+        budget.charge(effect.instructions());
+        if (effect.instructions() > 0) {
+            notifyOthers(session == null ? 0 : session.serial);
+        }
+        if (isSnapshotDue() && head.maySnapshot(operation.seq())) {
+            snapshot();
+        }
+        cache.commit(head);
+        boolean busy = effect.truncated() || cache.guest().runnable();
+        return new StepResult(true, busy, millisUntilDue(), effect.outputs());
+    }
+
+    private LogEntry.Effect run(LogEntry entry) {
+        LogEntry.Effect effect;
+        try {
+            effect = cache.execute(entry);
+        } catch (StorageFailure e) {
+            throw e;
+        } catch (RuntimeException e) {
+            // Failing the operation would make every retry replay the whole log and fail again.
+            listener.emulatorFailed(name, e);
+            cache.load(head);
+            LogEntry kill = entry.asKill();
+            effect = cache.execute(kill);
+            cache.append(head, kill, effect);
+            head.lastExit = "killed because of a defect in the emulator; see the log of a replica";
+            return effect;
+        }
+        cache.append(head, entry, effect);
+        if (effect.instructions() > 0 || entry.signal() != 0) {
+            recordExit();
+        }
+        return effect;
+    }
+
+    private void recordExit() {
+        Guest.Exit exit = cache.guest().exit();
+        if (exit != null) {
+            String reason = exit.reason().replaceAll("[^ -~]", "?");
+            head.lastExit =
+                    "status " + exit.status() + ": " + reason.substring(0, Math.min(reason.length(), TEXT_CHARS_MAX));
+        }
+    }
+
+    /** Returns the time until the guest's next timer or its automatic restart. */
+    private int millisUntilDue() {
+        long due = cache.guest().deadlineMillis();
+        if (cache.guest().exit() != null) {
+            due = head.stopping ? Long.MAX_VALUE : head.startedMillis + RESTART_MILLIS;
+        }
+        return (int) Math.max(0, Math.min(Integer.MAX_VALUE, due - operation.timeMillis()));
+    }
+
+    private boolean isSnapshotDue() {
+        return policy.isDue(head, cache.guest().dirtyBytes());
+    }
+
+    private void snapshot() {
+        long bytes = cache.snapshot(head);
+        head.snapshotSeq = operation.seq();
+        head.snapshotBatches = policy.batchesAfter(bytes, Definition.all(state).size());
+    }
+
+    /** Notifies the other forwarders that have output waiting. */
+    private void notifyOthers(int own) {
+        if (head.sessions.all().stream().allMatch(session -> session.serial == own || session.notified)) {
+            return;
+        }
+        SortedSet<Integer> waiting = new TreeSet<>();
+        cache.guest().pending().forEach(id -> waiting.add(LogEntry.serial(id)));
+        for (Sessions.Session session : head.sessions.all()) {
+            if (session.serial != own && !session.notified && waiting.contains(session.serial)) {
+                try {
+                    state.emit(GuestRequest.wakeKey(session.id), Bytes.EMPTY);
+                    session.notified = true;
+                } catch (IllegalStateException e) {
+                    // The batch has no space for more events. The forwarder's next heartbeat fetches the output.
+                }
+            }
+        }
+    }
+
+    GuestStatus status() {
+        Definition definition = Definition.of(state, name);
+        Launch launch = definition.launch();
+        Guest guest = guest();
+        GuestStatus.Phase alive = head.stopping ? GuestStatus.Phase.STOPPING : GuestStatus.Phase.RUNNING;
+        GuestStatus.Phase dead = head.stopping ? GuestStatus.Phase.STOPPED : GuestStatus.Phase.EXITED;
+        return new GuestStatus(
+                definition.owner(),
+                new Launch(launch.image(), launch.argv(), List.of(), launch.memoryBytes()),
+                guest.exit() == null ? alive : dead,
+                head.lastExit,
+                guest.ports(),
+                head.sessions.all().size(),
+                guest.connections().size(),
+                guest.memoryBytes(),
+                head.starts,
+                head.steps,
+                head.instructions,
+                head.snapshots,
+                guest.unsupportedCalls().entrySet().stream()
+                        .limit(CALLS_SHOWN_MAX)
+                        .map(call -> new GuestStatus.CallCount(call.getKey(), call.getValue()))
+                        .toList());
+    }
+}

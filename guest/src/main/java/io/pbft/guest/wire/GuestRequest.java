@@ -1,0 +1,205 @@
+package io.pbft.guest.wire;
+
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.protocol.wire.WireReader;
+import io.pbft.protocol.wire.WireWriter;
+import java.util.List;
+
+/** An operation of the guest service. All of them are ordered. Unless stated otherwise, the result is empty. */
+public sealed interface GuestRequest {
+    /** The name of the service in a cluster. */
+    String SERVICE = "guest";
+
+    /** Writes the request's code and fields. */
+    void put(WireWriter out);
+
+    default Bytes encode() {
+        return Fields.encode(this::put);
+    }
+
+    /** Announces an upload. The result is a flag that is set if the caller has already uploaded the whole image. */
+    record Prepare(Digest image, int chunks) implements GuestRequest {
+        @Override
+        public void put(WireWriter out) {
+            out.u8(0);
+            out.digest(image);
+            out.u32(chunks);
+        }
+    }
+
+    /** Stores one chunk of an announced image. Chunks may arrive in any order. */
+    record Upload(Digest image, int index, Bytes chunk) implements GuestRequest {
+        @Override
+        public void put(WireWriter out) {
+            out.u8(1);
+            out.digest(image);
+            out.u32(index);
+            out.bytes(chunk);
+        }
+    }
+
+    /** Creates a guest that the caller owns. */
+    record Start(String name, Launch launch) implements GuestRequest {
+        @Override
+        public void put(WireWriter out) {
+            begin(out, 2, name);
+            launch.put(out);
+        }
+    }
+
+    /**
+     * Delivers socket input, runs the guest and returns a {@link StepResult}. A session is a forwarder's sequence of
+     * steps, and owns the connections that they open.
+     *
+     * @param session a random number that identifies the session, or 0 to run the guest without connections
+     * @param number the position of this step in the session, starting at 0. The first step has no inputs
+     * @param inputs at most one input per connection, in ascending order
+     * @param blocked the connections whose clients cannot receive more output now
+     * @param last whether to end the session and close its connections
+     */
+    record Step(String name, long session, long number, List<SocketInput> inputs, List<Integer> blocked, boolean last)
+            implements GuestRequest {
+        public Step {
+            inputs = List.copyOf(inputs);
+            blocked = List.copyOf(blocked);
+            for (int i = 1; i < inputs.size(); i++) {
+                if (inputs.get(i - 1).connection() >= inputs.get(i).connection()) {
+                    throw new IllegalArgumentException("The inputs of a step must be in ascending order");
+                }
+            }
+            if (inputs.stream().mapToLong(input -> input.data().size()).sum() > GuestLimits.STEP_BYTES_MAX) {
+                throw new IllegalArgumentException("A step carries at most " + GuestLimits.STEP_BYTES_MAX + " bytes");
+            }
+            // A first step that is sent again after its session has expired would repeat its input.
+            if ((session == 0 || number == 0) && !inputs.isEmpty()) {
+                throw new IllegalArgumentException("A step with input needs an established session");
+            }
+        }
+
+        /** Returns a step that only lets the guest run. */
+        public static Step idle(String name) {
+            return new Step(name, 0, 0, List.of(), List.of(), false);
+        }
+
+        @Override
+        public void put(WireWriter out) {
+            begin(out, 3, name);
+            out.i64(session);
+            out.i64(number);
+            Fields.putList(out, inputs, input -> input.put(out));
+            Fields.putList(out, blocked, out::u32);
+            out.bool(last);
+        }
+
+        private static Step read(WireReader in) {
+            return new Step(
+                    readName(in),
+                    in.anyI64("session"),
+                    in.i64("number"),
+                    Fields.list(in, "inputs", GuestLimits.STEP_CONNECTIONS_MAX, () -> SocketInput.read(in)),
+                    Fields.list(in, "blocked", GuestLimits.CONNECTIONS_MAX, () -> Fields.number(in, "blocked")),
+                    in.bool("last"));
+        }
+    }
+
+    /** Sends SIGTERM and disables automatic restarts. Only for the owner. */
+    record Stop(String name) implements GuestRequest {
+        @Override
+        public void put(WireWriter out) {
+            begin(out, 4, name);
+        }
+    }
+
+    /** Replaces the process immediately. It loses its memory and keeps its writable files. Only for the owner. */
+    record Restart(String name, Launch changes) implements GuestRequest {
+        @Override
+        public void put(WireWriter out) {
+            begin(out, 5, name);
+            changes.put(out);
+        }
+    }
+
+    /** Deletes a guest immediately. Only for the owner. */
+    record Remove(String name) implements GuestRequest {
+        @Override
+        public void put(WireWriter out) {
+            begin(out, 6, name);
+        }
+    }
+
+    /** Frees some of the space of removed guests and images. The result is a flag that is set if more remains. */
+    record Collect() implements GuestRequest {
+        @Override
+        public void put(WireWriter out) {
+            out.u8(7);
+        }
+    }
+
+    /** Returns the names of all guests. */
+    record Names() implements GuestRequest {
+        @Override
+        public void put(WireWriter out) {
+            out.u8(8);
+        }
+    }
+
+    /** Returns a {@link GuestStatus}. */
+    record Status(String name) implements GuestRequest {
+        @Override
+        public void put(WireWriter out) {
+            begin(out, 9, name);
+        }
+    }
+
+    /** Returns the end of the guest's standard output and standard error. Only for the owner. */
+    record Log(String name) implements GuestRequest {
+        @Override
+        public void put(WireWriter out) {
+            begin(out, 10, name);
+        }
+    }
+
+    /** Returns {@link GuestLimits#STEP_BYTES_MAX} bytes of a file, or fewer at its end. Only for the owner. */
+    record ReadFile(String name, String path, long position) implements GuestRequest {
+        @Override
+        public void put(WireWriter out) {
+            begin(out, 11, name);
+            Fields.putText(out, path);
+            out.i64(position);
+        }
+    }
+
+    /** Returns the key of the event that notifies a session of output that a step of another session produced. */
+    static Bytes wakeKey(long session) {
+        return Fields.encode(out -> out.i64(session));
+    }
+
+    /** Decodes untrusted bytes. The request shares memory with them. */
+    static GuestRequest decode(Bytes bytes) {
+        return Fields.decode(bytes, in -> switch (in.u8("request", 11)) {
+            case 0 -> new Prepare(in.digest("image"), in.u32("chunks", GuestLimits.CHUNKS_MAX));
+            case 1 ->
+                new Upload(in.digest("image"), Fields.number(in, "index"), in.bytes("chunk", GuestLimits.CHUNK_BYTES));
+            case 2 -> new Start(readName(in), Launch.read(in));
+            case 3 -> Step.read(in);
+            case 4 -> new Stop(readName(in));
+            case 5 -> new Restart(readName(in), Launch.read(in));
+            case 6 -> new Remove(readName(in));
+            case 7 -> new Collect();
+            case 8 -> new Names();
+            case 9 -> new Status(readName(in));
+            case 10 -> new Log(readName(in));
+            default -> new ReadFile(readName(in), Fields.text(in, "path"), in.i64("position"));
+        });
+    }
+
+    private static void begin(WireWriter out, int code, String name) {
+        out.u8(code);
+        Fields.putText(out, GuestLimits.requireName(name));
+    }
+
+    private static String readName(WireReader in) {
+        return GuestLimits.requireName(Fields.text(in, "name"));
+    }
+}

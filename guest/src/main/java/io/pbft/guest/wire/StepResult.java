@@ -1,0 +1,38 @@
+package io.pbft.guest.wire;
+
+import io.pbft.crypto.Bytes;
+import java.util.List;
+
+/**
+ * The result of a {@link GuestRequest.Step}.
+ *
+ * @param executed false if the session has expired or the step's number is not the next one. The step then had no effect
+ * @param busy whether the guest has work or output left, so that the next step should follow immediately
+ * @param waitMillis the time until the guest's next timer is due
+ */
+public record StepResult(boolean executed, boolean busy, int waitMillis, List<SocketOutput> outputs) {
+    public static final StepResult OUT_OF_SEQUENCE = new StepResult(false, false, 0, List.of());
+
+    public StepResult {
+        outputs = List.copyOf(outputs);
+    }
+
+    public Bytes encode() {
+        return Fields.encode(out -> {
+            out.bool(executed);
+            out.bool(busy);
+            out.u32(waitMillis);
+            Fields.putList(out, outputs, output -> output.put(out));
+        });
+    }
+
+    public static StepResult decode(Bytes bytes) {
+        return Fields.decode(
+                bytes,
+                in -> new StepResult(
+                        in.bool("executed"),
+                        in.bool("busy"),
+                        Fields.number(in, "wait"),
+                        Fields.list(in, "outputs", 2 * GuestLimits.STEP_CONNECTIONS_MAX, () -> SocketOutput.read(in))));
+    }
+}

@@ -1,0 +1,163 @@
+package io.pbft.guest.front.core;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.pbft.crypto.Bytes;
+import io.pbft.guest.wire.GuestLimits;
+import io.pbft.guest.wire.GuestRequest;
+import io.pbft.guest.wire.SocketInput;
+import io.pbft.guest.wire.SocketOutput;
+import io.pbft.guest.wire.StepResult;
+import io.pbft.protocol.Limits;
+import java.util.List;
+import java.util.TreeSet;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+class ForwarderCoreTest {
+    private static final int PORT = 80;
+    private static final int NO_TIMER = Integer.MAX_VALUE;
+
+    private final RecordedEffects effects = new RecordedEffects();
+    private final ForwarderCore core = new ForwarderCore("web", PORT, effects);
+    private long now;
+
+    @BeforeEach
+    void establishSession() {
+        core.connected(1);
+        assertThat(next().inputs()).isEmpty();
+        complete();
+        assertThat(next().inputs()).containsExactly(new SocketInput(1, PORT, Bytes.EMPTY, SocketInput.End.NONE));
+        complete(accepted(1, 0, 1_000));
+    }
+
+    @Test
+    void inputThatArrivesDuringAStepFormsTheNextStep() {
+        core.received(1, Bytes.utf8("a"));
+        next();
+        core.received(1, Bytes.utf8("b"));
+        core.received(1, Bytes.utf8("c"));
+        core.connected(2);
+        assertIdle();
+        complete(accepted(1, 1, 1_000));
+        assertThat(next().inputs())
+                .containsExactly(
+                        input("bc", SocketInput.End.NONE), new SocketInput(2, PORT, Bytes.EMPTY, SocketInput.End.NONE));
+    }
+
+    @Test
+    void unacceptedInputIsSentAgainBeforeTheShutdown() {
+        core.received(1, Bytes.utf8("abc"));
+        core.inputEnded(1);
+        next();
+        complete(accepted(1, 1, 0));
+        assertIdle();
+        now += ForwarderCore.HEARTBEAT_MILLIS;
+        assertThat(next().inputs()).containsExactly(input("", SocketInput.End.NONE));
+        complete(accepted(1, 0, 10));
+        assertThat(next().inputs()).containsExactly(input("bc", SocketInput.End.SHUTDOWN));
+        complete(accepted(1, 2, 0));
+        assertIdle();
+    }
+
+    @Test
+    void stepWithoutAResultIsRepeatedUnchanged() {
+        core.received(1, Bytes.utf8("a"));
+        GuestRequest.Step first = next();
+        core.retry(now);
+        core.received(1, Bytes.utf8("b"));
+        assertIdle();
+        now += ForwarderCore.RETRY_MILLIS;
+        assertThat(next()).isEqualTo(first);
+    }
+
+    @Test
+    void lostResultResetsAllConnectionsAndBeginsANewSession() {
+        core.received(1, Bytes.utf8("a"));
+        long session = next().session();
+        core.completed(StepResult.OUT_OF_SEQUENCE, now);
+        assertThat(effects.events).containsExactly("warn", "abort 1");
+        assertThat(next()).isEqualTo(new GuestRequest.Step("web", session + 1, 0, List.of(), List.of(), false));
+    }
+
+    @Test
+    void timersAreServedAtALimitedRate() {
+        core.received(1, Bytes.utf8("a"));
+        next();
+        core.completed(new StepResult(true, false, 1, List.of(accepted(1, 1, 10))), now);
+        assertThat(core.poll(now)).isEqualTo(now + ForwarderCore.TIMER_MILLIS_MIN);
+        assertIdle();
+        now += ForwarderCore.TIMER_MILLIS_MIN;
+        assertThat(next().inputs()).isEmpty();
+    }
+
+    @Test
+    void onlyNotificationsForTheOwnSessionStartAStep() {
+        core.notified(GuestRequest.wakeKey(2));
+        assertIdle();
+        core.notified(GuestRequest.wakeKey(1));
+        assertThat(next().inputs()).isEmpty();
+    }
+
+    @Test
+    void outputIsFetchedOnceASlowClientHasCaughtUp() {
+        core.setBlocked(1, true);
+        now += ForwarderCore.HEARTBEAT_MILLIS;
+        assertThat(next().blocked()).containsExactly(1);
+        complete();
+        assertIdle();
+        core.setBlocked(1, false);
+        assertThat(next().blocked()).isEmpty();
+    }
+
+    @Test
+    void busyConnectionsTakeTurnsWithinTheSizeOfAnOperation() {
+        TreeSet<Integer> served = new TreeSet<>();
+        for (int connection = 2; connection < 8; connection++) {
+            core.connected(connection);
+            core.received(connection, Bytes.wrap(new byte[4 * Connection.BUFFER_BYTES]));
+            assertThat(core.wantsInput(connection)).isFalse();
+        }
+        for (int i = 0; i < 3; i++) {
+            GuestRequest.Step step = next();
+            assertThat(step.encode().size()).isLessThan(Limits.OPERATION_BYTES_MAX);
+            step.inputs().forEach(input -> served.add(input.connection()));
+            complete(step.inputs().stream()
+                    .map(input -> accepted(input.connection(), input.data().size(), Connection.BUFFER_BYTES))
+                    .toArray(SocketOutput[]::new));
+        }
+        assertThat(served).containsExactly(2, 3, 4, 5, 6, 7);
+    }
+
+    @Test
+    void connectionsBeyondTheLimitAreRejected() {
+        for (int connection = 2; connection <= GuestLimits.CONNECTIONS_MAX; connection++) {
+            assertThat(core.connected(connection)).isTrue();
+        }
+        assertThat(core.connected(0)).isFalse();
+        assertThat(next().inputs()).hasSize(GuestLimits.STEP_CONNECTIONS_MAX);
+    }
+
+    private GuestRequest.Step next() {
+        core.poll(now);
+        assertThat(effects.steps).hasSize(1);
+        return effects.steps.remove();
+    }
+
+    private void assertIdle() {
+        core.poll(now);
+        assertThat(effects.steps).isEmpty();
+    }
+
+    private void complete(SocketOutput... outputs) {
+        core.completed(new StepResult(true, false, NO_TIMER, List.of(outputs)), now);
+    }
+
+    private static SocketInput input(String data, SocketInput.End end) {
+        return new SocketInput(1, 0, Bytes.utf8(data), end);
+    }
+
+    private static SocketOutput accepted(int connection, int bytes, int capacity) {
+        return new SocketOutput(connection, bytes, capacity, Bytes.EMPTY, SocketOutput.End.NONE);
+    }
+}

@@ -1,0 +1,217 @@
+package io.pbft.guest.machine;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.pbft.checkpoint.StateView;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.guest.linux.TestGuests;
+import io.pbft.guest.wire.GuestLimits;
+import io.pbft.guest.wire.GuestRequest;
+import io.pbft.guest.wire.GuestStatus;
+import io.pbft.guest.wire.Launch;
+import io.pbft.guest.wire.SocketInput;
+import io.pbft.guest.wire.SocketOutput;
+import io.pbft.guest.wire.StepResult;
+import io.pbft.protocol.MalformedMessage;
+import io.pbft.protocol.Rights;
+import io.pbft.replica.Operation;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Random;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+class GuestMachineTest {
+    private static final String NAME = "counter";
+
+    private final TestReplica replica = new TestReplica(SnapshotPolicy.DEFAULT);
+
+    @BeforeEach
+    void startCounter() {
+        replica.start(NAME, TestGuests.counterServer());
+        replica.connect(NAME);
+    }
+
+    @Test
+    void repeatedOrSkippedStepHasNoEffect() {
+        assertThat(replica.increment(NAME, 2)).isEqualTo(1);
+        Digest root = replica.root();
+        assertThat(replica.step(NAME, 1, 2, TestReplica.oneByte())).isEqualTo(StepResult.OUT_OF_SEQUENCE);
+        assertThat(replica.step(NAME, 1, 4, TestReplica.oneByte())).isEqualTo(StepResult.OUT_OF_SEQUENCE);
+        assertThat(replica.root()).isEqualTo(root);
+        assertThat(replica.increment(NAME, 3)).isEqualTo(2);
+    }
+
+    @Test
+    void clientCannotUseTheSessionOrConnectionsOfAnother() {
+        replica.client = 1;
+        assertThat(replica.step(NAME, 1, 2, TestReplica.oneByte()).executed()).isFalse();
+        replica.step(NAME, 1, 0);
+        assertThat(replica.step(NAME, 1, 1, TestReplica.oneByte()).outputs())
+                .allSatisfy(output -> assertThat(output.accepted()).isZero());
+        replica.client = 0;
+        assertThat(replica.increment(NAME, 2)).isEqualTo(1);
+    }
+
+    @Test
+    void onlyTheOwnerManagesAGuest() {
+        replica.client = 1;
+        for (GuestRequest request : List.of(
+                new GuestRequest.Stop(NAME),
+                new GuestRequest.Restart(NAME, Launch.UNCHANGED),
+                new GuestRequest.Remove(NAME),
+                new GuestRequest.Log(NAME),
+                new GuestRequest.ReadFile(NAME, TestGuests.PATH, 0))) {
+            assertThatThrownBy(() -> replica.call(request)).hasMessageContaining("Only client 0");
+        }
+        assertThat(replica.status(NAME).ports()).containsExactly(TestGuests.PORT);
+    }
+
+    @Test
+    void restrictedClientsAreRejected() {
+        Operation step = replica.operation(GuestRequest.Step.idle(NAME).encode());
+        for (Rights rights : List.of(new Rights(true, List.of()), new Rights(false, List.of(Bytes.utf8("a"))))) {
+            assertThatThrownBy(() -> replica.apply(step.withRights(rights), true))
+                    .hasMessageContaining("restricted");
+        }
+    }
+
+    @Test
+    void storedImageCannotBeOverwrittenOrUsedByAnotherClient() {
+        Launch launch = replica.status(NAME).launch();
+        GuestRequest overwrite =
+                new GuestRequest.Upload(launch.image(), 0, Bytes.wrap(new byte[GuestLimits.CHUNK_BYTES]));
+        replica.call(overwrite);
+        replica.client = 1;
+        assertThatThrownBy(() -> replica.call(new GuestRequest.Start("copy", launch)))
+                .hasMessageContaining("Upload it again");
+        replica.call(new GuestRequest.Prepare(launch.image(), 1));
+        replica.call(overwrite);
+        replica.client = 0;
+        replica.dropCache(Long.MAX_VALUE);
+        assertThat(replica.call(new GuestRequest.ReadFile(NAME, TestGuests.PATH, 0)))
+                .isEqualTo(Bytes.wrap(TestGuests.counterServer()));
+    }
+
+    @Test
+    void silentSessionExpiresButAnOutageDoesNotCount() {
+        replica.timeMillis += 10 * Sessions.TIMEOUT_MILLIS;
+        replica.idle(NAME);
+        assertThat(replica.increment(NAME, 2)).isEqualTo(1);
+        for (long silent = 0; silent <= Sessions.TIMEOUT_MILLIS; silent += 1_000) {
+            assertThat(replica.status(NAME).connections()).isOne();
+            replica.timeMillis += 1_000;
+            replica.idle(NAME);
+        }
+        assertThat(replica.status(NAME).connections()).isZero();
+        assertThat(replica.step(NAME, 1, 3).executed()).isFalse();
+    }
+
+    @Test
+    void sessionBeyondTheLimitEndsTheLongestSilentOne() {
+        for (int session = 2; session <= GuestLimits.SESSIONS_MAX + 1; session++) {
+            replica.timeMillis++;
+            replica.step(NAME, session, 0);
+        }
+        assertThat(replica.status(NAME).forwarders()).isEqualTo(GuestLimits.SESSIONS_MAX);
+        assertThat(replica.step(NAME, 1, 2).executed()).isFalse();
+        assertThat(replica.step(NAME, 2, 1).executed()).isTrue();
+    }
+
+    @Test
+    void outputForAnotherSessionWaitsAndNotifiesItOnce() {
+        replica.call(new GuestRequest.Step(NAME, 1, 2, List.of(TestReplica.oneByte()), List.of(0), false));
+        replica.step(NAME, 2, 0);
+        SocketInput open = new SocketInput(0, TestGuests.PORT, Bytes.utf8("+"), SocketInput.End.NONE);
+        assertThat(replica.step(NAME, 2, 1, open).outputs().get(0).data()).isEqualTo(Bytes.fromHex("0200000000000000"));
+        replica.step(NAME, 2, 2, TestReplica.oneByte());
+        assertThat(replica.eventKeys).containsExactly(GuestRequest.wakeKey(1));
+        assertThat(replica.step(NAME, 1, 3).outputs().get(0).data()).isEqualTo(Bytes.fromHex("0100000000000000"));
+    }
+
+    @Test
+    void connectionToAnUnusedPortIsRefused() {
+        assertThat(replica.step(NAME, 1, 2, new SocketInput(1, 1, Bytes.EMPTY, SocketInput.End.NONE))
+                        .outputs())
+                .extracting(SocketOutput::end)
+                .containsExactly(SocketOutput.End.REFUSED);
+    }
+
+    @Test
+    void stoppedGuestStaysDownUntilItsOwnerRestartsIt() {
+        replica.increment(NAME, 2);
+        replica.call(new GuestRequest.Stop(NAME));
+        assertThat(replica.step(NAME, 1, 3).outputs())
+                .extracting(SocketOutput::end)
+                .containsExactly(SocketOutput.End.CLOSE);
+        replica.timeMillis += 10 * Supervisor.RESTART_MILLIS;
+        replica.idle(NAME);
+        assertThat(replica.status(NAME).phase()).isEqualTo(GuestStatus.Phase.STOPPED);
+        assertThat(replica.status(NAME).lastExit()).startsWith("status 143");
+
+        replica.call(new GuestRequest.Restart(NAME, Launch.UNCHANGED));
+        replica.idle(NAME);
+        replica.step(NAME, 1, 4, new SocketInput(0, TestGuests.PORT, Bytes.EMPTY, SocketInput.End.NONE));
+        assertThat(replica.increment(NAME, 5)).isEqualTo(1);
+    }
+
+    @Test
+    void removalAndExpiryFreeAllSpace() {
+        Digest abandoned = Digest.of(Bytes.utf8("abandoned"));
+        replica.call(new GuestRequest.Prepare(abandoned, 200));
+        for (int i = 0; i < 199; i++) {
+            replica.call(new GuestRequest.Upload(abandoned, i, Bytes.wrap(new byte[GuestLimits.CHUNK_BYTES])));
+        }
+        replica.timeMillis += Images.RETENTION_MILLIS;
+        assertThat(collect()).as("operations that free 12 MiB").isGreaterThan(2);
+        replica.dropCache(Long.MAX_VALUE);
+        assertThat(replica.increment(NAME, 2)).isEqualTo(1);
+
+        replica.call(new GuestRequest.Remove(NAME));
+        collect();
+        assertThat(replica.entries()).extracting(StateView.Entry::key).containsExactly(Keys.BUDGET, Keys.NEXT_SPACE);
+        assertThatThrownBy(() -> replica.idle(NAME)).hasMessage("There is no guest named counter");
+    }
+
+    private int collect() {
+        int operations = 1;
+        while (replica.call(new GuestRequest.Collect()).get(0) == 1) {
+            operations++;
+        }
+        return operations;
+    }
+
+    @Test
+    void numberOfGuestsIsLimited() {
+        for (int i = 1; i < GuestLimits.GUESTS_MAX; i++) {
+            replica.start("guest-" + i, TestGuests.counterServer());
+        }
+        assertThatThrownBy(() -> replica.start("more", TestGuests.counterServer()))
+                .hasMessageContaining("already runs 8 guests");
+        assertThatThrownBy(() -> replica.start(NAME, TestGuests.counterServer()))
+                .hasMessageContaining("already exists");
+    }
+
+    @Test
+    void corruptRequestsFailCleanlyAndKeepTheCache() {
+        List<GuestRequest> valid = new ArrayList<>(TestReplica.startRequests("other", TestGuests.endlessLoop(), 0));
+        valid.removeIf(request -> request instanceof GuestRequest.Upload);
+        valid.add(new GuestRequest.Step(NAME, 1, 2, List.of(TestReplica.oneByte()), List.of(3), false));
+        valid.add(new GuestRequest.ReadFile(NAME, "/../program", 5));
+        Random random = new Random(1);
+        int rejected = 0;
+        for (int i = 0; i < 3_000; i++) {
+            byte[] payload = valid.get(random.nextInt(valid.size())).encode().toByteArray();
+            payload[random.nextInt(payload.length)] = (byte) random.nextInt();
+            try {
+                replica.apply(replica.operation(Bytes.wrap(payload)), true);
+            } catch (IllegalArgumentException | IllegalStateException | MalformedMessage e) {
+                rejected++;
+            }
+        }
+        assertThat(rejected).isBetween(1_000, 2_999);
+        assertThat(replica.notes).isEmpty();
+    }
+}

@@ -1,0 +1,149 @@
+package io.pbft.guest.machine;
+
+import static io.pbft.guest.cpu.assembler.Assembler.A0;
+import static io.pbft.guest.cpu.assembler.Assembler.T0;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.pbft.checkpoint.State;
+import io.pbft.crypto.Bytes;
+import io.pbft.guest.cpu.assembler.Assembler;
+import io.pbft.guest.linux.TestGuests;
+import io.pbft.guest.wire.GuestRequest;
+import io.pbft.guest.wire.GuestStatus;
+import io.pbft.guest.wire.SocketOutput;
+import io.pbft.guest.wire.StepResult;
+import io.pbft.replica.Operation;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Optional;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+/** Checks that a misbehaving guest affects neither the replica nor a well-behaved neighbor. */
+class HostileGuestTest {
+    private static final String NEIGHBOR = "counter";
+    private static final String HOSTILE = "hostile";
+
+    private final TestReplica replica = new TestReplica(SnapshotPolicy.DEFAULT);
+
+    @BeforeEach
+    void startNeighbor() {
+        replica.start(NEIGHBOR, TestGuests.counterServer());
+        replica.connect(NEIGHBOR);
+    }
+
+    @Test
+    void endlessLoopIsLimitedPerBatchAndLeavesTimeForOthers() {
+        replica.start(HOSTILE, TestGuests.endlessLoop());
+        long before = replica.status(HOSTILE).instructions();
+        replica.sameBatch = true;
+        assertThat(replica.idle(HOSTILE).busy()).isTrue();
+        assertThat(replica.increment(NEIGHBOR, 2)).isEqualTo(1);
+        for (int i = 0; i < 200; i++) {
+            assertThat(replica.idle(HOSTILE).busy()).isTrue();
+        }
+        long limit = BatchBudget.MAIN + BatchBudget.RESERVE;
+        assertThat(replica.status(HOSTILE).instructions() - before)
+                .isBetween(limit - BatchBudget.RESERVE_GRANT, limit + BatchBudget.RESERVE_GRANT);
+        replica.sameBatch = false;
+        assertThat(replica.increment(NEIGHBOR, 3)).isEqualTo(2);
+    }
+
+    @Test
+    void malformedExecutableExitsAndRestartsAtALimitedRate() {
+        replica.start(HOSTILE, Arrays.copyOf(TestGuests.counterServer(), 70));
+        for (int i = 0; i < 50; i++) {
+            replica.timeMillis += Supervisor.RESTART_MILLIS / 10;
+            assertThat(replica.idle(HOSTILE).busy()).isFalse();
+        }
+        GuestStatus status = replica.status(HOSTILE);
+        assertThat(status.phase()).isEqualTo(GuestStatus.Phase.EXITED);
+        assertThat(status.lastExit()).startsWith("status 127");
+        assertThat(status.starts()).isEqualTo(6);
+        assertThat(replica.increment(NEIGHBOR, 2)).isEqualTo(1);
+        assertThat(replica.notes).isEmpty();
+    }
+
+    @Test
+    void memoryHogIsThrottledAndKilledAtItsLimit() {
+        long limit = 48 << 20;
+        // Maps 1 GiB, and writes to one page after another.
+        Assembler hog =
+                new Assembler().syscall(222, 0, 1L << 30, 3, 0x22, -1, 0).li(T0, 4_096);
+        hog.label("next").sd(A0, A0, 0).add(A0, A0, T0).j("next");
+        long firstSeq = replica.seq;
+        TestReplica.startRequests(HOSTILE, TestGuests.executable(hog), limit).forEach(replica::call);
+        int step = 2;
+        for (GuestStatus status = replica.status(HOSTILE);
+                status.lastExit().isEmpty();
+                status = replica.status(HOSTILE)) {
+            assertThat(status.memoryBytes()).isLessThanOrEqualTo(limit);
+            assertThat(replica.snapshotBytes)
+                    .isLessThan((replica.seq - firstSeq) * SnapshotPolicy.DEFAULT.bytesPerBatch() + (26 << 20));
+            assertThat(replica.increment(NEIGHBOR, step)).isEqualTo(step - 1);
+            replica.idle(HOSTILE);
+            assertThat(step++).isLessThan(1_000);
+        }
+        assertThat(replica.status(HOSTILE).lastExit()).startsWith("status 137");
+        assertThat(replica.snapshotBytes).isGreaterThan(limit / 2);
+    }
+
+    @Test
+    void emulatorFailureKillsTheProcessInsteadOfFailingEveryStep() {
+        // After a snapshot and an eviction, the emulator reads the state while it runs, and so passes the exception on.
+        for (int i = 0; i < SnapshotPolicy.DEFAULT.logEntries(); i++) {
+            replica.idle(NEIGHBOR);
+        }
+        replica.transact(true, state -> {
+            replica.machine.injectFault(NEIGHBOR, Operation.of(Bytes.EMPTY), state, memory -> memory.evictCleanPages());
+            return true;
+        });
+        Operation step = replica.operation(
+                new GuestRequest.Step(NEIGHBOR, 1, 2, List.of(TestReplica.oneByte()), List.of(), false).encode());
+        Bytes result = replica.transact(true, state -> replica.machine.apply(step, new FailingOnce(state)));
+
+        assertThat(StepResult.decode(result).outputs())
+                .extracting(SocketOutput::end)
+                .containsExactly(SocketOutput.End.CLOSE);
+        assertThat(replica.status(NEIGHBOR).lastExit()).contains("defect in the emulator");
+        replica.dropCache(0);
+        replica.timeMillis += Supervisor.RESTART_MILLIS;
+        replica.idle(NEIGHBOR);
+        assertThat(replica.status(NEIGHBOR).ports()).containsExactly(TestGuests.PORT);
+        assertThat(replica.notes).contains("failed").doesNotContain("differed");
+    }
+
+    /** Throws when the emulator first loads a page. */
+    private static final class FailingOnce implements State {
+        private final State state;
+        private boolean failed;
+
+        FailingOnce(State state) {
+            this.state = state;
+        }
+
+        @Override
+        public Optional<Bytes> get(Bytes key) {
+            if (key.get(0) == Keys.space(0).get(0) && !failed) {
+                failed = true;
+                throw new ArithmeticException("injected");
+            }
+            return state.get(key);
+        }
+
+        @Override
+        public List<Entry> scan(Bytes prefix, Bytes from, int limit) {
+            return state.scan(prefix, from, limit);
+        }
+
+        @Override
+        public void put(Bytes key, Bytes value) {
+            state.put(key, value);
+        }
+
+        @Override
+        public boolean delete(Bytes key) {
+            return state.delete(key);
+        }
+    }
+}
