@@ -14,11 +14,15 @@ import io.pbft.zookeeper.tree.TreeRequest;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.util.Collection;
+import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.LinkedBlockingQueue;
 import org.apache.zookeeper.CreateMode;
 import org.apache.zookeeper.Watcher.Event.KeeperState;
 import org.apache.zookeeper.ZooDefs;
 import org.apache.zookeeper.ZooKeeper;
+import org.apache.zookeeper.client.HostProvider;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
@@ -65,6 +69,33 @@ class FrontEndsTest {
         return client;
     }
 
+    /** Connects to {@code initial} until a session exists, and then to {@code later}, instead of at random. */
+    private static HostProvider inOrder(InetSocketAddress initial, InetSocketAddress later) {
+        return new HostProvider() {
+            private boolean connected;
+
+            @Override
+            public int size() {
+                return 2;
+            }
+
+            @Override
+            public InetSocketAddress next(long spinDelay) {
+                return connected ? later : initial;
+            }
+
+            @Override
+            public void onConnected() {
+                connected = true;
+            }
+
+            @Override
+            public boolean updateServerList(Collection<InetSocketAddress> servers, InetSocketAddress current) {
+                throw new UnsupportedOperationException();
+            }
+        };
+    }
+
     private static String create(ZooKeeper client, String path, CreateMode mode) throws Exception {
         return client.create(path, new byte[0], ZooDefs.Ids.OPEN_ACL_UNSAFE, mode);
     }
@@ -89,16 +120,24 @@ class FrontEndsTest {
     @Test
     void sessionSurvivesTheLossOfAFrontEnd() throws Exception {
         ZookeeperFrontEnd first = frontEnd(0);
-        try (ZooKeeper client = connect(address(first) + "," + address(second))) {
+        BlockingQueue<KeeperState> states = new LinkedBlockingQueue<>();
+        String servers = address(first) + "," + address(second);
+        HostProvider hosts = inOrder(first.address(), second.address());
+        try (ZooKeeper client =
+                new ZooKeeper(servers, SESSION_MILLIS, event -> states.add(event.getState()), false, hosts)) {
+            assertThat(states.take()).isEqualTo(KeeperState.SyncConnected);
             long session = client.getSessionId();
             create(client, "/mine", CreateMode.EPHEMERAL);
+
             first.close();
-            // The client may be connected to either front end, so it may have to reconnect.
-            while (client.getState() != ZooKeeper.States.CONNECTED) {
-                Thread.onSpinWait();
-            }
+
+            assertThat(states.take()).isEqualTo(KeeperState.Disconnected);
+            assertThat(states.take()).isEqualTo(KeeperState.SyncConnected);
+            create(client, "/mine-after-failover", CreateMode.EPHEMERAL);
             try (ZooKeeper other = connect(address(second))) {
                 assertThat(other.exists("/mine", false).getEphemeralOwner()).isEqualTo(session);
+                assertThat(other.exists("/mine-after-failover", false).getEphemeralOwner())
+                        .isEqualTo(session);
             }
         } finally {
             first.close();
