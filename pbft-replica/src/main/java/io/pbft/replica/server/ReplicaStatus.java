@@ -15,8 +15,10 @@ import org.jspecify.annotations.Nullable;
 /**
  * The status of a replica, as returned by {@code GET /status} on the admin endpoint. It contains no secrets.
  *
- * @param role "primary" or "backup" in the replica's current view
- * @param state "NORMAL", "VIEW_CHANGE", "REJOINING", "JOINING", "REMOVED" or "HALTED"
+ * @param role "primary" or "backup" in the replica's current view, or "learner" if the replica is joining the cluster
+ *     and is not a voting member yet
+ * @param state "NORMAL", "NO_QUORUM", "VIEW_CHANGE", "REJOINING", "JOINING", "REMOVED" or "HALTED". NO_QUORUM replaces
+ *     NORMAL while the replica is connected to too few peers to form a quorum. A learner reports JOINING
  * @param stateRoot the root digest of the state, in hexadecimal
  * @param logSlots the count of sequence numbers in the window for which the replica has messages
  * @param queued the number of pending requests
