@@ -12,11 +12,21 @@ public interface Driver extends AutoCloseable {
      */
     void prepare(int workers, int identities) throws Exception;
 
-    /** Writes the worker's key. The future completes when the service confirms the write. */
-    CompletableFuture<?> put(int worker, Bytes value);
+    /** Writes a key that was inserted or prepared. The future completes when the service confirms the write. */
+    CompletableFuture<?> put(int worker, Bytes key, Bytes value);
 
-    /** Reads the worker's key in the given mode. */
-    default CompletableFuture<?> read(int worker, Mode mode) {
+    /** Writes the worker's own key. */
+    default CompletableFuture<?> put(int worker, Bytes value) {
+        return put(worker, key(worker), value);
+    }
+
+    /** Writes a key for the first time. */
+    default CompletableFuture<?> insert(int worker, Bytes key, Bytes value) {
+        return put(worker, key, value);
+    }
+
+    /** Reads a key in the given mode. */
+    default CompletableFuture<?> read(int worker, Bytes key, Mode mode) {
         throw new UnsupportedOperationException("This driver does not support reads");
     }
 

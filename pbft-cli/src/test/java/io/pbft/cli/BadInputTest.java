@@ -180,6 +180,8 @@ class BadInputTest {
         refused(CommandRun.of("up", "--dir", temp.resolve("new"), "--replicas", 3), "expected at least 4, found 3");
         refused(CommandRun.of("bench", "--dir", dir, "--clients", 2), "--clients: expected 1 to 1, found 2");
         refused(CommandRun.of("bench", "--dir", dir, "--read-share", 2), "--read-share: expected 0 to 1");
+        refused(CommandRun.of("bench", "--dir", dir, "--keys", 0), "--keys: expected 1 to 1000000000, found 0");
+        refused(CommandRun.of("bench", "--dir", dir, "--distribution", "zipfian"), "--distribution requires --keys");
         refused(CommandRun.of("bench", "--dir", dir, "--spread", -1), "--spread: expected 0 to 1048576, found -1");
     }
 

@@ -59,7 +59,21 @@ class ByzantineReplicaIT {
     /** Runs concurrent clients and checks that no operation fails. */
     private void load() throws Exception {
         JsonNode report = json(PbftProcess.run(
-                "bench", "--dir", dir, "--clients", 2, "--outstanding", 8, "--size", 32, "--seconds", 3, "--json"));
+                "bench",
+                "--dir",
+                dir,
+                "--clients",
+                2,
+                "--outstanding",
+                8,
+                "--size",
+                32,
+                "--seconds",
+                3,
+                "--keys",
+                50,
+                "--json"));
+        assertThat(report.path("load").path("operations").asInt()).isEqualTo(50);
         assertThat(report.path("operationsPerSecond").asDouble()).isPositive();
         for (JsonNode errors : report.path("errors")) {
             assertThat(errors.asLong()).as(report.toString()).isZero();

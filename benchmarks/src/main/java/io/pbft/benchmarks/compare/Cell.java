@@ -1,6 +1,9 @@
 package io.pbft.benchmarks.compare;
 
+import io.pbft.cli.load.KeySpace;
+import java.math.BigDecimal;
 import java.util.Locale;
+import org.jspecify.annotations.Nullable;
 
 /**
  * One workload of a comparison, which is applied to every system in every round.
@@ -10,8 +13,17 @@ import java.util.Locale;
  * @param clients the number of client identities in the client process
  * @param outstanding the number of operations in flight across all clients
  * @param rate the operations started per second, or 0 for a closed loop
+ * @param keySpace the keys from which operations choose, or null if each worker uses its own key
+ * @param readShare the fraction of puts in a key space that are replaced with fast reads
  */
-public record Cell(Operation operation, int size, int clients, int outstanding, double rate) {
+public record Cell(
+        Operation operation,
+        int size,
+        int clients,
+        int outstanding,
+        double rate,
+        @Nullable KeySpace keySpace,
+        double readShare) {
     /** The number of workers in a fixed-rate open loop. No preset uses this number for a closed loop. */
     private static final int GIVEN_RATE_WORKERS = 1_024;
 
@@ -21,7 +33,9 @@ public record Cell(Operation operation, int size, int clients, int outstanding, 
         FAST_READ,
         ORDERED_READ,
         /** Creates ZooKeeper nodes. */
-        CREATE
+        CREATE,
+        /** Writes each key of the key space that does not exist yet, however long that takes. */
+        INSERT
     }
 
     public Cell {
@@ -29,6 +43,24 @@ public record Cell(Operation operation, int size, int clients, int outstanding, 
             throw new IllegalArgumentException("size " + size + ", clients " + clients + ", outstanding " + outstanding
                     + ", rate " + rate + ": every client has at least one operation outstanding");
         }
+    }
+
+    /** Creates a workload in which each worker uses its own key. */
+    public Cell(Operation operation, int size, int clients, int outstanding, double rate) {
+        this(operation, size, clients, outstanding, rate, null, 0);
+    }
+
+    Cell over(KeySpace space, double reads) {
+        return new Cell(operation, size, clients, outstanding, rate, space, reads);
+    }
+
+    Cell withRate(double perSecond) {
+        return new Cell(operation, size, clients, outstanding, perSecond, keySpace, readShare);
+    }
+
+    /** Returns the size of the key space, or 0 if there is none. */
+    int keys() {
+        return keySpace == null ? 0 : keySpace.keys();
     }
 
     /** Creates an open-loop workload with the same rate for all services. */
@@ -42,23 +74,43 @@ public record Cell(Operation operation, int size, int clients, int outstanding, 
 
     /** Encodes the cell as one line for the load generator. */
     public String encode() {
-        return String.format(Locale.ROOT, "%s %d %d %d %f", operation, size, clients, outstanding, rate);
+        return String.format(Locale.ROOT, "%s %d %d %d %f", operation, size, clients, outstanding, rate)
+                + (keySpace == null ? "" : " " + keySpace.keys() + " " + keySpace.distribution() + " " + readShare);
     }
 
     static Cell decode(String line) {
         String[] words = line.split(" ", -1);
-        return new Cell(
+        Cell cell = new Cell(
                 Operation.valueOf(words[0]),
                 Integer.parseInt(words[1]),
                 Integer.parseInt(words[2]),
                 Integer.parseInt(words[3]),
                 Double.parseDouble(words[4]));
+        return words.length == 5
+                ? cell
+                : cell.over(
+                        new KeySpace(Integer.parseInt(words[5]), KeySpace.Distribution.valueOf(words[6])),
+                        Double.parseDouble(words[7]));
+    }
+
+    /** Describes the cell without its concurrency or rate. */
+    String workload() {
+        String keys = "";
+        if (keySpace != null) {
+            String distribution = keySpace.distribution().name().toLowerCase(Locale.ROOT);
+            keys = String.format(Locale.ROOT, ", %,d keys", keySpace.keys())
+                    + (operation == Operation.INSERT ? "" : ", " + distribution);
+        }
+        return operation.name().toLowerCase(Locale.ROOT).replace('_', ' ') + ", " + size + " B" + keys
+                + (readShare > 0
+                        ? ", " + BigDecimal.valueOf(readShare).movePointRight(2).toPlainString() + "% reads"
+                        : "")
+                + (clients > 1 ? ", " + clients + " clients" : "");
     }
 
     /** Returns a human-readable description. */
     String describe() {
-        return operation.name().toLowerCase(Locale.ROOT).replace('_', ' ') + ", " + size + " B, "
-                + (rate > 0 ? String.format(Locale.ROOT, "%.0f/s", rate) : outstanding + " outstanding")
-                + (clients > 1 ? ", " + clients + " clients" : "");
+        return workload() + ", "
+                + (rate > 0 ? String.format(Locale.ROOT, "%.0f/s", rate) : outstanding + " outstanding");
     }
 }

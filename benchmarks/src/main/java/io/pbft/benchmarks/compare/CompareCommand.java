@@ -6,7 +6,10 @@ import java.util.List;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
+import picocli.CommandLine.ParameterException;
+import picocli.CommandLine.Spec;
 
 /** Implements {@code benchmarks/run compare}. */
 @Command(
@@ -19,14 +22,17 @@ import picocli.CommandLine.Option;
             "pbft-transferM (state transfer of M MB, default 200), pbft-followed (a client receives all events),",
             "pbft-no-events (no events stored); front-end and front-end-liar (pbft zookeeper in front of such",
             "clusters, accessed with the ZooKeeper client).",
+            "The service etcd (3 members) is downloaded from Debian on first use.",
             "OUT/raw.jsonl has one line per cell (workload). An interrupted run resumes from that file.",
-            "OUT/report.json and OUT/report.html have the medians."
+            "OUT/report.json, OUT/report.md and OUT/report.html have the medians.",
+            "PBFT_JAVA_OPTS passes JVM options to the replicas."
         },
         footer = {
             "Examples:",
             "  benchmarks/run compare --out report                        everything: about an hour",
             "  benchmarks/run compare --quick --out report                a sample: a few minutes",
             "  benchmarks/run compare --preset identities --out report    see --preset",
+            "  benchmarks/run compare --keys 1000000 --out report         a large key space, beside etcd",
         })
 public final class CompareCommand implements Callable<Integer> {
     private static final int OUTSTANDING_MAX = 16_384;
@@ -107,6 +113,38 @@ public final class CompareCommand implements Callable<Integer> {
             description = "Seconds after which a load is measured even if it is not steady (${DEFAULT-VALUE}).")
     private int warmUpMax;
 
+    @Option(
+            names = "--cell-warm-up-max",
+            paramLabel = "S",
+            defaultValue = "10",
+            description = "The same limit for the additional warm-up of each cell (${DEFAULT-VALUE}).")
+    private int cellWarmUpMax;
+
+    @Option(
+            names = "--keys",
+            paramLabel = "N",
+            description = "Run --phases over N keys. The default services are then pbft, etcd and zookeeper.")
+    private @Nullable Integer keys;
+
+    @Option(
+            names = "--phases",
+            split = ",",
+            paramLabel = "PHASE",
+            description = "Cells to run in this order on one cluster (hot:1000,insert:1000,uniform:1000,uniform:100)."
+                    + " A phase is KIND:OUTSTANDING or KIND:RATE/s, optionally followed by :READ_SHARE. The kinds"
+                    + " are hot (uniform over 1,000 keys), insert (each missing key once), uniform and zipfian.")
+    private @Nullable List<String> phases;
+
+    @Option(
+            names = "--restart",
+            description = "After the last cell, kill one server of pbft or etcd and measure its restart.")
+    private boolean restart;
+
+    @Option(
+            names = "--record",
+            description = "Write a flight recording of two pbft replicas for each cell. This slows them down.")
+    private boolean flightRecordings;
+
     @Option(names = "--budget", paramLabel = "S", description = "Do not start a cell that would end after S seconds.")
     private @Nullable Integer budget;
 
@@ -116,13 +154,23 @@ public final class CompareCommand implements Callable<Integer> {
     @Option(names = "--report-only", description = "Generate the report from existing results.")
     private boolean reportOnly;
 
+    @Spec
+    private CommandSpec spec;
+
     @Override
     public Integer call() throws Exception {
-        Plan plan = plan();
+        Plan plan;
+        try {
+            plan = plan();
+        } catch (IllegalArgumentException e) {
+            throw new ParameterException(spec.commandLine(), e.getMessage(), e);
+        }
         Results results = Results.in(out);
         Comparison comparison = new Comparison(plan, results, System.err::println);
         boolean complete = reportOnly || comparison.run();
-        new Report(results.outcomes()).write(out);
+        Report report = new Report(results.outcomes());
+        report.write(out);
+        System.out.print(report.markdown());
         System.err.println("report: " + out.resolve("report.html"));
         if (!complete) {
             System.err.println("The comparison is incomplete. Run the same command again to resume it.");
@@ -144,7 +192,10 @@ public final class CompareCommand implements Callable<Integer> {
             double atShare,
             int seconds,
             int warmUpMax,
-            int budgetSeconds) {
+            int cellWarmUpMax,
+            int budgetSeconds,
+            boolean restart,
+            boolean flightRecordings) {
         Plan {
             services = List.copyOf(services);
             cells = List.copyOf(cells);
@@ -154,14 +205,48 @@ public final class CompareCommand implements Callable<Integer> {
     private Plan plan() {
         Defaults defaults = Defaults.of(preset, quick);
         int identities = or(clients, defaults.clients());
+        List<Cell> cells = keys == null ? cells(defaults, identities) : phases(keys, identities);
+        if (cells.stream().anyMatch(cell -> cell.outstanding() > OUTSTANDING_MAX)) {
+            throw new IllegalArgumentException("At most " + OUTSTANDING_MAX + " operations can be outstanding");
+        }
+        if (restart && or(atShare, defaults.atShare()) > 0) {
+            throw new IllegalArgumentException("--restart cannot be combined with --at-share or its preset");
+        }
+        return new Plan(
+                or(services, keys == null ? defaults.services() : List.of("pbft", "etcd", "zookeeper")),
+                or(rounds, defaults.rounds()),
+                cells,
+                identities,
+                or(atShare, defaults.atShare()),
+                or(seconds, defaults.seconds()),
+                warmUpMax,
+                cellWarmUpMax,
+                or(budget, Integer.MAX_VALUE),
+                restart,
+                flightRecordings);
+    }
+
+    private List<Cell> phases(int keyCount, int identities) {
+        if (preset != null || operations != null || outstanding != null || atShare != null || !rates.isEmpty()) {
+            throw new IllegalArgumentException(
+                    "With --keys, use --phases instead of --preset, --operations, --outstanding, --at-share or --rates");
+        }
+        List<Integer> size = or(sizes, List.of(100));
+        if (size.size() != 1) {
+            throw new IllegalArgumentException("--keys accepts only one value in --sizes");
+        }
+        return new Phases(keyCount, size.get(0), identities).parse(or(phases, Phases.DEFAULT));
+    }
+
+    private List<Cell> cells(Defaults defaults, int identities) {
+        if (phases != null || or(operations, List.<Cell.Operation>of()).contains(Cell.Operation.INSERT)) {
+            throw new IllegalArgumentException("--phases and the operation INSERT require --keys");
+        }
         boolean sharing = preset == Preset.SHARING;
         List<Cell> cells = new ArrayList<>();
         for (Cell.Operation operation : or(operations, defaults.operations())) {
             for (int size : or(sizes, defaults.sizes())) {
                 for (int many : or(outstanding, defaults.outstanding())) {
-                    if (many > OUTSTANDING_MAX) {
-                        throw new IllegalArgumentException("--outstanding: at most " + OUTSTANDING_MAX);
-                    }
                     cells.add(new Cell(operation, size, sharing ? 1 : identities, many, 0));
                     if (sharing && many > 1) {
                         cells.add(new Cell(operation, size, Math.min(many, identities), many, 0));
@@ -172,15 +257,7 @@ public final class CompareCommand implements Callable<Integer> {
                 }
             }
         }
-        return new Plan(
-                or(services, defaults.services()),
-                or(rounds, defaults.rounds()),
-                cells,
-                identities,
-                or(atShare, defaults.atShare()),
-                or(seconds, defaults.seconds()),
-                warmUpMax,
-                or(budget, Integer.MAX_VALUE));
+        return cells;
     }
 
     private static <T> T or(@Nullable T chosen, T otherwise) {

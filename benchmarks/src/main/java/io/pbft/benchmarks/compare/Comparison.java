@@ -6,8 +6,10 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.cli.load.MachineUsage;
 import io.pbft.cli.load.ProcessUsage;
 import java.io.IOException;
+import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
@@ -27,7 +29,9 @@ final class Comparison {
     private static final int PRIMING_SECONDS_MIN = 45;
 
     private static final int CELL_WARM_UP_SECONDS_MIN = 3;
-    private static final int CELL_WARM_UP_SECONDS_MAX = 10;
+
+    /** A flight recording covers the first primary and one backup. */
+    private static final int RECORDED_REPLICAS = 2;
 
     /** The allowance per cell for completing the last operations and collecting the results. */
     private static final int CELL_SECONDS_SLACK = 3;
@@ -75,7 +79,7 @@ final class Comparison {
                 plan.cells().stream().filter(cell -> cell.rate() == 0).toList();
         Cell last = closed.get(closed.size() - 1);
         double rate = Math.max(1, Math.floor(plan.atShare() * results.perSecond(round, service, last)));
-        return new Cell(last.operation(), last.size(), last.clients(), last.outstanding(), rate);
+        return last.withRate(rate);
     }
 
     private boolean fits(double seconds) {
@@ -83,7 +87,7 @@ final class Comparison {
     }
 
     private double cellSeconds() {
-        return CELL_WARM_UP_SECONDS_MAX + plan.seconds() + CELL_SECONDS_SLACK;
+        return plan.cellWarmUpMax() + plan.seconds() + CELL_SECONDS_SLACK;
     }
 
     private boolean visit(int round, String name) throws Exception {
@@ -114,6 +118,14 @@ final class Comparison {
                 measure(round, name, service, client, openLoop(round, name));
             }
         }
+        try (DirectoryStream<Path> logs = Files.newDirectoryStream(directory, "*.log")) {
+            for (Path log : logs) {
+                Files.copy(
+                        log,
+                        results.diagnostics(round, name).resolve(log.getFileName()),
+                        StandardCopyOption.REPLACE_EXISTING);
+            }
+        }
         PbftService.delete(directory);
         return true;
     }
@@ -137,8 +149,35 @@ final class Comparison {
     }
 
     private void measure(int round, String name, Service service, Child client, Cell cell) throws Exception {
-        client.say(
-                CELL_WARM_UP_SECONDS_MIN + " " + CELL_WARM_UP_SECONDS_MAX + " " + plan.seconds() + " " + cell.encode());
+        List<FlightRecording> recordings = new ArrayList<>();
+        for (int id = 0; plan.flightRecordings() && name.startsWith("pbft") && id < RECORDED_REPLICAS; id++) {
+            String file = cell.describe().replace(",", "").replaceAll("\\W+", "-") + "-replica-" + id + ".jfr";
+            recordings.add(new FlightRecording(
+                    service.pids().get(id), results.diagnostics(round, name).resolve(file)));
+            recordings.get(id).start();
+        }
+        try (FootprintMeter meter = new FootprintMeter(service)) {
+            ObjectNode line = runLoad(service, client, cell);
+            Optional<String> note = service.afterMeasuring();
+            for (FlightRecording recording : recordings) {
+                recording.stop();
+            }
+            boolean restart =
+                    plan.restart() && cell.equals(plan.cells().get(plan.cells().size() - 1));
+            Footprint footprint = meter.finish(
+                    line.path("writes").asLong(), line.path("dataBytes").asLong(), restart);
+            line.put("round", round).put("service", name);
+            line.set("cell", JSON.valueToTree(cell));
+            line.set("footprint", JSON.valueToTree(footprint));
+            Outcome outcome = JSON.treeToValue((JsonNode) line, Outcome.class);
+            results.add(outcome);
+            progress.accept("  " + describe(outcome));
+            note.ifPresent(words -> progress.accept("  " + words));
+        }
+    }
+
+    private ObjectNode runLoad(Service service, Child client, Cell cell) throws Exception {
+        client.say(CELL_WARM_UP_SECONDS_MIN + " " + plan.cellWarmUpMax() + " " + plan.seconds() + " " + cell.encode());
         String[] steady = client.await("STEADY").split(" ", -1);
         service.beforeMeasuring();
         List<Long> pids = service.pids();
@@ -154,15 +193,12 @@ final class Comparison {
         double busy = MachineUsage.now().busySince(machineBefore);
         double processorSeconds =
                 (System.nanoTime() - from) / 1e9 * Runtime.getRuntime().availableProcessors();
-        Optional<String> said = service.afterMeasuring();
         long resident = pids.stream()
                 .mapToLong(pid -> ProcessUsage.of(pid).residentBytes())
                 .max()
                 .orElse(0);
         ObjectNode line = (ObjectNode) JSON.readTree(client.await("RESULT"));
-        line.put("round", round)
-                .put("service", name)
-                .put("started", started)
+        return line.put("started", started)
                 .put("steady", Boolean.parseBoolean(steady[0]))
                 .put("warmUpSeconds", Long.parseLong(steady[1]))
                 .put("servers", pids.size())
@@ -172,19 +208,22 @@ final class Comparison {
                 .put("writtenBytes", servers.writtenBytes())
                 .put("clientCpuSeconds", own.cpuSeconds())
                 .put("foreignShare", Math.max(0, busy - (servers.cpuSeconds() + own.cpuSeconds()) / processorSeconds));
-        line.set("cell", JSON.valueToTree(cell));
-        Outcome outcome = JSON.treeToValue((JsonNode) line, Outcome.class);
-        results.add(outcome);
-        progress.accept(String.format(
-                Locale.ROOT,
-                "  %s: %.0f/s, p50 %.2f ms, p99 %.2f ms, %.0f us CPU per server and operation%s%s",
-                cell.describe(),
-                outcome.perSecond(),
-                outcome.p50Millis(),
-                outcome.p99Millis(),
-                outcome.serverMicrosPerOperation(),
-                outcome.steady() ? "" : ", not steady",
-                outcome.foreignShare() > Report.FOREIGN_SHARE_MAX ? ", disturbed by other processes" : ""));
-        said.ifPresent(words -> progress.accept("  " + words));
+    }
+
+    private static String describe(Outcome outcome) {
+        Long viewChanges = outcome.footprint().viewChanges();
+        return String.format(
+                        Locale.ROOT,
+                        "%s: %.0f/s, p50 %.2f ms, p99 %.2f ms, longest %.0f ms, %.0f us CPU per server and operation",
+                        outcome.cell().describe(),
+                        outcome.perSecond(),
+                        outcome.p50Millis(),
+                        outcome.p99Millis(),
+                        outcome.maxMillis(),
+                        outcome.serverMicrosPerOperation())
+                + (viewChanges == null || viewChanges == 0 ? "" : ", " + viewChanges + " view changes")
+                + (outcome.errors().isEmpty() ? "" : ", failed: " + outcome.errors())
+                + (outcome.steady() ? "" : ", not steady")
+                + (outcome.foreignShare() > Report.FOREIGN_SHARE_MAX ? ", disturbed by other processes" : "");
     }
 }

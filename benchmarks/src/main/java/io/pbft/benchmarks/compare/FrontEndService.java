@@ -53,6 +53,16 @@ final class FrontEndService implements Service {
     }
 
     @Override
+    public List<Storage> storage() {
+        return cluster.storage();
+    }
+
+    @Override
+    public List<Long> viewChanges() throws IOException, InterruptedException {
+        return cluster.viewChanges();
+    }
+
+    @Override
     public void close() {
         frontEnd.kill();
         cluster.close();

@@ -4,8 +4,10 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.benchmarks.Driver;
 import io.pbft.benchmarks.floor.FloorDriver;
+import io.pbft.benchmarks.rival.EtcdDriver;
 import io.pbft.benchmarks.rival.RatisDriver;
 import io.pbft.benchmarks.rival.ZooKeeperDriver;
+import io.pbft.cli.load.KeySpace;
 import io.pbft.cli.load.Load;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.NativeProvider;
@@ -18,10 +20,10 @@ import java.nio.file.Path;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;
-import java.util.SplittableRandom;
 import java.util.concurrent.Callable;
-import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.HdrHistogram.Histogram;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -37,6 +39,8 @@ import picocli.CommandLine.Option;
  * out:  END                       the measurement time is over
  * out:  RESULT {...}
  * </pre>
+ *
+ * <p>If a cell has a key space, its missing keys are inserted before the warm-up. An INSERT cell measures that step.
  */
 @Command(name = "load", hidden = true)
 public final class LoadCommand implements Callable<Integer> {
@@ -47,6 +51,12 @@ public final class LoadCommand implements Callable<Integer> {
     static final int STEADY_SECONDS = 3;
 
     static final double STEADY_SHARE = 0.05;
+
+    private static final int WRITE = 0;
+    private static final int READ = 1;
+
+    /** The concurrency with which keys are inserted if no cell measures it. */
+    private static final int LOAD_OUTSTANDING = 1_000;
 
     private static final ObjectMapper JSON = new ObjectMapper();
 
@@ -65,6 +75,9 @@ public final class LoadCommand implements Callable<Integer> {
     private final BufferedReader in = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
     private final PrintStream out = new PrintStream(System.out, true, StandardCharsets.UTF_8);
 
+    /** The number of keys of the key space that exist. */
+    private int loaded;
+
     @Override
     public Integer call() throws Exception {
         NativeProvider.register();
@@ -81,6 +94,7 @@ public final class LoadCommand implements Callable<Integer> {
 
     private Driver connect() throws IOException, InterruptedException {
         return switch (service) {
+            case "etcd" -> new EtcdDriver(ports.get(0), clients);
             case "ratis" -> new RatisDriver(ports, clients);
             case "zookeeper" -> new ZooKeeperDriver(ports, clients);
             case "floor" -> new FloorDriver(dir, clients);
@@ -91,15 +105,18 @@ public final class LoadCommand implements Callable<Integer> {
 
     private void run(Driver driver, Cell cell, int min, int max, String seconds) throws Exception {
         driver.prepare(cell.outstanding(), cell.clients());
-        byte[] bytes = new byte[cell.size()];
-        new SplittableRandom(cell.size()).nextBytes(bytes);
-        Bytes value = Bytes.wrap(bytes);
-        if (cell.operation() != Cell.Operation.PUT) {
-            for (int i = 0; i < cell.outstanding(); i++) {
-                driver.put(i, value).join();
+        if (cell.operation() == Cell.Operation.INSERT) {
+            out.println("STEADY true 0");
+            if (in.readLine() != null) {
+                report(insertMissingKeys(driver, cell), cell);
             }
+            return;
         }
-        try (Load load = new Load(1, worker -> new Load.Started(0, begin(driver, cell, worker, value)))) {
+        KeySpace space = cell.keySpace();
+        if (cell.keys() > loaded) {
+            insertMissingKeys(driver, new Cell(Cell.Operation.INSERT, cell.size(), 1, LOAD_OUTSTANDING, 0, space, 0));
+        }
+        try (Load load = new Load(2, space == null ? ownKeys(driver, cell) : randomKeys(driver, cell, space))) {
             if (cell.rate() > 0) {
                 load.startOpen(cell.rate(), cell.outstanding());
             } else {
@@ -113,18 +130,62 @@ public final class LoadCommand implements Callable<Integer> {
             }
             load.beginMeasuring();
             TimeUnit.NANOSECONDS.sleep((long) (Double.parseDouble(seconds) * 1e9));
-            Load.Measured measured = load.endMeasuring();
-            out.println("END");
-            out.println("RESULT " + JSON.writeValueAsString(document(measured)));
+            if (space != null) {
+                // Without the operations in flight, the longest wait would miss a stall at the end of the interval.
+                load.stop();
+            }
+            report(load.endMeasuring(), cell);
         }
     }
 
-    private static CompletableFuture<?> begin(Driver driver, Cell cell, int worker, Bytes value) {
+    private void report(Load.Measured measured, Cell cell) throws IOException {
+        ObjectNode document = document(measured)
+                .put("writes", measured.latencyMicros().get(WRITE).getTotalCount())
+                .put("dataBytes", (long) loaded * (KeySpace.KEY_BYTES + cell.size()));
+        out.println("END");
+        out.println("RESULT " + JSON.writeValueAsString(document));
+    }
+
+    private Load.Measured insertMissingKeys(Driver driver, Cell cell) throws IOException {
+        AtomicInteger next = new AtomicInteger(loaded);
+        Load.Source inserts = worker -> new Load.Started(
+                WRITE, driver.insert(worker, KeySpace.key(next.getAndIncrement()), KeySpace.randomValue(cell.size())));
+        try (Load load = new Load(1, inserts)) {
+            load.beginMeasuring();
+            load.startClosed(cell.outstanding(), (long) cell.keys() - loaded);
+            load.ended().join();
+            Load.Measured measured = load.endMeasuring();
+            if (next.get() < cell.keys()) {
+                throw new IOException("Cannot insert all keys, because too many writes failed: " + measured.errors());
+            }
+            loaded = cell.keys();
+            return measured;
+        }
+    }
+
+    private static Load.Source randomKeys(Driver driver, Cell cell, KeySpace space) {
+        return worker -> ThreadLocalRandom.current().nextDouble() < cell.readShare()
+                ? new Load.Started(READ, driver.read(worker, space.randomKey(), Driver.Mode.FAST))
+                : new Load.Started(WRITE, driver.put(worker, space.randomKey(), KeySpace.randomValue(cell.size())));
+    }
+
+    private static Load.Source ownKeys(Driver driver, Cell cell) {
+        Bytes value = KeySpace.randomValue(cell.size());
+        if (cell.operation() != Cell.Operation.PUT) {
+            for (int i = 0; i < cell.outstanding(); i++) {
+                driver.put(i, value).join();
+            }
+        }
+        return worker -> begin(driver, cell, worker, value);
+    }
+
+    private static Load.Started begin(Driver driver, Cell cell, int worker, Bytes value) {
         return switch (cell.operation()) {
-            case PUT -> driver.put(worker, value);
-            case FAST_READ -> driver.read(worker, Driver.Mode.FAST);
-            case ORDERED_READ -> driver.read(worker, Driver.Mode.ORDERED);
-            case CREATE -> driver.create(worker, value);
+            case PUT -> new Load.Started(WRITE, driver.put(worker, value));
+            case FAST_READ -> new Load.Started(READ, driver.read(worker, Driver.key(worker), Driver.Mode.FAST));
+            case ORDERED_READ -> new Load.Started(READ, driver.read(worker, Driver.key(worker), Driver.Mode.ORDERED));
+            case CREATE -> new Load.Started(WRITE, driver.create(worker, value));
+            case INSERT -> throw new IllegalArgumentException("INSERT needs a key space");
         };
     }
 

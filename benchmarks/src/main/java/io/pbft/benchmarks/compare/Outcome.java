@@ -2,6 +2,7 @@ package io.pbft.benchmarks.compare;
 
 import com.fasterxml.jackson.annotation.JsonIgnoreProperties;
 import java.util.Map;
+import java.util.Objects;
 
 /**
  * The result of one service for one cell in one round, stored as a line of {@code raw.jsonl}.
@@ -41,9 +42,16 @@ record Outcome(
         long writtenBytes,
         double clientCpuSeconds,
         double foreignShare,
-        Map<String, Long> errors) {
+        Map<String, Long> errors,
+        Footprint footprint) {
     Outcome {
         errors = Map.copyOf(errors);
+        // The results of earlier releases have no footprint.
+        footprint = Objects.requireNonNullElse(footprint, new Footprint(0, 0, 0, 0, null, null, null));
+    }
+
+    long failures() {
+        return errors.values().stream().mapToLong(Long::longValue).sum();
     }
 
     /** Returns the CPU microseconds per operation and server. */

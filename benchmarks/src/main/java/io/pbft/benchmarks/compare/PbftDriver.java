@@ -58,16 +58,14 @@ final class PbftDriver implements Driver {
     }
 
     @Override
-    public CompletableFuture<?> put(int worker, Bytes value) {
-        return clients.get(worker % identities).submit(new KvOperation.Put(Driver.key(worker), value).encode());
+    public CompletableFuture<?> put(int worker, Bytes key, Bytes value) {
+        return clients.get(worker % identities).submit(new KvOperation.Put(key, value).encode());
     }
 
     @Override
-    public CompletableFuture<?> read(int worker, Mode mode) {
+    public CompletableFuture<?> read(int worker, Bytes key, Mode mode) {
         return clients.get(worker % identities)
-                .read(
-                        new KvOperation.Get(Driver.key(worker)).encode(),
-                        mode == Mode.FAST ? ReadMode.FAST : ReadMode.ORDERED);
+                .read(new KvOperation.Get(key).encode(), mode == Mode.FAST ? ReadMode.FAST : ReadMode.ORDERED);
     }
 
     @Override

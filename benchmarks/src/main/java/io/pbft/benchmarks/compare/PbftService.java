@@ -35,8 +35,10 @@ import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Predicate;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /** Runs pbft with {@code pbft up}, which starts one process per replica. */
@@ -82,7 +84,7 @@ public final class PbftService implements Service {
             Matcher matcher = NAME.matcher(name);
             if (!matcher.matches()) {
                 throw new IllegalArgumentException("--services: expected some of " + Services.NAMES
-                        + ", or pbft-nN, pbft-liar, pbft-dead, pbft-transfer, pbft-no-events, pbft-followed,"
+                        + ", or etcd, pbft-nN, pbft-liar, pbft-dead, pbft-transfer, pbft-no-events, pbft-followed,"
                         + " found " + name);
             }
             String megabytes = matcher.group("transfer");
@@ -219,11 +221,67 @@ public final class PbftService implements Service {
     @Override
     public List<Long> pids() throws IOException {
         List<Long> pids = new ArrayList<>();
-        int away = variant.transfer() ? 1 : variant.dead() ? cluster.quorum().faulty() : 0;
-        for (int i = 0; i < variant.replicas() - away; i++) {
+        for (int i = 0; i < measuredReplicas(); i++) {
             pids.add(pid(i));
         }
         return pids;
+    }
+
+    private int measuredReplicas() {
+        int away = variant.transfer() ? 1 : variant.dead() ? cluster.quorum().faulty() : 0;
+        return variant.replicas() - away;
+    }
+
+    @Override
+    public List<Storage> storage() {
+        return IntStream.range(0, measuredReplicas())
+                .mapToObj(id -> new Storage(
+                        directory.resolve("replica-" + id),
+                        Optional.of(ReplicaFolder.of(directory, id).journal())))
+                .toList();
+    }
+
+    @Override
+    public List<Long> viewChanges() throws IOException, InterruptedException {
+        List<Long> changes = new ArrayList<>();
+        for (int id = 0; id < measuredReplicas(); id++) {
+            changes.add(awaitStatus(id, "report its status", any -> true).viewChanges());
+        }
+        return changes;
+    }
+
+    /** Restarts a backup with the command line that {@code pbft up} gave it, so that it has the same heap size. */
+    @Override
+    public Optional<Double> restartSeconds() throws IOException, InterruptedException {
+        ReplicaStatus first = awaitStatus(0, "report its status", any -> true);
+        int id = first.role().equals("primary") ? 1 : 0;
+        ProcessHandle.Info process = ProcessHandle.of(pid(id)).orElseThrow().info();
+        List<String> command = new ArrayList<>(List.of(process.command().orElseThrow()));
+        command.addAll(List.of(process.arguments().orElseThrow()));
+        kill(id);
+        long begun = System.nanoTime();
+        others.add(Child.server(command, directory.resolve("restart.log")));
+        awaitStatus(
+                id,
+                "catch up after its restart",
+                status -> status.state().equals("NORMAL") && status.lastExecuted() >= first.lastExecuted());
+        return Optional.of((System.nanoTime() - begun) / 1e9);
+    }
+
+    private ReplicaStatus awaitStatus(int id, String goal, Predicate<ReplicaStatus> reached)
+            throws IOException, InterruptedException {
+        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(START_SECONDS_MAX);
+        while (true) {
+            Optional<ReplicaStatus> status = status(directory, id).filter(reached);
+            if (status.isPresent()) {
+                return status.get();
+            }
+            if (System.nanoTime() > deadline) {
+                throw new IOException("replica " + id + " did not " + goal + " within " + START_SECONDS_MAX
+                        + " s; see the logs in " + directory);
+            }
+            TimeUnit.MILLISECONDS.sleep(POLL_MILLIS);
+        }
     }
 
     @Override
@@ -242,13 +300,7 @@ public final class PbftService implements Service {
         delete(folder.resolve("journal"));
         delete(folder.resolve("state"));
         others.add(startAgain(id, List.of("--rejoin"), "rejoin.log"));
-        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(START_SECONDS_MAX);
-        while (status(directory, id).filter(PbftService::fetches).isEmpty()) {
-            if (System.nanoTime() > deadline) {
-                throw new IOException("replica " + id + " fetched nothing within " + START_SECONDS_MAX + " s");
-            }
-            TimeUnit.MILLISECONDS.sleep(POLL_MILLIS);
-        }
+        awaitStatus(id, "start a state transfer", PbftService::fetches);
     }
 
     /** Restarts a killed replica in a new process. */

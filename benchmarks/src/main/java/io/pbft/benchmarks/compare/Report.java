@@ -7,23 +7,29 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Set;
 import java.util.function.ToDoubleFunction;
 
-/** Writes the medians of all rounds as JSON and as a self-contained HTML page. */
+/** Writes the medians of all rounds as JSON, as Markdown and as a self-contained HTML page. */
 final class Report {
     /** A result counts as disturbed if unrelated processes used more than this fraction of all CPUs. */
     static final double FOREIGN_SHARE_MAX = 0.1;
 
+    private static final Set<String> RIVALS = Set.of("etcd", "zookeeper", "ratis");
     private static final ObjectMapper JSON = new ObjectMapper();
 
     /** The median, minimum and maximum of a series. */
     record Spread(double median, double min, double max) {
         static Spread of(List<Outcome> outcomes, ToDoubleFunction<Outcome> value) {
-            double[] sorted = outcomes.stream().mapToDouble(value).sorted().toArray();
+            return of(outcomes.stream().mapToDouble(value).toArray());
+        }
+
+        static Spread of(double[] values) {
+            double[] sorted = Arrays.stream(values).sorted().toArray();
             int middle = sorted.length / 2;
             double median = sorted.length % 2 == 1 ? sorted[middle] : (sorted[middle - 1] + sorted[middle]) / 2;
             return new Spread(median, sorted[0], sorted[sorted.length - 1]);
@@ -34,7 +40,7 @@ final class Report {
     record Summary(
             String service,
             Cell cell,
-            int rounds,
+            List<Outcome> outcomes,
             int disturbed,
             Spread perSecond,
             Spread p50Millis,
@@ -42,6 +48,10 @@ final class Report {
             Spread serverMicros,
             Spread clientMicros,
             Spread residentMiB) {
+        int rounds() {
+            return outcomes.size();
+        }
+
         static Summary of(String service, Cell cell, List<Outcome> outcomes) {
             int disturbed = (int) outcomes.stream()
                     .filter(outcome -> outcome.foreignShare() > FOREIGN_SHARE_MAX)
@@ -49,7 +59,7 @@ final class Report {
             return new Summary(
                     service,
                     cell,
-                    outcomes.size(),
+                    outcomes,
                     disturbed,
                     Spread.of(outcomes, Outcome::perSecond),
                     Spread.of(outcomes, Outcome::p50Millis),
@@ -86,9 +96,7 @@ final class Report {
 
     /** Maps equivalent cells to one key, because an open loop's rate can depend on the throughput of its round. */
     private static Cell kind(Cell cell) {
-        return cell.rate() == 0 || cell.isAtGivenRate()
-                ? cell
-                : new Cell(cell.operation(), cell.size(), cell.clients(), cell.outstanding(), 1);
+        return cell.rate() == 0 || cell.isAtGivenRate() ? cell : cell.withRate(1);
     }
 
     void write(Path directory) throws IOException {
@@ -96,6 +104,11 @@ final class Report {
                 directory.resolve("report.json"),
                 JSON.writerWithDefaultPrettyPrinter().writeValueAsString(document()));
         Files.writeString(directory.resolve("report.html"), new ReportPage(summaries, machine()).html());
+        Files.writeString(directory.resolve("report.md"), markdown());
+    }
+
+    String markdown() {
+        return ReportTables.markdown(summaries, machine());
     }
 
     private ObjectNode document() {
@@ -119,12 +132,10 @@ final class Report {
         return document;
     }
 
-    /** Returns the throughput relative to the faster of ZooKeeper and Ratis in the same cell, or 0 if neither ran. */
+    /** Returns the throughput relative to the fastest other system in the same cell, or 0 if none ran. */
     double ratioToBestRival(Summary of) {
         double best = summaries.stream()
-                .filter(other -> other.cell().equals(of.cell())
-                        && (other.service().equals("zookeeper")
-                                || other.service().equals("ratis")))
+                .filter(other -> other.cell().equals(of.cell()) && RIVALS.contains(other.service()))
                 .mapToDouble(other -> other.perSecond().median())
                 .max()
                 .orElse(0);

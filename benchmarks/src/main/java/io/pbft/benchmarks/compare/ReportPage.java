@@ -53,7 +53,7 @@ final class ReportPage {
         page.append("</p>");
         Set<String> kinds = summaries.stream()
                 .filter(summary -> summary.cell().rate() == 0)
-                .map(summary -> kind(summary.cell()))
+                .map(summary -> summary.cell().workload())
                 .collect(Collectors.toCollection(LinkedHashSet::new));
         for (String kind : kinds) {
             page.append("<h2>").append(escape(kind)).append("</h2><div class=\"plots\">");
@@ -67,11 +67,6 @@ final class ReportPage {
         return page.append("</html>\n").toString();
     }
 
-    private static String kind(Cell cell) {
-        return cell.operation().name().toLowerCase(Locale.ROOT).replace('_', ' ') + ", " + cell.size() + " B"
-                + (cell.clients() > 1 ? ", " + cell.clients() + " clients" : "");
-    }
-
     private String colour(String service) {
         return COLOURS.get(services.indexOf(service) % COLOURS.size());
     }
@@ -80,7 +75,7 @@ final class ReportPage {
     private void plot(StringBuilder page, String kind, String title, Function<Report.Summary, Report.Spread> value) {
         List<Report.Summary> points = summaries.stream()
                 .filter(summary -> summary.cell().rate() == 0
-                        && kind(summary.cell()).equals(kind)
+                        && summary.cell().workload().equals(kind)
                         && value.apply(summary).min() > 0)
                 .toList();
         if (points.isEmpty()) {
@@ -165,7 +160,7 @@ final class ReportPage {
         for (Report.Summary summary : summaries) {
             String load = summary.cell().rate() == 0 || summary.cell().isAtGivenRate()
                     ? summary.cell().describe()
-                    : kind(summary.cell()) + ", open loop at a share of the saturation rate";
+                    : summary.cell().workload() + ", open loop at a share of the saturation rate";
             page.append("<tr><td>").append(escape(load));
             page.append("<td>").append(escape(summary.service()));
             page.append("<td>").append(summary.rounds());

@@ -39,6 +39,11 @@ final class Results {
                 StandardOpenOption.APPEND);
     }
 
+    /** Returns the directory for the logs and recordings of a service in one round, and creates it if necessary. */
+    Path diagnostics(int round, String service) throws IOException {
+        return Files.createDirectories(file.resolveSibling("round-" + round + "-" + service));
+    }
+
     List<Outcome> outcomes() {
         return List.copyOf(outcomes);
     }

@@ -11,7 +11,29 @@ interface Service extends AutoCloseable {
     List<Long> pids() throws IOException;
 
     /** Returns the arguments that the load generator needs to connect. */
-    List<String> clientArguments();
+    List<String> clientArguments() throws IOException;
+
+    /**
+     * The files of one server.
+     *
+     * @param log the subdirectory of the write-ahead log, if the service has one
+     */
+    record Storage(Path directory, Optional<Path> log) {}
+
+    List<Storage> storage();
+
+    /** Returns each server's count of view changes or leader elections, or an empty list if they are unknown. */
+    default List<Long> viewChanges() throws IOException, InterruptedException {
+        return List.of();
+    }
+
+    /**
+     * Sends SIGKILL to a server that is not the leader, and starts it again. Returns the seconds from that start until
+     * the server has caught up and serves, or empty if the service does not support this measurement.
+     */
+    default Optional<Double> restartSeconds() throws IOException, InterruptedException {
+        return Optional.empty();
+    }
 
     /** Called when the load is steady, immediately before the measurement. */
     default void beforeMeasuring() throws Exception {
@@ -36,6 +58,7 @@ interface Service extends AutoCloseable {
     static Service start(String name, Path directory, int clients) throws IOException, InterruptedException {
         return switch (name) {
             case "zookeeper" -> Services.zooKeeper(directory);
+            case "etcd" -> new EtcdService(directory);
             case "ratis" -> Services.ratis(directory);
             case "floor" -> Services.floor(directory, clients);
             case "front-end", "front-end-liar" -> {

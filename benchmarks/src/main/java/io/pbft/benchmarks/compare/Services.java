@@ -2,9 +2,11 @@ package io.pbft.benchmarks.compare;
 
 import io.pbft.cli.Main;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.stream.IntStream;
 
 /** Starts the comparison systems with their default settings. */
@@ -43,13 +45,15 @@ public final class Services {
         List<String> arguments = List.of("serve", "--service", "floor", "--dir", directory.toString());
         Child server = Child.server(Child.java(FLOOR_JVM, arguments), directory.resolve("server.log"));
         List<String> forClients = List.of("--service", "floor", "--dir", directory.toString());
-        return new Running(List.of(server), forClients);
+        return new Running(List.of(server), List.of(directory.resolve("replica-0")), forClients);
     }
 
     private static Service servers(
             String name, int count, List<Integer> ports, List<Integer> forClients, Path directory) throws IOException {
         List<Child> servers = new ArrayList<>();
+        List<Path> directories = new ArrayList<>();
         for (int i = 0; i < count; i++) {
+            directories.add(directory.resolve("server-" + i));
             List<String> arguments = List.of(
                     "serve",
                     "--service",
@@ -59,10 +63,10 @@ public final class Services {
                     "--ports",
                     list(ports),
                     "--dir",
-                    directory.resolve("server-" + i).toString());
+                    directories.get(i).toString());
             servers.add(Child.server(Child.java(RIVAL_JVM, arguments), directory.resolve("server-" + i + ".log")));
         }
-        return new Running(servers, List.of("--service", name, "--ports", list(forClients)));
+        return new Running(servers, directories, List.of("--service", name, "--ports", list(forClients)));
     }
 
     private static String list(List<Integer> ports) {
@@ -86,7 +90,24 @@ public final class Services {
         }
     }
 
-    private record Running(List<Child> servers, List<String> clientArguments) implements Service {
+    private record Running(List<Child> servers, List<Path> directories, List<String> clientArguments)
+            implements Service {
+        @Override
+        public List<Storage> storage() {
+            return directories.stream()
+                    .map(directory -> new Storage(directory, Optional.empty()))
+                    .toList();
+        }
+
+        /** Reads ZooKeeper's epoch, which each election increments. The other services have no such file. */
+        @Override
+        public List<Long> viewChanges() throws IOException {
+            Path epoch = directories.get(0).resolve("version-2/currentEpoch");
+            return Files.exists(epoch)
+                    ? List.of(Long.valueOf(Files.readString(epoch).strip()))
+                    : List.of();
+        }
+
         @Override
         public List<Long> pids() {
             return servers.stream().map(Child::pid).toList();

@@ -70,8 +70,8 @@ public final class FloorDriver implements Driver {
     }
 
     @Override
-    public CompletableFuture<?> put(int worker, Bytes value) {
-        return clients.get(worker % identities).submit(new KvOperation.Put(Driver.key(worker), value).encode());
+    public CompletableFuture<?> put(int worker, Bytes key, Bytes value) {
+        return clients.get(worker % identities).submit(new KvOperation.Put(key, value).encode());
     }
 
     @Override

@@ -42,9 +42,8 @@ public final class RatisDriver implements Driver {
     }
 
     @Override
-    public CompletableFuture<?> put(int worker, Bytes value) {
-        byte[] operation =
-                new KvOperation.Put(Driver.key(worker), value).encode().toByteArray();
+    public CompletableFuture<?> put(int worker, Bytes key, Bytes value) {
+        byte[] operation = new KvOperation.Put(key, value).encode().toByteArray();
         return clients.get(worker % identities)
                 .async()
                 .send(Message.valueOf(ByteString.copyFrom(operation)))

@@ -4,6 +4,7 @@ import io.pbft.benchmarks.Driver;
 import io.pbft.crypto.Bytes;
 import java.io.IOException;
 import java.io.InterruptedIOException;
+import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -15,7 +16,7 @@ import org.apache.zookeeper.Watcher;
 import org.apache.zookeeper.ZooDefs;
 import org.apache.zookeeper.ZooKeeper;
 
-/** Drives Apache ZooKeeper sessions through the asynchronous API, with one node per worker. */
+/** Drives Apache ZooKeeper sessions through the asynchronous API, with one node per key. */
 public final class ZooKeeperDriver implements Driver {
     private static final int SESSION_MILLIS = 60_000;
     private static final int CONNECT_SECONDS_MAX = 60;
@@ -45,16 +46,21 @@ public final class ZooKeeperDriver implements Driver {
     public void prepare(int workers, int among) throws InterruptedException, KeeperException {
         identities = among;
         for (; prepared < workers; prepared++) {
-            sessions.get(0).create(path(prepared), new byte[0], ZooDefs.Ids.OPEN_ACL_UNSAFE, CreateMode.PERSISTENT);
+            sessions.get(0)
+                    .create(
+                            path(Driver.key(prepared)),
+                            new byte[0],
+                            ZooDefs.Ids.OPEN_ACL_UNSAFE,
+                            CreateMode.PERSISTENT);
         }
     }
 
     @Override
-    public CompletableFuture<?> put(int worker, Bytes value) {
+    public CompletableFuture<?> put(int worker, Bytes key, Bytes value) {
         CompletableFuture<Void> done = new CompletableFuture<>();
         sessions.get(worker % identities)
                 .setData(
-                        path(worker),
+                        path(key),
                         value.toByteArray(),
                         -1,
                         (code, path, context, stat) -> complete(done, code, path),
@@ -64,25 +70,34 @@ public final class ZooKeeperDriver implements Driver {
 
     /** Reads from the server that the session is connected to, which is ZooKeeper's only read mode. */
     @Override
-    public CompletableFuture<?> read(int worker, Mode mode) {
+    public CompletableFuture<?> read(int worker, Bytes key, Mode mode) {
         if (mode != Mode.FAST) {
             throw new UnsupportedOperationException("ZooKeeper does not support ordered reads");
         }
         CompletableFuture<Void> done = new CompletableFuture<>();
         sessions.get(worker % identities)
-                .getData(path(worker), false, (code, path, context, data, stat) -> complete(done, code, path), null);
+                .getData(path(key), false, (code, path, context, data, stat) -> complete(done, code, path), null);
         return done;
     }
 
     @Override
+    public CompletableFuture<?> insert(int worker, Bytes key, Bytes value) {
+        return create(worker, path(key), value, CreateMode.PERSISTENT);
+    }
+
+    @Override
     public CompletableFuture<?> create(int worker, Bytes value) {
+        return create(worker, path(Driver.key(worker)) + "/n-", value, CreateMode.PERSISTENT_SEQUENTIAL);
+    }
+
+    private CompletableFuture<?> create(int worker, String node, Bytes value, CreateMode mode) {
         CompletableFuture<Void> done = new CompletableFuture<>();
         sessions.get(worker % identities)
                 .create(
-                        path(worker) + "/n-",
+                        node,
                         value.toByteArray(),
                         ZooDefs.Ids.OPEN_ACL_UNSAFE,
-                        CreateMode.PERSISTENT_SEQUENTIAL,
+                        mode,
                         (code, path, context, name) -> complete(done, code, path),
                         null);
         return done;
@@ -96,8 +111,8 @@ public final class ZooKeeperDriver implements Driver {
         }
     }
 
-    private static String path(int worker) {
-        return "/bench-" + worker;
+    private static String path(Bytes key) {
+        return "/" + new String(key.toByteArray(), StandardCharsets.UTF_8).replace('/', '-');
     }
 
     @Override

@@ -7,6 +7,7 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -69,6 +70,37 @@ class ReportTest {
         assertThat(page).contains("<svg", "pbft", "ratis", "1,000").doesNotContain("<script", "http:", "https:", "NaN");
     }
 
+    @Test
+    void tablesShowMediansAndTheWorstRound() throws IOException {
+        Cell cell =
+                new Phases(1_000_000, 100, 1).parse(List.of("zipfian:100:0.9")).get(0);
+        Results results = Results.in(temp);
+        results.add(outcome(1, "pbft", cell, 1_000, 0));
+        results.add(outcome(2, "pbft", cell, 3_000, 0));
+
+        new Report(Results.in(temp).outcomes()).write(temp);
+
+        assertThat(Files.readString(temp.resolve("report.md")))
+                .contains("### Put, 100 B, 1,000,000 keys, zipfian, 90% reads")
+                .contains(
+                        "| pbft | 100 | 2,000 (1,000\u20133,000) | 1.0 | 3.0 | 4.0 | 5.0 | 1 | 0 | 0.25 | 50 | 3.5 | 300 |")
+                .doesNotContain("Restart");
+    }
+
+    @Test
+    void readsResultsOfEarlierReleases() throws IOException {
+        Files.writeString(temp.resolve("raw.jsonl"), """
+                {"round":1,"service":"pbft","perSecond":700,"errors":{},"cell":\
+                {"operation":"PUT","size":100,"clients":1,"outstanding":100,"rate":0.0}}
+                """);
+        Results results = Results.in(temp);
+
+        assertThat(results.perSecond(1, "pbft", CELL)).isEqualTo(700);
+        assertThat(new Report(results.outcomes()).markdown())
+                .contains("| pbft | 100 | 700 |")
+                .doesNotContain("Disk");
+    }
+
     private static Outcome outcome(int round, String service, double perSecond, double foreign) {
         return outcome(round, service, CELL, perSecond, foreign);
     }
@@ -97,6 +129,7 @@ class ReportTest {
                 2_000,
                 0.5,
                 foreign,
-                Map.of());
+                Map.of(),
+                new Footprint(2, 10_000_000, 300_000_000, 50_000_000, 35_000_000L, round - 1L, null));
     }
 }

@@ -1,8 +1,10 @@
 package io.pbft.cli.bench;
 
 import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.cli.load.KeySpace;
 import io.pbft.cli.load.Load;
 import io.pbft.cli.load.ProcessUsage;
+import io.pbft.cli.support.CliException;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.ClientThreads;
 import io.pbft.client.PbftClient;
@@ -12,9 +14,12 @@ import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.kv.KvOperation;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import org.HdrHistogram.Histogram;
 
@@ -43,6 +48,8 @@ final class Bench implements AutoCloseable {
      * @param replySize size of a read value in bytes
      * @param readShare fraction of operations that are reads, from 0 to 1
      * @param perSecond the open-loop rate, or 0 for a closed loop
+     * @param keySpace the keys to read and write; if empty, each worker overwrites its own key
+     * @param load whether to write every key of the key space before the warm-up
      */
     record Plan(
             int outstanding,
@@ -52,10 +59,20 @@ final class Bench implements AutoCloseable {
             ReadMode readMode,
             double perSecond,
             int warmUpSeconds,
-            int seconds) {}
+            int seconds,
+            Optional<KeySpace> keySpace,
+            boolean load) {}
 
-    /** @param replicas resource usage of the local replicas during the measurement */
-    record Result(Load.Measured measured, List<ReplicaCost> replicas, double clientCpuSeconds, StageTimes stages) {}
+    /**
+     * @param replicas resource usage of the local replicas during the measurement
+     * @param loaded the measurement of the load phase, if there was one
+     */
+    record Result(
+            Load.Measured measured,
+            List<ReplicaCost> replicas,
+            double clientCpuSeconds,
+            StageTimes stages,
+            Optional<Load.Measured> loaded) {}
 
     Bench(
             ClusterFolder folder,
@@ -84,6 +101,9 @@ final class Bench implements AutoCloseable {
 
     Result run() throws InterruptedException {
         clients.get(0).call(new KvOperation.Put(READ_KEY, Bytes.wrap(new byte[plan.replySize()])).encode());
+        Optional<Load.Measured> loaded = plan.load() && plan.keySpace().isPresent()
+                ? Optional.of(loadKeys(plan.keySpace().get().keys()))
+                : Optional.empty();
         try (Load load = new Load(2, this::begin)) {
             if (plan.perSecond() > 0) {
                 load.startOpen(plan.perSecond(), workers());
@@ -105,8 +125,34 @@ final class Bench implements AutoCloseable {
                     measured,
                     ReplicaCost.between(before, after, measured.operations()),
                     ownCost.cpuSeconds(),
-                    stages(before, after, measured, answered));
+                    stages(before, after, measured, answered),
+                    loaded);
         }
+    }
+
+    /** Writes each key once. */
+    private Load.Measured loadKeys(int keys) throws InterruptedException {
+        AtomicInteger next = new AtomicInteger();
+        try (Load load = new Load(1, worker -> put(worker, KeySpace.key(next.getAndIncrement())))) {
+            load.beginMeasuring();
+            load.startClosed(workers(), keys);
+            CountDownLatch ended = new CountDownLatch(1);
+            var unused = load.ended().whenComplete((nothing, failure) -> ended.countDown());
+            while (!ended.await(REPORT_SECONDS, TimeUnit.SECONDS)) {
+                progress.accept("loaded " + load.answered() + "/" + keys + " keys");
+            }
+            Load.Measured measured = load.endMeasuring();
+            if (!measured.errors().isEmpty()) {
+                throw CliException.unreachable("cannot load the keys, because some writes failed: " + measured.errors()
+                        + ". Check the cluster with pbft doctor");
+            }
+            return measured;
+        }
+    }
+
+    private Load.Started put(int worker, Bytes key) {
+        Bytes operation = new KvOperation.Put(key, KeySpace.randomValue(plan.size())).encode();
+        return new Load.Started(WRITE, clients.get(worker % clients.size()).submit(operation));
     }
 
     private StageTimes stages(
@@ -132,6 +178,12 @@ final class Bench implements AutoCloseable {
     private Load.Started begin(int worker) {
         PbftClient client = clients.get(worker % clients.size());
         boolean reads = plan.readShare() > 0 && randoms.get(worker).nextDouble() < plan.readShare();
+        if (plan.keySpace().isPresent()) {
+            Bytes key = plan.keySpace().get().randomKey();
+            return reads
+                    ? new Load.Started(READ, client.read(new KvOperation.Get(key).encode(), plan.readMode()))
+                    : put(worker, key);
+        }
         CompletableFuture<?> answer = reads ? client.read(read, plan.readMode()) : client.submit(writes.get(worker));
         return new Load.Started(reads ? READ : WRITE, answer);
     }

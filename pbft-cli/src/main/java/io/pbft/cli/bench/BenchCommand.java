@@ -2,6 +2,7 @@ package io.pbft.cli.bench;
 
 import io.pbft.cli.cluster.ClusterDirOption;
 import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.cli.load.KeySpace;
 import io.pbft.cli.load.Load;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
@@ -16,7 +17,9 @@ import io.pbft.protocol.kv.KvOperation;
 import java.io.PrintWriter;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.Callable;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
@@ -38,6 +41,8 @@ import picocli.CommandLine.Spec;
             "  pbft bench --dir D --clients 4 --outstanding 64 --size 1000 --seconds 30",
             "  pbft bench --dir D --read-share 0.9 --read fast --reply-size 1000 --json",
             "  pbft bench --dir D --rate 2000",
+            "  pbft bench --dir D --keys 1000000 --outstanding 1000",
+            "  pbft bench --dir D --keys 1000000 --no-load --distribution zipfian --read-share 0.5",
             "",
             "A write puts a value of B bytes; a read gets a value of R bytes. Progress goes to standard error.",
             "For each local replica, the report shows CPU time per 1000 operations; network bytes,"
@@ -120,6 +125,23 @@ public final class BenchCommand implements Callable<Integer> {
                     + " the primary; 0 disables this (${DEFAULT-VALUE}).")
     private int spread;
 
+    @Option(
+            names = "--keys",
+            paramLabel = "N",
+            description = "Write N keys with the prefix bench/, and then read and write random ones. All values have"
+                    + " B bytes, and the keys stay in the cluster. By default, each operation in flight overwrites"
+                    + " its own key.")
+    private @Nullable Integer keys;
+
+    @Option(
+            names = "--distribution",
+            paramLabel = "NAME",
+            description = "Choose among the N keys with this distribution: uniform (default) or zipfian.")
+    private KeySpace.@Nullable Distribution distribution;
+
+    @Option(names = "--no-load", description = "Skip writing the N keys, because an earlier run wrote them.")
+    private boolean noLoad;
+
     @Option(names = "--json", description = "Print one JSON document.")
     private boolean json;
 
@@ -141,8 +163,8 @@ public final class BenchCommand implements Callable<Integer> {
         if (!(rate >= 0 && rate <= RATE_MAX)) {
             throw CliException.usage("--rate: expected 0 to " + RATE_MAX + ", found " + rate);
         }
-        Bench.Plan plan =
-                new Bench.Plan(outstanding, size, replySize, readShare, read.mode(false), rate, warmUp, seconds);
+        Bench.Plan plan = new Bench.Plan(
+                outstanding, size, replySize, readShare, read.mode(false), rate, warmUp, seconds, keySpace(), !noLoad);
         PrintWriter err = spec.commandLine().getErr();
         err.println(Failures.count(clients, "client")
                 + (rate > 0
@@ -169,6 +191,17 @@ public final class BenchCommand implements Callable<Integer> {
                     "some operations failed: " + result.measured().errors());
         }
         return Exit.OK;
+    }
+
+    private Optional<KeySpace> keySpace() {
+        if (keys == null) {
+            if (distribution != null || noLoad) {
+                throw CliException.usage((noLoad ? "--no-load" : "--distribution") + " requires --keys");
+            }
+            return Optional.empty();
+        }
+        CliException.checkRange("--keys", keys, 1, KeySpace.KEYS_MAX);
+        return Optional.of(new KeySpace(keys, distribution == null ? KeySpace.Distribution.UNIFORM : distribution));
     }
 
     private List<ClientConfig> identities(ClusterFolder folder, ClusterConfig cluster) {

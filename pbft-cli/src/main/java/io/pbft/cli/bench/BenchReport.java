@@ -25,10 +25,14 @@ record BenchReport(int clients, Bench.Plan plan, Bench.Result result) {
         document.put("replySize", plan.replySize());
         document.put("readShare", plan.readShare());
         document.put("read", plan.readMode().name().toLowerCase(Locale.ROOT));
+        plan.keySpace()
+                .ifPresent(space -> document.put("keys", space.keys())
+                        .put("distribution", space.distribution().name().toLowerCase(Locale.ROOT)));
+        result.loaded().ifPresent(loaded -> document.set("load", document(loaded, Bench.WRITE)));
         document.put("seconds", measured.seconds());
         document.put("operationsPerSecond", measured.perSecond());
-        document.set("writes", document(measured.latencyMicros().get(Bench.WRITE)));
-        document.set("reads", document(measured.latencyMicros().get(Bench.READ)));
+        document.set("writes", document(measured, Bench.WRITE));
+        document.set("reads", document(measured, Bench.READ));
         document.put("clientCpuSecondsPerThousand", perThousand(result.clientCpuSeconds()));
         ArrayNode replicas = document.putArray("replicas");
         for (ReplicaCost cost : result.replicas()) {
@@ -52,10 +56,11 @@ record BenchReport(int clients, Bench.Plan plan, Bench.Result result) {
         return operations == 0 ? 0 : 1_000 * seconds / operations;
     }
 
-    private ObjectNode document(Histogram micros) {
+    private static ObjectNode document(Load.Measured measured, int kind) {
+        Histogram micros = measured.latencyMicros().get(kind);
         ObjectNode document = Json.object();
         document.put("operations", micros.getTotalCount());
-        document.put("perSecond", micros.getTotalCount() / result.measured().seconds());
+        document.put("perSecond", micros.getTotalCount() / measured.seconds());
         document.putObject("latencyMillis")
                 .put("p50", millis(micros, 50))
                 .put("p90", millis(micros, 90))
@@ -71,9 +76,10 @@ record BenchReport(int clients, Bench.Plan plan, Bench.Result result) {
 
     void table(PrintWriter out) {
         line(out, ROW, "", "operations", "per second", "50 % ms", "90 % ms", "99 % ms", "99.9 % ms", "max ms");
-        row("writes", result.measured().latencyMicros().get(Bench.WRITE), out);
+        result.loaded().ifPresent(loaded -> row("load", loaded, Bench.WRITE, out));
+        row("writes", result.measured(), Bench.WRITE, out);
         String mode = plan.readMode().name().toLowerCase(Locale.ROOT);
-        row(mode + " reads", result.measured().latencyMicros().get(Bench.READ), out);
+        row(mode + " reads", result.measured(), Bench.READ, out);
         if (result.measured().operations() == 0) {
             return;
         }
@@ -96,7 +102,8 @@ record BenchReport(int clients, Bench.Plan plan, Bench.Result result) {
         result.stages().table(out);
     }
 
-    private void row(String name, Histogram micros, PrintWriter out) {
+    private static void row(String name, Load.Measured measured, int kind, PrintWriter out) {
+        Histogram micros = measured.latencyMicros().get(kind);
         if (micros.getTotalCount() == 0) {
             return;
         }
@@ -105,7 +112,7 @@ record BenchReport(int clients, Bench.Plan plan, Bench.Result result) {
                 ROW,
                 name,
                 number((double) micros.getTotalCount(), 0),
-                number(micros.getTotalCount() / result.measured().seconds(), 0),
+                number(micros.getTotalCount() / measured.seconds(), 0),
                 number(millis(micros, 50), 2),
                 number(millis(micros, 90), 2),
                 number(millis(micros, 99), 2),

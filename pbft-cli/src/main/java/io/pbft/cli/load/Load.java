@@ -9,6 +9,7 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.concurrent.locks.LockSupport;
 import org.HdrHistogram.ConcurrentHistogram;
@@ -82,6 +83,7 @@ public final class Load implements AutoCloseable {
     private final LongAdder answered = new LongAdder();
     private final LongAdder failed = new LongAdder();
     private final List<CompletableFuture<Void>> ends = new ArrayList<>();
+    private final AtomicLong remaining = new AtomicLong(Long.MAX_VALUE);
     private volatile boolean measuring;
     private volatile boolean stopping;
     private long measuredFromNanos;
@@ -101,6 +103,17 @@ public final class Load implements AutoCloseable {
             ends.add(loop.ended);
             loop.next();
         }
+    }
+
+    /** Starts a closed loop that ends after the given total number of operations. */
+    public void startClosed(int workers, long operations) {
+        remaining.set(operations);
+        startClosed(workers);
+    }
+
+    /** Returns a future that completes when the started loops have ended and no operation is in flight. */
+    public CompletableFuture<Void> ended() {
+        return CompletableFuture.allOf(ends.toArray(CompletableFuture<?>[]::new));
     }
 
     /**
@@ -138,10 +151,14 @@ public final class Load implements AutoCloseable {
     }
 
     /** Stops starting operations and waits for those in flight. Idempotent. */
+    public void stop() {
+        stopping = true;
+        ended().join();
+    }
+
     @Override
     public void close() {
-        stopping = true;
-        CompletableFuture.allOf(ends.toArray(CompletableFuture<?>[]::new)).join();
+        stop();
     }
 
     private void openLoop(double perSecond, int workers, CompletableFuture<Void> ended) {
@@ -200,7 +217,7 @@ public final class Load implements AutoCloseable {
 
         void next() {
             // The error limit prevents unbounded recursion if every operation fails immediately.
-            if (stopping || failed.sum() > ERRORS_MAX) {
+            if (stopping || failed.sum() > ERRORS_MAX || remaining.getAndDecrement() <= 0) {
                 ended.complete(null);
                 return;
             }

@@ -45,6 +45,11 @@ public record ProcessUsage(double cpuSeconds, long residentBytes, long waits, lo
         return new ProcessUsage(cpu, resident, waits, preemptions, written);
     }
 
+    /** Returns the resident anonymous memory of a process, which excludes mapped files. */
+    public static long anonymousBytes(long pid) {
+        return 1_024 * number(lines(Path.of("/proc", Long.toString(pid), "status")), "RssAnon:");
+    }
+
     /** Returns the usage since {@code earlier}, with the resident memory of this sample. */
     public ProcessUsage since(ProcessUsage earlier) {
         return new ProcessUsage(

@@ -13,6 +13,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Optional;
 import org.HdrHistogram.Histogram;
 import org.junit.jupiter.api.Test;
 
@@ -139,8 +140,8 @@ class StageTimesTest {
         ReplicaCost cost = new ReplicaCost(1, 0.5, 100 << 20, 200, 300_000, 400_000, 50, 100);
         BenchReport report = new BenchReport(
                 1,
-                new Bench.Plan(1, 100, 100, 0, ReadMode.ORDERED, 0, 0, 10),
-                new Bench.Result(measured, List.of(cost), 0.1, times));
+                new Bench.Plan(1, 100, 100, 0, ReadMode.ORDERED, 0, 0, 10, Optional.empty(), false),
+                new Bench.Result(measured, List.of(cost), 0.1, times, Optional.empty()));
         StringWriter text = new StringWriter();
         PrintWriter out = new PrintWriter(text);
         report.table(out);

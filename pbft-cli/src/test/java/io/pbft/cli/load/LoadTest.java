@@ -47,6 +47,22 @@ class LoadTest {
     }
 
     @Test
+    void boundedLoopEndsWhenItsLastOperationCompletes() {
+        Deque<CompletableFuture<Void>> inFlight = new ArrayDeque<>();
+        Load load = new Load(1, worker -> {
+            inFlight.add(new CompletableFuture<>());
+            return new Load.Started(0, inFlight.getLast());
+        });
+        load.startClosed(2, 5);
+        for (int i = 0; i < 5; i++) {
+            assertThat(load.ended()).isNotDone();
+            inFlight.remove().complete(null);
+        }
+        assertThat(load.ended()).isCompleted();
+        assertThat(inFlight).isEmpty();
+    }
+
+    @Test
     void failuresAreCountedByKindAndNotMeasured() {
         List<CompletableFuture<Void>> answers = new ArrayList<>();
         try (Load load = new Load(1, worker -> {

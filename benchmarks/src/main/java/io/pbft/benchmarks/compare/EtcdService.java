@@ -1,0 +1,78 @@
+package io.pbft.benchmarks.compare;
+
+import io.pbft.benchmarks.programs.EtcdCluster;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.IntStream;
+
+/** Three etcd members. The load generator connects to the leader. */
+final class EtcdService implements Service {
+    /**
+     * Production settings instead of two defaults that would end a long run: a quota of 2 GiB, and a history that is
+     * never compacted. Kubernetes also compacts every five minutes.
+     */
+    private static final String[] FLAGS = {"--quota-backend-bytes=" + (8L << 30), "--auto-compaction-retention=5m"};
+
+    private final EtcdCluster cluster;
+
+    EtcdService(Path directory) throws IOException, InterruptedException {
+        cluster = EtcdCluster.start(directory, Services.SERVERS, FLAGS);
+    }
+
+    @Override
+    public List<Long> pids() {
+        return cluster.pids();
+    }
+
+    @Override
+    public List<String> clientArguments() throws IOException {
+        return List.of(
+                "--service",
+                "etcd",
+                "--ports",
+                cluster.clientPorts().get(leader()).toString());
+    }
+
+    private int leader() throws IOException {
+        for (int member = 0; member < Services.SERVERS; member++) {
+            if (cluster.metric(member, "etcd_server_is_leader") == 1) {
+                return member;
+            }
+        }
+        throw new IOException("etcd has no leader; see its logs");
+    }
+
+    @Override
+    public List<Storage> storage() {
+        return IntStream.range(0, Services.SERVERS)
+                .mapToObj(cluster::dataDirectory)
+                .map(data -> new Storage(data, Optional.of(data.resolve("member/wal"))))
+                .toList();
+    }
+
+    @Override
+    public List<Long> viewChanges() throws IOException {
+        List<Long> changes = new ArrayList<>();
+        for (int member = 0; member < Services.SERVERS; member++) {
+            changes.add((long) cluster.metric(member, "etcd_server_leader_changes_seen_total"));
+        }
+        return changes;
+    }
+
+    @Override
+    public Optional<Double> restartSeconds() throws IOException, InterruptedException {
+        int follower = (leader() + 1) % Services.SERVERS;
+        cluster.kill(follower);
+        long begun = System.nanoTime();
+        cluster.restart(follower);
+        return Optional.of((System.nanoTime() - begun) / 1e9);
+    }
+
+    @Override
+    public void close() {
+        cluster.close();
+    }
+}
