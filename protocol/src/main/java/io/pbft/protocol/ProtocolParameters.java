@@ -7,31 +7,41 @@ package io.pbft.protocol;
  * ProtocolParameters parameters = ProtocolParameters.builder().requestTimeoutMillis(2_000).build();
  * }</pre>
  *
- * @param checkpointInterval K, the number of sequence numbers between checkpoints
- * @param window L, the number of sequence numbers that a replica accepts beyond the last stable checkpoint; at least
- *     2K. The primary leaves the last K unused for backups whose window advances later than its own. With 2K it
- *     therefore stalls at each checkpoint until that checkpoint is stable, while 3K allows a full interval for it
- * @param pipelineDepth the maximum number of batches that the primary has in flight. It uses several under high load or
- *     if the latency between replicas is high
- * @param batchOperationsMax the maximum number of operations in a batch. A larger request gets its own batch
- * @param batchBytesMax the maximum size of the requests in a batch. A larger request gets its own batch
- * @param tickMillis the time resolution of the protocol core
+ * @param checkpointInterval the number of batches between checkpoints (K in the papers). Lower values truncate the log
+ *     more often
+ * @param window the number of sequence numbers by which the log may run ahead of the last stable checkpoint (L in the
+ *     papers). The primary leaves the last checkpoint interval unused for backups whose window advances later than its
+ *     own. At the minimum, ordering therefore pauses until each checkpoint is stable. Raise it if distant replicas
+ *     stall at checkpoints
+ * @param pipelineDepth the maximum number of batches that the primary has in flight. Raise it on high-latency networks
+ * @param batchOperationsMax the maximum number of operations in a batch. A larger request gets its own batch. Lower it
+ *     for latency under load, or raise it for throughput
+ * @param batchBytesMax the maximum number of request bytes in a batch. A larger request gets its own batch. Tune it
+ *     like {@code batchOperationsMax}, and lower it on low-bandwidth links
+ * @param tickMillis the resolution of the protocol's timers. Raise it to reduce idle CPU usage
  * @param requestTimeoutMillis how long a replica with a pending request waits for any execution before it suspects the
- *     primary
- * @param disconnectedTimeoutMillis the request timeout that applies while the connection to the primary is down
+ *     primary. Raise it if a round trip takes nearly as long
+ * @param disconnectedTimeoutMillis the request timeout that applies while the connection to the primary is down. Raise
+ *     it if connections often drop briefly
  * @param fairnessTimeoutMillis how long one request may wait while other requests execute, before the replica suspects
- *     the primary of censoring it
- * @param viewChangeTimeoutMillis how long a replica waits for a NEW-VIEW after a quorum has requested the view change.
- *     It doubles with each failed view
- * @param viewChangeTimeoutMaxMillis the upper bound of the doubled view change timeout
- * @param statusIntervalMillis the interval at which replicas report their progress to each other
- * @param clockSkewMillis the maximum difference between a proposed time and a backup's clock
- * @param sessionWindow the maximum number of outstanding operations in one client session
- * @param sessionsPerClient the number of sessions that replicas track for one client
- * @param resultBytesMax the total size of unacknowledged results for all clients. Half is divided among the registered
- *     clients. The other half is a shared pool, of which one client may use at most half
- * @param eventBytesMax the total size of the events that each replica retains for subscribers; see {@link Emitted}. The
- *     oldest events are discarded first, and 0 disables retention
+ *     the primary of censoring it. Raise it on slow links
+ * @param viewChangeTimeoutMillis how long a new primary has to start its view after a quorum has requested the view
+ *     change. It doubles with each failed view. Raise it on slow links
+ * @param viewChangeTimeoutMaxMillis the upper bound of the doubled view change timeout. Raise it on slow links
+ * @param statusIntervalMillis the interval at which replicas report their progress to each other. Raise it to reduce
+ *     idle traffic
+ * @param clockSkewMillis the maximum difference between a batch's proposed time and a backup's clock. Raise it only if
+ *     clocks cannot be synchronized
+ * @param sessionWindow the maximum number of outstanding operations in one client session. Lower it to bound memory
+ *     with many untrusted clients
+ * @param sessionsPerClient the number of sessions that replicas retain for one client key. Raise it if processes that
+ *     share a key fail with {@code SESSION_EXPIRED}
+ * @param resultBytesMax the total size of the results that are retained until clients acknowledge them. Half is divided
+ *     among the registered clients. The other half is a shared pool, of which one client may use at most half. Raise it
+ *     if operations fail with {@code RESULTS_FULL}
+ * @param eventBytesMax the total size of the events ({@link Emitted}) that each replica retains for watches, in memory
+ *     and in the state. The oldest events are discarded first, and 0 disables events. {@code pbft init} sets 16 MiB.
+ *     Raise it if subscribers stay offline for long, or set 0 if there are none
  */
 public record ProtocolParameters(
         int checkpointInterval,

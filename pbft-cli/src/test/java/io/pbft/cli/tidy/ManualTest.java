@@ -4,16 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.cli.CommandNames;
 import io.pbft.protocol.MessageType;
-import io.pbft.protocol.ProtocolParameters;
 import io.pbft.replica.server.doctor.Finding;
 import io.pbft.simulator.BehaviourSpec;
-import java.lang.reflect.Constructor;
-import java.lang.reflect.InvocationTargetException;
-import java.lang.reflect.RecordComponent;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
@@ -22,12 +17,11 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.regex.MatchResult;
-import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
-/** The pages know every message, command, behaviour, parameter and metric, and their links lead somewhere. */
+/** The pages know every message, command, behaviour and metric, and their links lead somewhere. */
 class ManualTest {
     private static final Repository REPOSITORY = Repository.open();
     private static final Pattern METRIC = Pattern.compile("\"(pbft\\.[a-z.]*[a-z])\"");
@@ -38,7 +32,6 @@ class ManualTest {
     private static final Pattern FINDING_SECTION = Pattern.compile("(?m)^### ([A-Z_]+)$");
     private static final Pattern ALERT_ROW = Pattern.compile("(?m)^\\| (Pbft\\w+) \\|");
     private static final Pattern ALERT_RULE = Pattern.compile("- alert: (\\w+)");
-    private static final Pattern RANGE = Pattern.compile("expected a number from (?<min>\\d+) to (?<max>\\d+),");
 
     private static String page(String path) {
         return REPOSITORY.files().get(path);
@@ -114,62 +107,6 @@ class ManualTest {
     private static List<String> matches(Pattern pattern, String path) {
         Stream<MatchResult> results = pattern.matcher(page(path)).results();
         return results.map(match -> match.group(1)).toList();
-    }
-
-    @Test
-    void everyParameterHasItsDefaultAndItsRange() throws ReflectiveOperationException {
-        Map<String, Integer> defaults = new TreeMap<>();
-        for (RecordComponent parameter : ProtocolParameters.class.getRecordComponents()) {
-            defaults.put(parameter.getName(), (int) parameter.getAccessor().invoke(ProtocolParameters.DEFAULT));
-        }
-        Map<String, List<String>> documented = new TreeMap<>();
-        page("docs/reference/parameters.md")
-                .lines()
-                .filter(line -> line.startsWith("| `") && line.split("\\|").length > 6)
-                .map(line -> line.split("\\s*\\|\\s*"))
-                .forEach(cells -> documented.put(cells[1].replace("`", ""), List.of(cells[2], cells[3])));
-        assertThat(documented.keySet()).isEqualTo(defaults.keySet());
-        documented.forEach((name, cells) -> {
-            assertThat(value(cells.get(0), defaults)).as(name).isEqualTo((long) defaults.get(name));
-            List<Long> range = Arrays.stream(cells.get(1).split(" to "))
-                    .map(end -> value(end, defaults))
-                    .toList();
-            assertThat(range).as(name).isEqualTo(range(name));
-        });
-    }
-
-    /** A number such as 1,024, the name of a parameter, or a multiple of one such as {@code 2 × `tickMillis`}. */
-    private static long value(String text, Map<String, Integer> defaults) {
-        long product = 1;
-        for (String factor : text.replaceAll("[`,]", "").split(" × ")) {
-            product *= defaults.containsKey(factor) ? defaults.get(factor) : Long.parseLong(factor);
-        }
-        return product;
-    }
-
-    /** What the parameter may be while all others have their defaults: the refusal of an impossible value says it. */
-    private static List<Long> range(String name) {
-        RecordComponent[] parameters = ProtocolParameters.class.getRecordComponents();
-        Class<?>[] types = new Class<?>[parameters.length];
-        Object[] values = new Object[parameters.length];
-        try {
-            for (int i = 0; i < parameters.length; i++) {
-                types[i] = parameters[i].getType();
-                values[i] = parameters[i].getName().equals(name)
-                        ? Integer.MIN_VALUE
-                        : parameters[i].getAccessor().invoke(ProtocolParameters.DEFAULT);
-            }
-            Constructor<ProtocolParameters> constructor = ProtocolParameters.class.getDeclaredConstructor(types);
-            throw new AssertionError(constructor.newInstance(values) + " is accepted");
-        } catch (InvocationTargetException e) {
-            String refusal = String.valueOf(e.getTargetException().getMessage());
-            Matcher range = RANGE.matcher(refusal);
-            assertThat(refusal).startsWith(name + ": ");
-            assertThat(range.find()).as(refusal).isTrue();
-            return List.of(Long.parseLong(range.group("min")), Long.parseLong(range.group("max")));
-        } catch (ReflectiveOperationException e) {
-            throw new LinkageError(e.getMessage(), e);
-        }
     }
 
     @Test

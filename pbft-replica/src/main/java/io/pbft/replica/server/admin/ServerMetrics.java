@@ -64,23 +64,35 @@ public final class ServerMetrics implements AutoCloseable {
 
     /** Registers the meters. This is slow, so the replica calls it after it has started serving. */
     public void register(Admission admission, Inbox inbox) {
-        gauge("pbft.view", "Current view, or the target view during a view change", r -> Era.within(r.view()));
+        gauge(
+                "pbft.view",
+                "Current view within the era, or the target view during a view change",
+                r -> Era.within(r.view()));
         gauge("pbft.era", "Current era, which increases with every reconfiguration", r -> Era.of(r.view()));
         gauge("pbft.primary", "1 if the replica is the primary of its view", r -> r.primary() ? 1 : 0);
-        gauge("pbft.last.executed", "Last executed sequence number", ReplicaReport::lastExecuted);
-        gauge("pbft.stable.checkpoint", "Last stable checkpoint", ReplicaReport::stableCheckpoint);
-        gauge("pbft.log.slots", "Log slots in use", ReplicaReport::logSlots);
+        gauge(
+                "pbft.last.executed",
+                "Last executed sequence number. The difference between replicas is their lag",
+                ReplicaReport::lastExecuted);
+        gauge(
+                "pbft.stable.checkpoint",
+                "Sequence number of the last stable checkpoint",
+                ReplicaReport::stableCheckpoint);
+        gauge(
+                "pbft.log.slots",
+                "Sequence numbers in use in the log. A value near the parameter window means that peers are lagging",
+                ReplicaReport::logSlots);
         gauge("pbft.queued.requests", "Pending client requests", ReplicaReport::queued);
         transfer(
                 "pbft.transfer.received.bytes",
-                "Bytes received by the current state transfer",
+                "Bytes received by the current state transfer, or 0 if there is none",
                 TransferReport::bytesReceived);
         transfer(
                 "pbft.transfer.missing.entries",
                 "Entries that the current state transfer still needs",
                 TransferReport::entriesMissing);
         counter("pbft.executed.operations", "Operations executed", ReplicaReport::executedOperations);
-        counter("pbft.view.changes", "View changes", ReplicaReport::viewChanges);
+        counter("pbft.view.changes", "View changes, which replace the primary", ReplicaReport::viewChanges);
         Gauge.builder("pbft.inbox.messages", inbox, Inbox::size)
                 .description("Messages queued for the core thread")
                 .register(registry);
@@ -91,7 +103,7 @@ public final class ServerMetrics implements AutoCloseable {
                 .description("Messages verified and passed to the core")
                 .register(registry);
         FunctionCounter.builder("pbft.votes.spent", counters, Counters::spentVotes)
-                .description("Votes discarded without verification because they were no longer needed")
+                .description("Votes discarded without verification because their quorum was already complete")
                 .register(registry);
         for (Rejection reason : Rejection.values()) {
             refused(reason.name());
@@ -104,7 +116,7 @@ public final class ServerMetrics implements AutoCloseable {
         refused(Counters.NOT_VERIFIABLE);
         for (CoreEvent event : CoreEvent.values()) {
             FunctionCounter.builder("pbft.events", counters, c -> c.events(event))
-                    .description("Protocol events")
+                    .description("Protocol events by kind, for example EQUIVOCATION and STATES_DIFFER")
                     .tag("event", event.name())
                     .register(registry);
         }
@@ -117,15 +129,15 @@ public final class ServerMetrics implements AutoCloseable {
                             "pbft.network.incidents",
                             network,
                             stats -> stats.get().count(incident))
-                    .description("Dropped frames and rejected or closed connections")
+                    .description("Dropped frames and failed, rejected or closed connections, for example REFUSED_KEY")
                     .tag("reason", incident.name())
                     .register(registry);
         }
-        journal("writes", "Synchronous journal writes (group commits)", SegmentJournal.Counters::writes);
+        journal("writes", "Group commits to the journal, each with one fsync", SegmentJournal.Counters::writes);
         journal("entries", "Journal records written", SegmentJournal.Counters::entries);
         journal("bytes", "Payload bytes of the journal records written", SegmentJournal.Counters::bytes);
         disk("scrubs", "Completed disk scrubs", DiskStatus::scrubs);
-        disk("damaged", "Corrupt state records found", DiskStatus::damaged);
+        disk("damaged", "Corrupt state records found. Replace the disk if this is not 0", DiskStatus::damaged);
         disk("repaired", "Corrupt state records repaired", DiskStatus::repaired);
         stages.register(registry);
         new JvmMemoryMetrics().bindTo(registry);
@@ -189,7 +201,7 @@ public final class ServerMetrics implements AutoCloseable {
 
     private void network(String what, String direction, ToLongFunction<TransportStats> value) {
         FunctionCounter.builder("pbft.network." + what, network, stats -> value.applyAsLong(stats.get()))
-                .description("Traffic with replicas and clients, measured before encryption")
+                .description("Number of " + what + " exchanged with replicas and clients, before encryption")
                 .tag("direction", direction)
                 .register(registry);
     }
@@ -214,7 +226,8 @@ public final class ServerMetrics implements AutoCloseable {
                         "pbft.messages.refused",
                         counters,
                         c -> c.refusedByReason().getOrDefault(reason, 0L))
-                .description("Rejected messages")
+                .description(
+                        "Rejected messages, for example for an invalid signature, a malformed encoding or a full queue")
                 .tag("reason", reason)
                 .register(registry);
     }
