@@ -228,8 +228,8 @@ public final class CompareCommand implements Callable<Integer> {
 
     private List<Cell> phases(int keyCount, int identities) {
         if (preset != null || operations != null || outstanding != null || atShare != null || !rates.isEmpty()) {
-            throw new IllegalArgumentException(
-                    "With --keys, use --phases instead of --preset, --operations, --outstanding, --at-share or --rates");
+            throw new IllegalArgumentException("With --keys, use --phases instead of --preset, --operations,"
+                    + " --outstanding, --at-share or --rates");
         }
         List<Integer> size = or(sizes, List.of(100));
         if (size.size() != 1) {

@@ -11,8 +11,8 @@ record Phases(int keys, int size, int clients) {
     static final List<String> DEFAULT = List.of("hot:1000", "insert:1000", "uniform:1000", "uniform:100");
 
     private static final int HOT_KEYS = 1_000;
-    private static final Pattern PHASE = Pattern.compile(
-            "(?<kind>hot|insert|uniform|zipfian):(?<load>[1-9]\\d{0,6})(?<rate>/s)?(:(?<reads>[01]|0?\\.\\d{1,4}|1\\.0))?");
+    private static final Pattern PHASE = Pattern.compile("(?<kind>hot|insert|uniform|zipfian):"
+            + "(?<load>[1-9]\\d{0,6})(?<rate>/s)?(:(?<reads>[01]|0?\\.\\d{1,4}|1\\.0))?");
 
     List<Cell> parse(List<String> phases) {
         List<Cell> cells = new ArrayList<>();

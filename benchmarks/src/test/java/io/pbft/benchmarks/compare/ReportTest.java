@@ -82,8 +82,8 @@ class ReportTest {
 
         assertThat(Files.readString(temp.resolve("report.md")))
                 .contains("### Put, 100 B, 1,000,000 keys, zipfian, 90% reads")
-                .contains(
-                        "| pbft | 100 | 2,000 (1,000\u20133,000) | 1.0 | 3.0 | 4.0 | 5.0 | 1 | 0 | 0.25 | 50 | 3.5 | 300 |")
+                .contains("| pbft | 100 | 2,000 (1,000\u20133,000) |"
+                        + " 1.0 | 3.0 | 4.0 | 5.0 | 1 | 0 | 0.25 | 50 | 3.5 | 300 |")
                 .doesNotContain("Restart");
     }
 

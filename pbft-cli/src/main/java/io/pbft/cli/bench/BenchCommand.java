@@ -42,7 +42,7 @@ import picocli.CommandLine.Spec;
             "  pbft bench --dir D --read-share 0.9 --read fast --reply-size 1000 --json",
             "  pbft bench --dir D --rate 2000",
             "  pbft bench --dir D --keys 1000000 --outstanding 1000",
-            "  pbft bench --dir D --keys 1000000 --no-load --distribution zipfian --read-share 0.5",
+            "  pbft bench --dir D --keys 1000000 --no-load --distribution zipfian",
             "",
             "A write puts a value of B bytes; a read gets a value of R bytes. Progress goes to standard error.",
             "For each local replica, the report shows CPU time per 1000 operations; network bytes,"

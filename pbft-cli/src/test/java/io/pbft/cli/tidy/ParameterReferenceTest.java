@@ -91,7 +91,7 @@ class ParameterReferenceTest {
 
                 ## Fixed limits
 
-                A configuration is rejected if its [largest possible message](wire-format.md) would exceed the message limit.
+                A configuration is rejected if its [largest possible message](wire-format.md) is too large.
 
                 | Item | Limit |
                 |---|---|
