@@ -4,6 +4,7 @@ import io.pbft.crypto.Digest;
 import io.pbft.crypto.PublicKey;
 import io.pbft.crypto.SignatureScheme;
 import io.pbft.protocol.membership.Plan;
+import io.pbft.protocol.membership.RecoveryAgents;
 import io.pbft.protocol.wire.Addresses;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -124,13 +125,20 @@ public record ClusterConfig(
         return replicas.stream().filter(replica -> replica.id() == id).findFirst();
     }
 
-    /** Returns whether the node is a replica, client or administrator in this configuration. */
+    /** Returns whether the node is a replica, client, administrator or recovery agent in this configuration. */
     public boolean has(NodeId node) {
+        if (isRecoveryAgent(node)) {
+            return era.recovery().agent(RecoveryAgents.replica(node.index())).isPresent();
+        }
         if (isAdministrator(node)) {
             return node.index() - Administrators.FIRST_ID
                     < administrators.keys().size();
         }
         return node.isReplica() ? era.members().has(node.index()) : node.index() >= 0 && node.index() < clients.size();
+    }
+
+    private static boolean isRecoveryAgent(NodeId node) {
+        return node.isClient() && RecoveryAgents.has(node.index());
     }
 
     private static boolean isAdministrator(NodeId node) {
@@ -143,6 +151,12 @@ public record ClusterConfig(
      * @throws IndexOutOfBoundsException if the node does not exist; see {@link #has}
      */
     public PublicKey key(NodeId node) {
+        if (isRecoveryAgent(node)) {
+            return era.recovery()
+                    .agent(RecoveryAgents.replica(node.index()))
+                    .orElseThrow(() -> new IndexOutOfBoundsException(node + " is not registered"))
+                    .key();
+        }
         if (isAdministrator(node)) {
             return administrators.keys().get(node.index() - Administrators.FIRST_ID);
         }

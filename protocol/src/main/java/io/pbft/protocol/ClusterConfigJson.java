@@ -18,6 +18,7 @@ import io.pbft.protocol.ClusterConfig.ClientInfo;
 import io.pbft.protocol.ClusterConfig.ReplicaInfo;
 import io.pbft.protocol.membership.Members;
 import io.pbft.protocol.membership.ParameterValues;
+import io.pbft.protocol.membership.RecoveryPolicy;
 import io.pbft.protocol.message.CheckpointCertificate;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -70,7 +71,7 @@ final class ClusterConfigJson {
     }
 
     private Era era(String path, JsonNode node, List<ReplicaInfo> replicas) {
-        fields(path, node, "number", "id", "base", "root", "leader");
+        fields(path, node, "number", "id", "base", "root", "leader", "recovery");
         JsonNode baseNode = required(path, node, "base");
         if (!baseNode.isIntegralNumber()) {
             throw expected(join(path, "base"), "a sequence number", baseNode);
@@ -85,15 +86,38 @@ final class ClusterConfigJson {
         Digest id = digest(join(path, "id"), required(path, node, "id"));
         Members members = new Members(replicas.stream().map(ReplicaInfo::id).toList());
         try {
+            RecoveryPolicy recovery = recovery(join(path, "recovery"), node.get("recovery"));
+            recovery.requireFits(replicas);
             return new Era(
                     number,
                     id,
                     new CheckpointCertificate(base, root, List.of()),
                     members,
-                    integer(path, node, "leader"));
+                    integer(path, node, "leader"),
+                    recovery);
         } catch (IllegalArgumentException e) {
             throw new ConfigException(file, path, String.valueOf(e.getMessage()));
         }
+    }
+
+    private RecoveryPolicy recovery(String path, @Nullable JsonNode node) {
+        if (node == null) {
+            return RecoveryPolicy.NONE;
+        }
+        fields(path, node, "periodSeconds", "keyLifetimeSeconds", "agents");
+        List<RecoveryPolicy.Agent> agents = new ArrayList<>();
+        for (JsonNode agent : list(join(path, "agents"), required(path, node, "agents"), Limits.REPLICAS_MAX)) {
+            String at = path + ".agents[" + agents.size() + "]";
+            fields(at, agent, "replica", "publicKey", "renewedMillis");
+            JsonNode renewed = required(at, agent, "renewedMillis");
+            if (!renewed.isIntegralNumber()) {
+                throw expected(join(at, "renewedMillis"), "milliseconds since 1970", renewed);
+            }
+            agents.add(
+                    new RecoveryPolicy.Agent(integer(at, agent, "replica"), publicKey(at, agent), renewed.longValue()));
+        }
+        return new RecoveryPolicy(
+                integer(path, node, "periodSeconds"), integer(path, node, "keyLifetimeSeconds"), agents);
     }
 
     // Parsing text into a tree
@@ -338,6 +362,17 @@ final class ClusterConfigJson {
 
     // Writing JSON
 
+    private static void write(RecoveryPolicy policy, ObjectNode node) {
+        node.put("periodSeconds", policy.periodSeconds()).put("keyLifetimeSeconds", policy.keyLifetimeSeconds());
+        ArrayNode agents = node.putArray("agents");
+        for (RecoveryPolicy.Agent agent : policy.agents()) {
+            agents.addObject()
+                    .put("replica", agent.replica())
+                    .put("publicKey", agent.key().encoded().toHex())
+                    .put("renewedMillis", agent.renewedMillis());
+        }
+    }
+
     static String write(ClusterConfig config) {
         ObjectNode root = JsonNodeFactory.instance.objectNode();
         root.put("clusterId", config.clusterId().toHex());
@@ -381,6 +416,9 @@ final class ClusterConfigJson {
                     .put("base", era.base().seq())
                     .put("root", era.base().state().toHex())
                     .put("leader", era.leader());
+            if (era.recovery().isEnabled()) {
+                write(era.recovery(), root.withObjectProperty("era").putObject("recovery"));
+            }
         }
         try {
             return MAPPER.writeValueAsString(root) + "\n";

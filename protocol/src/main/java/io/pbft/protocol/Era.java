@@ -3,6 +3,7 @@ package io.pbft.protocol;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.membership.Members;
 import io.pbft.protocol.membership.Plan;
+import io.pbft.protocol.membership.RecoveryPolicy;
 import io.pbft.protocol.message.Checkpoint;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.Decision;
@@ -36,8 +37,10 @@ import java.util.List;
  *     is the cluster ID
  * @param base the checkpoint at which the era starts, which needs no proof
  * @param leader the ID of the first primary
+ * @param recovery the settings of proactive recovery
  */
-public record Era(long number, Digest id, CheckpointCertificate base, Members members, int leader) {
+public record Era(
+        long number, Digest id, CheckpointCertificate base, Members members, int leader, RecoveryPolicy recovery) {
     private static final int VIEW_BITS = 40;
     private static final byte[] DOMAIN = "pbft.era.v1".getBytes(StandardCharsets.US_ASCII);
 
@@ -54,6 +57,11 @@ public record Era(long number, Digest id, CheckpointCertificate base, Members me
         if (!members.has(leader)) {
             throw new IllegalArgumentException("leader: expected one of " + members.ids() + ", found " + leader);
         }
+    }
+
+    /** Creates an era without proactive recovery. */
+    public Era(long number, Digest id, CheckpointCertificate base, Members members, int leader) {
+        this(number, id, base, members, leader, RecoveryPolicy.NONE);
     }
 
     /** Returns era 0 of a cluster. */
@@ -74,7 +82,7 @@ public record Era(long number, Digest id, CheckpointCertificate base, Members me
         out.digest(border.state());
         out.digest(plan.digest());
         CheckpointCertificate begun = new CheckpointCertificate(border.seq(), border.state(), List.of());
-        return new Era(plan.era(), Digest.of(out.toBytes()), begun, plan.members(), plan.leader());
+        return new Era(plan.era(), Digest.of(out.toBytes()), begun, plan.members(), plan.leader(), plan.recovery());
     }
 
     /** Returns the view in which this era starts. */

@@ -13,6 +13,7 @@ import io.pbft.protocol.codec.Codec;
 import io.pbft.protocol.codec.SigningPayload;
 import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.Learners;
+import io.pbft.protocol.membership.RecoveryAgents;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.BatchBody;
 import io.pbft.protocol.message.BatchFetch;
@@ -87,7 +88,7 @@ public final class Verifier {
 
         boolean has(int client) {
             return inState
-                    ? client >= 0 && client <= Learners.LAST_ID
+                    ? client >= 0 && client <= RecoveryAgents.LAST_ID
                     : known || !ordered.of(client).isEmpty();
         }
     }
@@ -508,6 +509,9 @@ public final class Verifier {
                     // Reject before verifying signatures, because a learner could attach arbitrary ones.
                     throw new Refused(
                             Rejection.BAD_REQUEST, "of a replica that is to join: it may only say that it is ready");
+                }
+                if (RecoveryAgents.has(request.client()) && !RecoveryAgents.maySend(asked)) {
+                    throw new Refused(Rejection.BAD_REQUEST, "a recovery agent may only renew its replica's key");
                 }
                 if (!isSigned(asked)) {
                     throw new Refused(Rejection.BAD_SIGNATURE, "a change that is not signed by whom it names");

@@ -13,8 +13,8 @@ import io.pbft.protocol.Quorum;
 import io.pbft.protocol.ReplyLeaf;
 import io.pbft.protocol.ReplyRoot;
 import io.pbft.protocol.Statement;
-import io.pbft.protocol.membership.Learners;
 import io.pbft.protocol.membership.Plan;
+import io.pbft.protocol.membership.RecoveryAgents;
 import io.pbft.protocol.membership.Registration;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.BatchBody;
@@ -560,7 +560,7 @@ public final class Codec {
 
     private static ReplyLeaf leaf(WireReader in) {
         return new ReplyLeaf(
-                in.u32("client", Learners.LAST_ID),
+                in.u32("client", RecoveryAgents.LAST_ID),
                 in.i64("epoch"),
                 in.i64("number"),
                 in.i64("seq"),

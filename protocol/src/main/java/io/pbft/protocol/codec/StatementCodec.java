@@ -7,7 +7,7 @@ import io.pbft.protocol.MalformedMessage.Reason;
 import io.pbft.protocol.Quorum;
 import io.pbft.protocol.ReplyRoot;
 import io.pbft.protocol.Statement;
-import io.pbft.protocol.membership.Learners;
+import io.pbft.protocol.membership.RecoveryAgents;
 import io.pbft.protocol.message.Checkpoint;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.Commit;
@@ -152,7 +152,7 @@ final class StatementCodec {
     }
 
     static Signed<Request> signedRequest(WireReader in) {
-        int client = in.u32("client", Learners.LAST_ID);
+        int client = in.u32("client", RecoveryAgents.LAST_ID);
         long epoch = in.i64("epoch");
         long lowest = in.i64("lowest");
         long first = in.i64("first");

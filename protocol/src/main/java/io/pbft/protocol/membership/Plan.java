@@ -18,6 +18,7 @@ import io.pbft.protocol.wire.WireWriter;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Stream;
 
 /**
  * The complete configuration of the next {@link Era}, in the form that administrators sign. A plan names the era that
@@ -26,15 +27,24 @@ import java.util.List;
  * @param replicas the members, in ascending ID order
  * @param leader the ID of the first primary
  * @param validUntilMillis the agreed time at which the plan expires, in milliseconds since 1970
+ * @param recovery the settings of proactive recovery, which releases up to 0.2.0 cannot decode if it is enabled
  */
 public record Plan(
-        long era, List<ReplicaInfo> replicas, ProtocolParameters parameters, int leader, long validUntilMillis) {
+        long era,
+        List<ReplicaInfo> replicas,
+        ProtocolParameters parameters,
+        int leader,
+        long validUntilMillis,
+        RecoveryPolicy recovery) {
     private static final byte[] DOMAIN = "pbft.plan.v1".getBytes(StandardCharsets.US_ASCII);
 
     /** The signing domain of a plan that waits for its new replicas, so that it cannot be applied earlier. */
     private static final byte[] WAITING = "pbft.plan.waiting.v1".getBytes(StandardCharsets.US_ASCII);
 
     private static final int HOST_BYTES_MAX = 255;
+
+    /** The bit of the encoded leader that announces a recovery policy. Plans without one keep their encoding. */
+    private static final int HAS_RECOVERY = 0x80;
 
     /**
      * The number of parameters that every plan encodes. Newer parameters follow only up to the last one that differs
@@ -61,6 +71,13 @@ public record Plan(
         if (!members(replicas).has(leader)) {
             throw new IllegalArgumentException("leader: expected a member, found " + leader);
         }
+        recovery.requireFits(replicas);
+    }
+
+    /** Creates a plan without proactive recovery. */
+    public Plan(
+            long era, List<ReplicaInfo> replicas, ProtocolParameters parameters, int leader, long validUntilMillis) {
+        this(era, replicas, parameters, leader, validUntilMillis, RecoveryPolicy.NONE);
     }
 
     /** A plan with its approvals. */
@@ -80,7 +97,8 @@ public record Plan(
         /** Verifies a plan that is to take effect immediately or, if {@code waits}, once its learners are ready. */
         public boolean isSigned(Digest clusterId, SignatureScheme scheme, boolean waits) {
             return Approvals.hold(plan.payload(clusterId, waits), approvals, scheme)
-                    && plan.replicas().stream().allMatch(replica -> Registration.isValid(replica.publicKey(), scheme));
+                    && plan.replicas().stream().allMatch(replica -> Registration.isValid(replica.publicKey(), scheme))
+                    && plan.recovery().agents().stream().allMatch(agent -> Registration.isValid(agent.key(), scheme));
         }
 
         public Bytes encode() {
@@ -109,6 +127,14 @@ public record Plan(
         public static Approved read(WireReader in) {
             return new Approved(Plan.read(in), Approvals.read(in));
         }
+    }
+
+    /** Returns the keys of the replicas and their recovery agents. */
+    public List<PublicKey> keys() {
+        return Stream.concat(
+                        replicas.stream().map(ReplicaInfo::publicKey),
+                        recovery.agents().stream().map(RecoveryPolicy.Agent::key))
+                .toList();
     }
 
     public Members members() {
@@ -150,8 +176,11 @@ public record Plan(
             Registration.putKey(out, replica.publicKey());
         }
         putParameters(out);
-        out.u8(leader);
+        out.u8(recovery.isEnabled() ? leader | HAS_RECOVERY : leader);
         out.i64(validUntilMillis);
+        if (recovery.isEnabled()) {
+            recovery.put(out);
+        }
     }
 
     private void putParameters(WireWriter out) {
@@ -198,10 +227,17 @@ public record Plan(
             replicas.add(new ReplicaInfo(id, host.toUtf8(), in.u32("port", 65_535), Registration.key(in)));
         }
         int[] values = parameters(in);
-        int leader = in.u8("leader", Limits.REPLICAS_MAX - 1);
+        int leader = in.u8("leader", HAS_RECOVERY | (Limits.REPLICAS_MAX - 1));
         long validUntilMillis = in.i64("validUntilMillis");
         try {
-            return new Plan(era, replicas, ParameterValues.parameters(values), leader, validUntilMillis);
+            RecoveryPolicy recovery = (leader & HAS_RECOVERY) == 0 ? RecoveryPolicy.NONE : RecoveryPolicy.read(in);
+            return new Plan(
+                    era,
+                    replicas,
+                    ParameterValues.parameters(values),
+                    leader & ~HAS_RECOVERY,
+                    validUntilMillis,
+                    recovery);
         } catch (IllegalArgumentException e) {
             throw new MalformedMessage(MalformedMessage.Reason.OUT_OF_RANGE, String.valueOf(e.getMessage()));
         }

@@ -2,7 +2,7 @@ package io.pbft.protocol.message;
 
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.MessageType;
-import io.pbft.protocol.membership.Learners;
+import io.pbft.protocol.membership.RecoveryAgents;
 import io.pbft.protocol.message.client.Request;
 import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
@@ -38,7 +38,7 @@ public record Notice(int client, long epoch, long first, int operations, boolean
 
     public static Notice read(WireReader in) {
         return new Notice(
-                in.u32("client", Learners.LAST_ID),
+                in.u32("client", RecoveryAgents.LAST_ID),
                 in.i64("epoch"),
                 in.i64("first"),
                 in.u32("operations", Limits.REQUEST_OPERATIONS_MAX),

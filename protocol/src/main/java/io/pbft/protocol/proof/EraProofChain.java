@@ -13,6 +13,8 @@ import io.pbft.protocol.Verdict;
 import io.pbft.protocol.Verifier;
 import io.pbft.protocol.VerifierContext;
 import io.pbft.protocol.codec.Codec;
+import io.pbft.protocol.membership.RecoveryPolicy;
+import io.pbft.protocol.membership.Renewal;
 import io.pbft.protocol.membership.Succession;
 import io.pbft.protocol.membership.Successors;
 import io.pbft.protocol.wire.WireReader;
@@ -188,6 +190,8 @@ public final class EraProofChain {
      * not sufficient. The administrators are derived from the known ones through the successions, each of which their
      * predecessors must have approved.
      *
+     * <p>A {@link Renewal} needs the recovery key of its replica instead of the administrators.
+     *
      * <p>A succession is applied only together with a link that needs it. An administrator may change keys after
      * signing a plan whose era has not started or whose link is in the next response, and that link can only be
      * verified with the earlier key.
@@ -201,6 +205,14 @@ public final class EraProofChain {
             for (Link link : shown.links()) {
                 ClusterConfig newest = reached.proven();
                 if (link.plan().plan().era() <= newest.era().number()) {
+                    continue;
+                }
+                if (Renewal.signer(newest.era().recovery(), link.plan()).isPresent()) {
+                    if (!isProvenRenewal(newest, link, scheme)) {
+                        break;
+                    }
+                    ClusterConfig renewed = newest.next(link);
+                    reached = new Reached(renewed, renewed);
                     continue;
                 }
                 administrators.seek(link.plan().approvals());
@@ -220,10 +232,22 @@ public final class EraProofChain {
         return reached;
     }
 
+    private static boolean isProvenRenewal(ClusterConfig before, Link link, SignatureScheme scheme) {
+        RecoveryPolicy policy = before.era().recovery();
+        return Renewal.signer(policy, link.plan())
+                        .filter(agent -> Renewal.replacesOnlyOwnKey(
+                                before.replicas(), policy, agent, link.plan().plan()))
+                        .isPresent()
+                && isSigned(before, link, scheme);
+    }
+
     private static boolean isProven(ClusterConfig before, Link link, SignatureScheme scheme) {
+        return before.administrators().approve(link.plan().approvals()) && isSigned(before, link, scheme);
+    }
+
+    private static boolean isSigned(ClusterConfig before, Link link, SignatureScheme scheme) {
         NodeId member = NodeId.replica(before.replicas().get(0).id());
-        return before.administrators().approve(link.plan().approvals())
-                && link.plan().isSigned(before.clusterId(), scheme)
+        return link.plan().isSigned(before.clusterId(), scheme)
                 && new Verifier(VerifierContext.of(before), scheme, 0).verify(member, link) instanceof Verdict.Accepted;
     }
 }

@@ -20,7 +20,9 @@ import io.pbft.protocol.TestCluster;
 import io.pbft.protocol.codec.Codec;
 import io.pbft.protocol.membership.Change;
 import io.pbft.protocol.membership.Plan;
+import io.pbft.protocol.membership.RecoveryPolicy;
 import io.pbft.protocol.membership.Registration;
+import io.pbft.protocol.membership.Renewal;
 import io.pbft.protocol.membership.Succession;
 import io.pbft.protocol.message.Checkpoint;
 import io.pbft.protocol.message.CheckpointCertificate;
@@ -77,8 +79,14 @@ class EraProofChainTest {
     private Link link(int replaced, Signer next, Signer approves) {
         List<ReplicaInfo> members = new ArrayList<>(newest.replicas());
         members.set(replaced, new ReplicaInfo(replaced, "127.0.0.1", 7000 + replaced, next.publicKey()));
+        Link link =
+                link(new Plan(newest.era().number() + 1, members, newest.parameters(), 0, Long.MAX_VALUE), approves);
+        replicas.put(replaced, next);
+        return link;
+    }
+
+    private Link link(Plan plan, Signer approves) {
         Era era = newest.era();
-        Plan plan = new Plan(era.number() + 1, members, newest.parameters(), 0, Long.MAX_VALUE);
         long seq = era.base().seq() + 320;
         Optional<Checkpoint.Border> border = Optional.of(new Checkpoint.Border(seq, plan.digest()));
         List<Signed<Checkpoint>> proof = new ArrayList<>();
@@ -89,11 +97,36 @@ class EraProofChainTest {
                     .seal(new Checkpoint(seq, Digest.ZERO, id, era.number(), border))
                     .message());
         }
-        Link link = new Link(
+        return new Link(
                 plan.approve(newest.clusterId(), List.of(approves)),
                 new CheckpointCertificate(seq, Digest.ZERO, proof));
-        replicas.put(replaced, next);
-        return link;
+    }
+
+    /** The forger has the keys of a quorum of the replicas, as it would once they are retired. */
+    @Test
+    void recoveryKeyProvesOnlyTheRenewalOfItsOwnReplica() {
+        Signer agent = signer("agent of replica 3");
+        RecoveryPolicy policy =
+                new RecoveryPolicy(60, 120, List.of(new RecoveryPolicy.Agent(3, agent.publicKey(), 1_000)));
+        Plan enabling = new Plan(CHANGES + 1, newest.replicas(), newest.parameters(), 0, 0, policy);
+        links.add(link(enabling, administrator));
+        newest = follow(first, links);
+        Plan own = Renewal.plan(enabling, 3, signer("next").publicKey(), 0, 50_000);
+        Plan other = Renewal.plan(enabling, 2, signer("next").publicKey(), 0, 50_000);
+        Plan disabling = new Plan(own.era(), own.replicas(), own.parameters(), 0, 0);
+
+        Link renewal = link(own, agent);
+        ClusterConfig renewed = follow(newest, List.of(renewal));
+
+        assertThat(Codec.decode(Codec.encode(renewal))).isEqualTo(renewal);
+        assertThat(renewed.replicas()).isEqualTo(own.replicas());
+        assertThat(ClusterConfig.parse("test", Bytes.utf8(renewed.toJson()).toByteArray(), scheme))
+                .isEqualTo(renewed);
+        assertThat(renewed.era().recovery().isExpired(3, 170_000)).isFalse();
+        assertThat(renewed.era().recovery().isExpired(3, 170_001)).isTrue();
+        assertThat(follow(newest, List.of(link(other, agent)))).isEqualTo(newest);
+        assertThat(follow(newest, List.of(link(disabling, agent)))).isEqualTo(newest);
+        assertThat(follow(newest, List.of(link(own, signer("thief"))))).isEqualTo(newest);
     }
 
     private ClusterConfig follow(ClusterConfig known, List<Link> shown, Succession... successions) {

@@ -6,6 +6,8 @@ import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.ClusterConfig.ReplicaInfo;
 import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.Plan;
+import io.pbft.protocol.membership.RecoveryPolicy;
+import io.pbft.protocol.membership.Renewal;
 import io.pbft.protocol.message.Checkpoint.Border;
 import io.pbft.replica.core.Concern;
 import io.pbft.replica.core.Config;
@@ -140,6 +142,43 @@ public final class ReconfigurationState {
         return staying < plan.members().quorum().quorum() ? AdminResult.Verdict.TOO_FEW_STAY : AdminResult.Verdict.DONE;
     }
 
+    /** Returns the settings of proactive recovery in this era. */
+    RecoveryPolicy recovery() {
+        Adopted current = byEra.get(era());
+        return current == null ? RecoveryPolicy.NONE : current.approved().plan().recovery();
+    }
+
+    /** Checks a plan from the recovery agent of {@code replica} at the agreed time (rule: recovery keys). */
+    AdminResult.Verdict judgeRenewal(int replica, Plan.Approved approved, long timeMillis) {
+        Plan plan = approved.plan();
+        Adopted current = byEra.get(era());
+        RecoveryPolicy.Agent agent = Renewal.signer(recovery(), approved).orElse(null);
+        if (current == null || agent == null || agent.replica() != replica) {
+            return AdminResult.Verdict.NOT_APPROVED;
+        }
+        // Adopting a plan drops a waiting one, and only administrators may cancel a membership change.
+        AdminResult.Verdict verdict = awaited == null ? judge(plan) : AdminResult.Verdict.BORDER_AHEAD;
+        if (verdict != AdminResult.Verdict.DONE) {
+            return verdict;
+        }
+        if (!Renewal.follows(current.approved().plan(), agent, plan)) {
+            return AdminResult.Verdict.NOT_APPROVED;
+        }
+        long renewedMillis = Renewal.timeMillis(plan, agent);
+        // A faulty primary can shift the agreed time by one clock skew, which must not be enough to block a renewal.
+        long slackMillis = 2L * config.parameters().clockSkewMillis();
+        if (timeMillis > plan.validUntilMillis() + slackMillis || renewedMillis > timeMillis + slackMillis) {
+            return AdminResult.Verdict.TOO_LATE;
+        }
+        if (Math.min(timeMillis, renewedMillis) < recovery().nextRenewalMillis(agent)) {
+            return AdminResult.Verdict.NOT_POSSIBLE;
+        }
+        // An attacker may have any earlier key.
+        return keyOf(approved, replica).filter(this::hasReplica).isPresent()
+                ? AdminResult.Verdict.KEY_IN_USE
+                : AdminResult.Verdict.DONE;
+    }
+
     /** Returns the keys of an era's members. The first era has no plan, so its keys are stored separately. */
     private Map<Integer, PublicKey> members(long era) {
         TreeMap<Integer, PublicKey> keys = new TreeMap<>();
@@ -252,13 +291,15 @@ public final class ReconfigurationState {
         made.add(approved.plan().era());
     }
 
-    /** Returns whether a past, present or joining replica has this key. No other node may use such a key. */
+    /** Returns whether a past, present or joining replica or a recovery agent has this key, which reserves it. */
     boolean hasReplica(PublicKey key) {
         return first.contains(key)
                 || byEra.values().stream()
-                        .flatMap(adopted -> adopted.replicas().stream())
-                        .anyMatch(replica -> replica.publicKey().equals(key))
-                || learners().stream().anyMatch(replica -> replica.publicKey().equals(key));
+                        .anyMatch(adopted -> adopted.approved().plan().keys().contains(key))
+                || learners().stream().anyMatch(replica -> replica.publicKey().equals(key))
+                || Optional.ofNullable(awaited).stream()
+                        .flatMap(waiting -> waiting.approved().plan().recovery().agents().stream())
+                        .anyMatch(agent -> agent.key().equals(key));
     }
 
     /**

@@ -12,6 +12,8 @@ import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.Change;
 import io.pbft.protocol.membership.Learners;
 import io.pbft.protocol.membership.Plan;
+import io.pbft.protocol.membership.RecoveryAgents;
+import io.pbft.protocol.membership.RecoveryPolicy;
 import io.pbft.protocol.membership.Registration;
 import io.pbft.protocol.membership.Succession;
 import io.pbft.protocol.membership.TimerCancellation;
@@ -178,11 +180,17 @@ public final class Registry {
         return found != null && !found.active();
     }
 
-    /** Returns the key of an active node or learner, or null. */
+    /** Returns the key of an active node, learner or recovery agent, or null. */
     @Nullable
     PublicKey key(int id) {
         if (Learners.has(id)) {
             return learners().get(id);
+        }
+        if (RecoveryAgents.has(id)) {
+            return plans.recovery()
+                    .agent(RecoveryAgents.replica(id))
+                    .map(RecoveryPolicy.Agent::key)
+                    .orElse(null);
         }
         Registration found = byId.get(id);
         return found == null || !found.active() ? null : found.key();
@@ -198,11 +206,12 @@ public final class Registry {
         return found == null ? Rights.ALL : found.rights();
     }
 
-    /** Returns the keys of all active nodes and learners, for the verifier and the transport. */
+    /** Returns the keys of all active nodes, learners and recovery agents, for the verifier and the transport. */
     public Map<Integer, PublicKey> keys() {
         TreeMap<Integer, PublicKey> keys = new TreeMap<>();
         byId.values().stream().filter(Registration::active).forEach(one -> keys.put(one.id(), one.key()));
         keys.putAll(learners());
+        plans.recovery().agents().forEach(agent -> keys.put(RecoveryAgents.client(agent.replica()), agent.key()));
         return keys;
     }
 
@@ -309,7 +318,9 @@ public final class Registry {
             return new Executed(new AdminResult.Made(verdict, number).encode(), changed);
         }
         if (asked instanceof AdminOperation.Adopt adopt) {
-            AdminResult.Verdict verdict = judge(adopt.plan(), timeMillis);
+            AdminResult.Verdict verdict = RecoveryAgents.has(client)
+                    ? judgeRenewal(RecoveryAgents.replica(client), adopt.plan(), timeMillis)
+                    : judge(adopt.plan(), timeMillis);
             if (verdict == AdminResult.Verdict.DONE) {
                 plans.adopt(seq, adopt.plan());
                 remember(operation);
@@ -409,9 +420,19 @@ public final class Registry {
         if (wasMade(approved.plan())) {
             return AdminResult.Verdict.OUTDATED;
         }
-        boolean taken = approved.plan().replicas().stream()
-                .anyMatch(replica -> byKey.containsKey(replica.publicKey().encoded()));
-        return taken ? AdminResult.Verdict.KEY_IN_USE : plans.judge(approved.plan());
+        return hasRegisteredKey(approved.plan()) ? AdminResult.Verdict.KEY_IN_USE : plans.judge(approved.plan());
+    }
+
+    private AdminResult.Verdict judgeRenewal(int replica, Plan.Approved approved, long timeMillis) {
+        AdminResult.Verdict verdict = plans.judgeRenewal(replica, approved, timeMillis);
+        return verdict == AdminResult.Verdict.DONE && hasRegisteredKey(approved.plan())
+                ? AdminResult.Verdict.KEY_IN_USE
+                : verdict;
+    }
+
+    /** Returns whether the plan gives a client's or administrator's key to a replica or recovery agent. */
+    private boolean hasRegisteredKey(Plan plan) {
+        return plan.keys().stream().anyMatch(key -> byKey.containsKey(key.encoded()));
     }
 
     /**

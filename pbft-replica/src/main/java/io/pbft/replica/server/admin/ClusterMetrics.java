@@ -7,6 +7,7 @@ import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Quorum;
+import io.pbft.protocol.membership.RecoveryPolicy;
 import io.pbft.replica.server.status.ClusterWatch;
 import io.pbft.replica.server.status.ProbeResult;
 import io.pbft.replica.server.status.Readiness;
@@ -60,6 +61,7 @@ final class ClusterMetrics {
                         .register(registry);
             }
         }
+        registerRecovery(cluster.era().recovery());
         String configuration = Digest.of(Bytes.utf8(cluster.toJson())).toHex().substring(0, 16);
         Gauge.builder("pbft.build.info", () -> 1)
                 .description("Build version, Java version and configuration digest")
@@ -67,6 +69,22 @@ final class ClusterMetrics {
                 .tag("java", Runtime.version().toString())
                 .tag("configuration", configuration)
                 .register(registry);
+    }
+
+    /** Every replica reports all ages from the agreed configuration, so a compromised replica cannot hide its own. */
+    private void registerRecovery(RecoveryPolicy policy) {
+        gauge(
+                "pbft.recovery.period.seconds",
+                "Period of proactive recovery, or 0 if it is disabled",
+                w -> policy.periodSeconds());
+        for (RecoveryPolicy.Agent agent : policy.agents()) {
+            Gauge.builder(
+                            "pbft.recovery.age.seconds",
+                            () -> (System.currentTimeMillis() - agent.renewedMillis()) / 1_000.0)
+                    .description("Time since a recovery agent last replaced the member's key")
+                    .tag("member", Integer.toString(agent.replica()))
+                    .register(registry);
+        }
     }
 
     /** Registers counters for newly seen reasons to ignore a message. Called before each scrape. */

@@ -6,12 +6,12 @@ import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ClusterConfig.ReplicaInfo;
 import io.pbft.protocol.Link;
 import io.pbft.protocol.codec.Codec;
-import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.TreeMap;
 
 /**
  * Prepares the era transition proofs for replicas that connect with a key from an earlier era. A replica that was
@@ -42,15 +42,13 @@ public final class FormerMembers {
                 last.put(replica.publicKey(), link.plan().plan().era());
             }
         }
+        // Proactive recovery retires a key in every era, so all keys share one encoding of each proof.
+        TreeMap<Long, Bytes> encoded = new TreeMap<>();
+        links.forEach(link -> encoded.put(link.plan().plan().era(), Bytes.wrap(Codec.encode(link))));
         Map<PublicKey, List<Bytes>> told = new LinkedHashMap<>();
         last.forEach((key, era) -> {
-            List<Bytes> frames = new ArrayList<>();
-            for (Link link : links) {
-                long next = link.plan().plan().era();
-                if (next <= era + 1 && next > era + 1 - LINKS_MAX) {
-                    frames.add(Bytes.wrap(Codec.encode(link)));
-                }
-            }
+            List<Bytes> frames = List.copyOf(
+                    encoded.subMap(era + 1 - LINKS_MAX, false, era + 1, true).values());
             if (!current.contains(key) && !frames.isEmpty()) {
                 told.put(key, frames);
             }

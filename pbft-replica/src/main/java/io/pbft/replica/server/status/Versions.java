@@ -2,6 +2,7 @@ package io.pbft.replica.server.status;
 
 import com.fasterxml.jackson.annotation.JsonIgnoreProperties;
 import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.membership.RecoveryAgents;
 import io.pbft.protocol.membership.ReplicaSummary;
 import io.pbft.replica.core.CoreEvent;
 import io.pbft.replica.server.ReplicaStatus;
@@ -75,6 +76,6 @@ public record Versions(
                 service.name(),
                 service.versions(),
                 service.services(),
-                List.of(ReplicaSummary.TIMER_ADMINISTRATION));
+                List.of(ReplicaSummary.TIMER_ADMINISTRATION, RecoveryAgents.FEATURE));
     }
 }

@@ -1,0 +1,38 @@
+package io.pbft.protocol.membership;
+
+import io.pbft.protocol.Limits;
+
+/** The client IDs and permitted operations of recovery agents. An agent authenticates with its recovery key. */
+public final class RecoveryAgents {
+    /** The agent of replica I sends requests as client {@code FIRST_ID + I}. */
+    public static final int FIRST_ID = Learners.LAST_ID + 1;
+
+    /** The highest client ID of any kind. */
+    public static final int LAST_ID = FIRST_ID + Limits.REPLICAS_MAX - 1;
+
+    /** The feature that a replica reports if its build supports proactive recovery. */
+    public static final String FEATURE = "proactive-recovery";
+
+    private RecoveryAgents() {}
+
+    /** Returns the client ID of a replica's agent. */
+    public static int client(int replica) {
+        return FIRST_ID + replica;
+    }
+
+    /** Returns whether the client ID is reserved for an agent. */
+    public static boolean has(int client) {
+        return client >= FIRST_ID && client <= LAST_ID;
+    }
+
+    /** Returns the replica ID of the agent with this client ID. */
+    public static int replica(int client) {
+        return client - FIRST_ID;
+    }
+
+    /** Returns whether the operation has the form of a {@link Renewal}, which is all that an agent may submit. */
+    public static boolean maySend(AdminOperation operation) {
+        return operation instanceof AdminOperation.Adopt adopt
+                && adopt.plan().approvals().size() == 1;
+    }
+}

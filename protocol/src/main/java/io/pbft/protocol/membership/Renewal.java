@@ -1,0 +1,81 @@
+package io.pbft.protocol.membership;
+
+import io.pbft.crypto.PublicKey;
+import io.pbft.protocol.ClusterConfig.ReplicaInfo;
+import io.pbft.protocol.ProtocolParameters;
+import io.pbft.protocol.membership.RecoveryPolicy.Agent;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * Defines the only {@link Plan} that a recovery key may sign, which gives its replica a new key
+ * (rule: recovery keys). Replicas apply this definition when they execute a plan, and clients when they follow transition proofs.
+ */
+public final class Renewal {
+    /** A renewal expires this long after the time that it names, so a delayed copy cannot take effect later. */
+    public static final long VALID_MILLIS = 60_000;
+
+    private Renewal() {}
+
+    /** Returns the agent whose recovery key is the only signer of a plan. Does not verify the signature. */
+    public static Optional<Agent> signer(RecoveryPolicy policy, Plan.Approved approved) {
+        return policy.agents().stream()
+                .filter(agent -> approved.approvals().size() == 1
+                        && approved.approvals().get(0).by().equals(agent.key()))
+                .findFirst();
+    }
+
+    /**
+     * Returns the plan that follows {@code current} and gives {@code replica} the key {@code next}.
+     *
+     * @param leader the first primary of the new era, which must be a different replica
+     */
+    public static Plan plan(Plan current, int replica, PublicKey next, int leader, long timeMillis) {
+        List<ReplicaInfo> replicas = current.replicas().stream()
+                .map(one -> one.id() == replica ? new ReplicaInfo(replica, one.host(), one.port(), next) : one)
+                .toList();
+        ProtocolParameters parameters = current.parameters();
+        RecoveryPolicy policy = current.recovery().renewed(replica, timeMillis);
+        return new Plan(current.era() + 1, replicas, parameters, leader, timeMillis + VALID_MILLIS, policy);
+    }
+
+    /** Returns the time of the agent's last renewal according to {@code plan}, or 0 if the plan has no such agent. */
+    public static long timeMillis(Plan plan, Agent agent) {
+        return plan.recovery().agent(agent.replica()).map(Agent::renewedMillis).orElse(0L);
+    }
+
+    /**
+     * Returns whether {@code plan} changes no member, key or recovery setting except for the key of the agent's replica
+     * and the time of its renewal. It does not compare addresses and parameters, because a client's {@code cluster.json}
+     * may have different ones.
+     */
+    public static boolean replacesOnlyOwnKey(List<ReplicaInfo> before, RecoveryPolicy policy, Agent agent, Plan plan) {
+        if (before.size() != plan.replicas().size()) {
+            return false;
+        }
+        for (int i = 0; i < before.size(); i++) {
+            ReplicaInfo old = before.get(i);
+            ReplicaInfo next = plan.replicas().get(i);
+            boolean changed = !old.publicKey().equals(next.publicKey());
+            if (old.id() != next.id() || changed != (old.id() == agent.replica())) {
+                return false;
+            }
+        }
+        return plan.recovery().equals(policy.renewed(agent.replica(), timeMillis(plan, agent)));
+    }
+
+    /** Returns whether {@code plan} is a renewal of {@code current} by the agent, including addresses and parameters. */
+    public static boolean follows(Plan current, Agent agent, Plan plan) {
+        return replacesOnlyOwnKey(current.replicas(), current.recovery(), agent, plan)
+                && addresses(plan).equals(addresses(current))
+                && plan.parameters().equals(current.parameters())
+                && plan.leader() != agent.replica()
+                && plan.validUntilMillis() == timeMillis(plan, agent) + VALID_MILLIS;
+    }
+
+    private static List<List<Object>> addresses(Plan plan) {
+        return plan.replicas().stream()
+                .map(replica -> List.<Object>of(replica.host(), replica.port()))
+                .toList();
+    }
+}
