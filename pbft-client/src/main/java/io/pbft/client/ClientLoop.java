@@ -228,6 +228,11 @@ final class ClientLoop implements Network.Listener, Following.Loop {
         put(new Event.Work(() -> step(new Input.KeyRejected(replica)), () -> {}));
     }
 
+    @Override
+    public void onDiscovered(ClusterConfig proven) {
+        put(new Event.Work(() -> known.discovered(proven).ifPresent(this::regroup), () -> {}));
+    }
+
     private void put(Event event) {
         inbox.add(event);
         askForPass();
@@ -302,6 +307,9 @@ final class ClientLoop implements Network.Listener, Following.Loop {
 
     private void tick() {
         tickAsked = false;
+        if (known.follows()) {
+            network.discover(cluster());
+        }
         begin();
         step(new Input.Tick());
         expireDeadlines(System.nanoTime());
@@ -420,6 +428,14 @@ final class ClientLoop implements Network.Listener, Following.Loop {
         }
         known.questionAfter(replica, message).ifPresent(question -> network.send(replica, question));
         if (message instanceof io.pbft.protocol.message.client.Reply reply && !core.wants(reply)) {
+            return;
+        }
+        if (known.isExpired(replica, message, System.currentTimeMillis())) {
+            if (known.isLater(message)) {
+                later.add(replica, frame);
+            } else {
+                badFrame(replica, "its key has expired; check proactive recovery and this machine's clock");
+            }
             return;
         }
         if (!known.isConfirmed() && !(message instanceof ReadReply)) {

@@ -8,6 +8,7 @@ import io.pbft.protocol.ConfigException;
 import io.pbft.protocol.Era;
 import io.pbft.protocol.MalformedMessage;
 import io.pbft.protocol.NodeId;
+import io.pbft.protocol.membership.RecoveryPolicy;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.client.Reply;
 import io.pbft.protocol.proof.EraProofChain;
@@ -71,6 +72,29 @@ final class KnownCluster {
     /** Returns the latest proven configuration. Thread-safe. */
     ClusterConfig now() {
         return now;
+    }
+
+    /** Returns whether this client follows era changes. */
+    boolean follows() {
+        return follows;
+    }
+
+    /** Adopts a configuration that was proven elsewhere, and returns it if it is newer than the known one. */
+    Optional<ClusterConfig> discovered(ClusterConfig proven) {
+        return proven.era().number() > now.era().number() ? Optional.of(changeTo(proven)) : Optional.empty();
+    }
+
+    /**
+     * Returns whether the message relies on a replica key that is older than the cluster's key lifetime. Any number of
+     * such keys may have been stolen since, so they must not count towards a result (rule: recovery keys).
+     */
+    boolean isExpired(int sender, Message message, long nowMillis) {
+        RecoveryPolicy policy = now.era().recovery();
+        return follows
+                && (policy.isExpired(sender, nowMillis)
+                        || (message instanceof Reply reply
+                                && policy.isExpired(
+                                        reply.root().statement().signer().index(), nowMillis)));
     }
 
     /** Records a replica's announcement. {@code then} is the configuration whose key authenticated the replica. */

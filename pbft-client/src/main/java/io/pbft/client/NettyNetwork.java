@@ -1,25 +1,29 @@
 package io.pbft.client;
 
+import io.pbft.client.discovery.AnnouncedEra;
+import io.pbft.client.discovery.EraDiscovery;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.NodeId;
 import io.pbft.transport.FrameHandler;
 import io.pbft.transport.Inbound;
+import io.pbft.transport.Incident;
 import io.pbft.transport.Lane;
 import io.pbft.transport.Transport;
 import io.pbft.transport.TransportConfig;
+import io.pbft.transport.TransportStats;
 import io.pbft.transport.TransportThreads;
 import java.util.Optional;
 import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReferenceArray;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /** The production {@link Network}, backed by a {@link Transport} that dials every replica. Thread-safe. */
 final class NettyNetwork implements Network, FrameHandler {
-    private static final Pattern ERA_LINE = Pattern.compile("^era=([0-9]{1,18})$", Pattern.MULTILINE);
+    private static final long CHECK_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
+    private static final long DISCOVERY_PAUSE_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     private final ClientConfig config;
     private final TransportThreads threads;
@@ -30,6 +34,12 @@ final class NettyNetwork implements Network, FrameHandler {
     private final AtomicReferenceArray<@Nullable Inbound> heard = new AtomicReferenceArray<>(Limits.REPLICAS_MAX);
 
     private volatile Listener listener = new Nobody();
+
+    private volatile boolean discovering;
+    private volatile long nextDiscoveryNanos = System.nanoTime();
+
+    /** The number of unknown replica keys that the transport had counted when the last discovery ended. */
+    private volatile long refusedKeys;
 
     /** @param shared the shared thread pool, or empty to create dedicated threads */
     NettyNetwork(ClientConfig config, Optional<ClientThreads> shared) {
@@ -63,9 +73,7 @@ final class NettyNetwork implements Network, FrameHandler {
 
     @Override
     public void onGreeting(NodeId peer, Bytes greeting) {
-        // Replicas omit the line in era 0.
-        Matcher era = ERA_LINE.matcher(greeting.toUtf8());
-        listener.onEra(peer.index(), era.find() ? Long.parseLong(era.group(1)) : 0);
+        listener.onEra(peer.index(), AnnouncedEra.of(greeting));
     }
 
     @Override
@@ -84,6 +92,35 @@ final class NettyNetwork implements Network, FrameHandler {
         transport.goOn(wanted(next));
         // Registering the handler again reports the replicas that are already connected.
         transport.handle(this);
+    }
+
+    @Override
+    public void discover(ClusterConfig known) {
+        if (discovering || System.nanoTime() - nextDiscoveryNanos < 0) {
+            return;
+        }
+        nextDiscoveryNanos = System.nanoTime() + CHECK_PAUSE_NANOS;
+        TransportStats stats = transport.stats();
+        // A connected quorum reports later eras by itself, so faulty replicas cannot cause these extra handshakes.
+        if (stats.count(Incident.REFUSED_KEY) == refusedKeys
+                || stats.connections() >= known.quorum().quorum()) {
+            return;
+        }
+        discovering = true;
+        Thread thread = new Thread(
+                () -> {
+                    try {
+                        listener.onDiscovered(EraDiscovery.find(known, config.clientId(), config.privateKey())
+                                .config());
+                    } finally {
+                        refusedKeys = transport.stats().count(Incident.REFUSED_KEY);
+                        nextDiscoveryNanos = System.nanoTime() + DISCOVERY_PAUSE_NANOS;
+                        discovering = false;
+                    }
+                },
+                "pbft-discovery");
+        thread.setDaemon(true);
+        thread.start();
     }
 
     @Override

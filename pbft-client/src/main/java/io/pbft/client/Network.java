@@ -17,6 +17,9 @@ interface Network extends AutoCloseable {
 
         /** Reports that a replica rejected this client's key. */
         default void onKeyRejected(int replica) {}
+
+        /** Reports the proven configuration that {@link #discover} found, which may not be new. */
+        default void onDiscovered(ClusterConfig proven) {}
     }
 
     /** Starts connecting. Called once. Every connection counts as down until the listener is notified. */
@@ -39,6 +42,9 @@ interface Network extends AutoCloseable {
      * unchanged. The listener must treat all replicas as down; each connected replica is then reported again.
      */
     void regroup(ClusterConfig next);
+
+    /** Looks for a later era in the background if unknown replica keys keep the client from reaching a quorum. */
+    default void discover(ClusterConfig known) {}
 
     /** Returns a single network thread. The client also runs on it, so that frames need no thread handoff. */
     ScheduledExecutorService executor();

@@ -15,6 +15,7 @@ import io.pbft.protocol.ReplyRoot;
 import io.pbft.protocol.Rights;
 import io.pbft.protocol.membership.Change;
 import io.pbft.protocol.membership.Plan;
+import io.pbft.protocol.membership.RecoveryPolicy;
 import io.pbft.protocol.membership.Registration;
 import io.pbft.protocol.membership.Succession;
 import io.pbft.protocol.message.Checkpoint;
@@ -175,6 +176,31 @@ class KnownClusterTest {
             network.connect(3, 0);
             assertThat(client.call(operation).result()).isEqualTo(TestCluster.reverse(operation));
         }
+    }
+
+    @Test
+    void expiredKeyCountsNeitherAsSenderNorAsSigner() {
+        RecoveryPolicy policy = new RecoveryPolicy(
+                1,
+                2,
+                List.of(
+                        new RecoveryPolicy.Agent(0, administrator(30).publicKey(), 5_000),
+                        new RecoveryPolicy.Agent(1, administrator(31).publicKey(), 1_000)));
+        Plan plan = new Plan(1, first.replicas(), first.parameters(), 0, 0, policy);
+        assertThat(known.isExpired(1, reply(0), Long.MAX_VALUE)).isFalse();
+        assertThat(known.discovered(first.next(new Link(
+                        new Plan.Approved(plan, List.of()),
+                        link(administrator(1)).border()))))
+                .isPresent();
+
+        assertThat(known.isExpired(1, reply(0), 3_000)).isFalse();
+        assertThat(known.isExpired(1, reply(0), 3_001)).isTrue();
+        assertThat(known.isExpired(0, reply(0), 3_001))
+                .as("replica 0 forwards a reply of replica 1")
+                .isTrue();
+        assertThat(known.isExpired(2, reply(0), 3_000))
+                .as("no agent renews this key")
+                .isTrue();
     }
 
     @Test

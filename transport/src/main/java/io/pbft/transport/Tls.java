@@ -27,6 +27,7 @@ import java.util.Collections;
 import java.util.Date;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Predicate;
@@ -84,6 +85,9 @@ final class Tls {
     /** The frames to send to a peer that connects with a retired key, by key. */
     private volatile Map<Bytes, List<Bytes>> farewells = Map.of();
 
+    /** The encoding of the last unregistered key that a peer presented. */
+    private volatile Bytes lastUnknownKey = Bytes.EMPTY;
+
     /** @param dialled the nodes that this node dials */
     Tls(NodeId self, Bytes privateKey, Map<NodeId, PublicKey> keys, Bytes greeting, Set<NodeId> dialled) {
         this.self = self;
@@ -138,6 +142,18 @@ final class Tls {
         Map<Bytes, NodeId> nodes = new TreeMap<>();
         keys.forEach((node, key) -> nodes.put(KeyFiles.publicKeyDer(key), node));
         return Collections.unmodifiableMap(nodes);
+    }
+
+    /** See {@link Transport#lastUnknownKey}. */
+    Optional<PublicKey> lastUnknownKey() {
+        Bytes der = lastUnknownKey;
+        try {
+            return der.size() < PublicKey.SIZE
+                    ? Optional.empty()
+                    : Optional.of(new Ed25519().publicKey(der.slice(der.size() - PublicKey.SIZE, der.size())));
+        } catch (IllegalArgumentException e) {
+            return Optional.empty();
+        }
     }
 
     /** Replaces the registered keys. */
@@ -363,6 +379,7 @@ final class Tls {
                 return;
             }
             if (owner == null) {
+                lastUnknownKey = Bytes.wrap(chain[0].getPublicKey().getEncoded());
                 throw new UnknownKeyException("the key in the certificate is not registered for any node");
             }
             if (!expected.test(owner)) {

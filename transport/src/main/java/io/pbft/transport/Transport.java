@@ -26,6 +26,7 @@ import java.nio.channels.UnresolvedAddressException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
@@ -297,6 +298,14 @@ public final class Transport implements AutoCloseable {
             }
             return (InetSocketAddress) listener.localAddress();
         }
+    }
+
+    /**
+     * Returns the last unregistered key that a peer presented in a handshake. The peer has not proven that it owns the
+     * key.
+     */
+    public Optional<PublicKey> lastUnknownKey() {
+        return tls.lastUnknownKey();
     }
 
     public TransportStats stats() {

@@ -6,6 +6,7 @@ import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.Quorum;
 import io.pbft.protocol.Range;
 import io.pbft.protocol.membership.Members;
+import io.pbft.protocol.membership.RecoveryAgents;
 import io.pbft.protocol.message.client.Request;
 
 /**
@@ -50,7 +51,7 @@ public record Config(
     public static final int HELD_BYTES = 8 << 20;
 
     public Config {
-        Range.check("client", client, 0, Administrators.LAST_ID);
+        Range.check("client", client, 0, RecoveryAgents.LAST_ID);
         Range.check("window", window, 1, Limits.SESSION_WINDOW_MAX);
         Range.check("requestsMax", requestsMax, 1, window);
         Range.check("readsMax", readsMax, 1, Integer.MAX_VALUE);

@@ -9,6 +9,7 @@ import io.pbft.client.ReadMode;
 import io.pbft.client.RejectedException;
 import io.pbft.client.admin.AdminException;
 import io.pbft.client.admin.AdminException.Reason;
+import io.pbft.client.discovery.EraDiscovery;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.PublicKey;
@@ -79,8 +80,8 @@ public class AdminConnection implements AutoCloseable {
             signers.add(signer);
         }
         int id = Administrators.FIRST_ID + known.indexOf(signers.get(0).publicKey());
-        this.cluster = cluster;
-        this.identity = ClientConfig.of(cluster, id, privateKeys.get(0))
+        this.cluster = EraDiscovery.refresh(cluster, id, privateKeys.get(0));
+        this.identity = ClientConfig.of(this.cluster, id, privateKeys.get(0))
                 .withDeadline(timeout)
                 .withCloseTimeout(CLOSE_TIMEOUT);
         this.client = PbftClient.connect(identity);
@@ -255,7 +256,8 @@ public class AdminConnection implements AutoCloseable {
                                 standing.id(),
                                 new CheckpointCertificate(standing.base(), standing.root(), List.of()),
                                 plan.members(),
-                                standing.leader())))
+                                standing.leader(),
+                                plan.recovery())))
                 .orElse(cluster);
     }
 

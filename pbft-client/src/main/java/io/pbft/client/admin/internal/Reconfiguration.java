@@ -10,6 +10,7 @@ import io.pbft.protocol.Quorum;
 import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.AdminResult.Verdict;
 import io.pbft.protocol.membership.Plan;
+import io.pbft.protocol.membership.RecoveryPolicy;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -48,11 +49,16 @@ public final class Reconfiguration {
     private final AdminResult.Standing standing;
     private final ClusterConfig before;
 
+    /** The settings of proactive recovery that the next plan carries. */
+    private RecoveryPolicy recovery;
+
     public Reconfiguration(AdminConnection connection, Listener listener) {
         this.connection = connection;
         this.listener = listener;
         this.standing = connection.standing();
         this.before = connection.inForce(standing);
+        this.recovery =
+                standing.plan().map(approved -> approved.plan().recovery()).orElse(RecoveryPolicy.NONE);
     }
 
     /** Returns the configuration that is active before the change. */
@@ -131,6 +137,16 @@ public final class Reconfiguration {
                                 + ")" + connection.advice(Advice.AMBIGUOUS_WITHDRAWAL)));
     }
 
+    /** Returns the settings of proactive recovery after this change. */
+    public RecoveryPolicy recovery() {
+        return recovery;
+    }
+
+    /** Makes this change also replace the settings of proactive recovery. */
+    public void setRecovery(RecoveryPolicy next) {
+        recovery = next;
+    }
+
     /** Removes a member or withdraws a joining replica. */
     public long remove(int id) {
         List<ReplicaInfo> remaining = without(id);
@@ -193,7 +209,8 @@ public final class Reconfiguration {
                 before.replicas(),
                 before.parameters(),
                 before.era().leader(),
-                AdminConnection.validUntilMillis()));
+                AdminConnection.validUntilMillis(),
+                recovery));
         pending().orElseThrow().joining().forEach(replica -> listener.withdrawn(replica.id()));
         return number;
     }
@@ -209,7 +226,8 @@ public final class Reconfiguration {
                 pending.replicas(),
                 pending.parameters(),
                 pending.leader(),
-                Math.max(pending.validUntilMillis() + 1, AdminConnection.validUntilMillis())));
+                Math.max(pending.validUntilMillis() + 1, AdminConnection.validUntilMillis()),
+                pending.recovery()));
     }
 
     /** Waits until the era of the committed plan begins. */
@@ -331,7 +349,13 @@ public final class Reconfiguration {
                                 + " replicas needs a quorum of " + quorum + ", but only " + available.size()
                                 + " of the retained replicas are available" + restoreAdvice(unavailable));
             }
-            return new Plan(era, replicas, parameters, available.get(0), AdminConnection.validUntilMillis());
+            return new Plan(
+                    era,
+                    replicas,
+                    parameters,
+                    available.get(0),
+                    AdminConnection.validUntilMillis(),
+                    recovery.restrictedTo(replicas));
         } catch (IllegalArgumentException e) {
             throw new AdminException(Reason.INVALID_REQUEST, String.valueOf(e.getMessage()), e);
         }
