@@ -27,6 +27,7 @@ import io.pbft.cli.kv.IncrCommand;
 import io.pbft.cli.kv.PutCommand;
 import io.pbft.cli.kv.ScanCommand;
 import io.pbft.cli.kv.WatchCommand;
+import io.pbft.cli.recover.RecoverCommand;
 import io.pbft.cli.run.ReplicaCommand;
 import io.pbft.cli.run.UpCommand;
 import io.pbft.cli.run.ZookeeperCommand;
@@ -68,6 +69,7 @@ import picocli.CommandLine.Spec;
             TimerCommand.class,
             MemberCommand.class,
             KeyCommand.class,
+            RecoverCommand.class,
             ConfigCommand.class,
             UpgradeCommand.class,
             PutCommand.class,
@@ -122,7 +124,11 @@ public final class PbftCommand implements Runnable {
         if (command instanceof ReplicaCommand replica) {
             Log.setUp(Level.INFO, root.verbose, replica.logFormat());
         } else {
-            Log.setUp(command instanceof ZookeeperCommand ? Level.INFO : Level.WARN, root.verbose);
+            Log.setUp(
+                    command instanceof ZookeeperCommand || command instanceof RecoverCommand.Run
+                            ? Level.INFO
+                            : Level.WARN,
+                    root.verbose);
         }
     }
 

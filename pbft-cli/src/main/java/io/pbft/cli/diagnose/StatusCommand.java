@@ -62,7 +62,12 @@ public final class StatusCommand implements Callable<Integer> {
         ClusterConfig cluster = folder.read();
         List<ReplicaRow> rows = ReplicaRow.askAll(folder, cluster);
         long era = cluster.era().number();
-        if (rows.stream().anyMatch(row -> row.status() != null && row.answer().era() > era)) {
+        // After a round of proactive recovery, no replica has the key that an old cluster.json lists.
+        boolean mayBeRenewed =
+                cluster.era().recovery().isEnabled() && rows.stream().anyMatch(row -> row.status() == null);
+        if (mayBeRenewed
+                || rows.stream()
+                        .anyMatch(row -> row.status() != null && row.answer().era() > era)) {
             cluster = ClusterSight.follow(folder, cluster);
             rows = ReplicaRow.askAll(folder, cluster);
         }

@@ -1,5 +1,6 @@
 package io.pbft.cli.probe;
 
+import io.pbft.client.discovery.EraDiscovery;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.replica.server.status.ProbeResult;
 import io.pbft.transport.TransportThreads;
@@ -41,6 +42,9 @@ public final class ClusterLook {
 
     /** Returns the newest configuration that the replicas can prove, or {@code known} if none proves a change. */
     public static ClusterConfig follow(ClientKey client, ClusterConfig known, Duration patience) {
+        if (known.era().recovery().isEnabled()) {
+            return EraDiscovery.find(known, client.id(), client.privateKey()).config();
+        }
         List<ReplicaQuestion> questions = new ArrayList<>();
         long deadline = System.nanoTime() + patience.toNanos();
         try (TransportThreads threads = new TransportThreads("status", 1)) {

@@ -69,6 +69,8 @@ import picocli.CommandLine.Spec;
             "  --activate-version V@T                2 or 3, of the application",
             "  --replace-replica I@T --rotate-replica I@T",
             "  --change-parameters T=FIELD=NUMBER[,...]           while replicas run",
+            "Proactive recovery:",
+            "  --recover-replica I@T --break-in I@T --steal-recovery-key I@T",
             "Disks:",
             "  --lose-disk I@T --corrupt-disk I@T --misdirect-disk I@T",
             "  --fail-disk I@T1..T2 --slow-disk I@T1..T2 --disk-latency MIN..MAX",

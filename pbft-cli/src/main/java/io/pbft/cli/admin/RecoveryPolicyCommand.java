@@ -1,0 +1,214 @@
+package io.pbft.cli.admin;
+
+import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.cli.cluster.PublicKeyConverter;
+import io.pbft.cli.support.CliException;
+import io.pbft.cli.support.Exit;
+import io.pbft.cli.support.Json;
+import io.pbft.client.admin.internal.Reconfiguration;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.membership.RecoveryAgents;
+import io.pbft.protocol.membership.RecoveryPolicy;
+import io.pbft.replica.server.status.ProbeResult;
+import io.pbft.replica.server.status.ReplicaNews;
+import java.io.PrintWriter;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.concurrent.Callable;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.ITypeConverter;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Spec;
+import picocli.CommandLine.TypeConversionException;
+
+/** The subcommands of {@code pbft recover} that administrators sign. */
+public final class RecoveryPolicyCommand {
+    private RecoveryPolicyCommand() {}
+
+    /** Parses a duration such as {@code 24h} into seconds. */
+    static final class Seconds implements ITypeConverter<Integer> {
+        private static final Pattern FORM = Pattern.compile("([0-9]{1,4})([smhd])");
+        private static final Map<String, Integer> UNITS = Map.of("s", 1, "m", 60, "h", 3_600, "d", 86_400);
+
+        @Override
+        public Integer convert(String text) {
+            if (text.equals("0")) {
+                return 0;
+            }
+            Matcher form = FORM.matcher(text);
+            if (!form.matches()) {
+                throw new TypeConversionException("expected up to four digits and s, m, h or d, such as 24h");
+            }
+            return Integer.parseInt(form.group(1)) * UNITS.getOrDefault(form.group(2), 1);
+        }
+    }
+
+    /** {@code pbft recover enable}. */
+    @Command(
+            name = "enable",
+            description = {
+                "Register recovery keys and set the schedule of proactive recovery.",
+                "Upgrade all replicas and clients first, because releases up to 0.2.0 cannot "
+                        + "follow the cluster afterwards. Repeat the command to replace a recovery key or "
+                        + "change a setting. Omitted values stay as they are."
+            },
+            footer = {
+                "Example:",
+                "  pbft recover enable --dir D --period 24h \\",
+                "      --agent 0=KEY --agent 1=KEY --agent 2=KEY --agent 3=KEY"
+            })
+    public static final class Enable implements Callable<Integer> {
+        private static final int PERIOD_SECONDS = 86_400;
+
+        @Spec
+        private CommandSpec spec;
+
+        @Mixin
+        private AdminOptions options;
+
+        @Option(
+                names = "--agent",
+                paramLabel = "I=KEY",
+                description =
+                        "Register the key that 'pbft recover init' printed for replica I. Every member needs one.")
+        private Map<Integer, String> keys = new TreeMap<>();
+
+        @Option(
+                names = "--period",
+                paramLabel = "TIME",
+                converter = Seconds.class,
+                description = "Recover every replica once in this time (initially 24h).")
+        private @Nullable Integer period;
+
+        @Option(
+                names = "--key-lifetime",
+                paramLabel = "TIME",
+                converter = Seconds.class,
+                description = "Make clients ignore replica keys that are older than this, which must be at "
+                        + "least two periods. This protects clients that were offline, but stops all "
+                        + "clients if recoveries stall for that long. With 0, keys never expire (initially "
+                        + "0).")
+        private @Nullable Integer lifetime;
+
+        @Override
+        public Integer call() {
+            try (AdminSession session = options.connect()) {
+                Reconfiguration change =
+                        session.reconfiguration(spec.commandLine().getErr());
+                RecoveryPolicy policy = policy(change.before(), change.recovery());
+                requireSupport(session, change.before());
+                return apply(change, policy, options, spec.commandLine().getOut());
+            }
+        }
+
+        private RecoveryPolicy policy(ClusterConfig cluster, RecoveryPolicy before) {
+            for (int id : keys.keySet()) {
+                if (cluster.replica(id).isEmpty()) {
+                    throw CliException.usage(
+                            "--agent: there is no replica " + id + "; expected " + ClusterFolder.numbers(cluster));
+                }
+            }
+            List<RecoveryPolicy.Agent> agents = cluster.replicas().stream()
+                    .map(replica -> agent(replica.id(), before))
+                    .toList();
+            int periodBefore = before.isEnabled() ? before.periodSeconds() : PERIOD_SECONDS;
+            try {
+                RecoveryPolicy policy = new RecoveryPolicy(
+                        period == null ? periodBefore : period,
+                        lifetime == null ? before.keyLifetimeSeconds() : lifetime,
+                        agents);
+                policy.requireFits(cluster.replicas());
+                return policy;
+            } catch (IllegalArgumentException e) {
+                throw CliException.usage(String.valueOf(e.getMessage()), e);
+            }
+        }
+
+        /** A replaced recovery key inherits the age, because the replica's own key has not become any younger. */
+        private RecoveryPolicy.Agent agent(int id, RecoveryPolicy before) {
+            String key = keys.get(id);
+            if (key == null) {
+                return before.agent(id)
+                        .orElseThrow(() -> CliException.usage("replica " + id
+                                + " has no recovery key. Run 'pbft recover init' on its machine, and add --agent " + id
+                                + "=KEY"));
+            }
+            long renewed =
+                    before.agent(id).map(RecoveryPolicy.Agent::renewedMillis).orElseGet(System::currentTimeMillis);
+            try {
+                return new RecoveryPolicy.Agent(id, new PublicKeyConverter().convert(key), renewed);
+            } catch (TypeConversionException e) {
+                throw CliException.usage("--agent " + id + ": " + e.getMessage(), e);
+            }
+        }
+
+        /** An earlier release cannot decode the change and would fall behind for good. Registered agents prove support. */
+        private static void requireSupport(AdminSession session, ClusterConfig cluster) {
+            if (cluster.era().recovery().isEnabled()) {
+                return;
+            }
+            for (ProbeResult seen : session.probe(cluster)) {
+                ReplicaNews news = seen.news();
+                if (news == null || !news.versions().features().contains(RecoveryAgents.FEATURE)) {
+                    throw CliException.failed("cannot enable proactive recovery, because replica " + seen.id()
+                            + (news == null ? " does not respond. Start it" : " runs an earlier release. Upgrade it")
+                            + " and retry. Nothing was changed");
+                }
+            }
+        }
+    }
+
+    /** {@code pbft recover disable}. */
+    @Command(
+            name = "disable",
+            description = "Revoke all recovery keys. The replicas keep their present keys, which no longer expire.",
+            footer = {"Example:", "  pbft recover disable --dir D"})
+    public static final class Disable implements Callable<Integer> {
+        @Spec
+        private CommandSpec spec;
+
+        @Mixin
+        private AdminOptions options;
+
+        @Override
+        public Integer call() {
+            try (AdminSession session = options.connect()) {
+                Reconfiguration change =
+                        session.reconfiguration(spec.commandLine().getErr());
+                return apply(
+                        change, RecoveryPolicy.NONE, options, spec.commandLine().getOut());
+            }
+        }
+    }
+
+    private static int apply(Reconfiguration change, RecoveryPolicy policy, AdminOptions options, PrintWriter out) {
+        boolean differs = !policy.equals(change.recovery());
+        change.setRecovery(policy);
+        ClusterConfig cluster = change.before();
+        if (options.dryRun()) {
+            change.check(cluster.replicas(), cluster.parameters());
+        } else if (differs) {
+            change.apply(cluster.replicas(), cluster.parameters());
+        }
+        if (options.json()) {
+            Json.print(
+                    out,
+                    Json.object()
+                            .put("dryRun", options.dryRun())
+                            .put("periodSeconds", policy.periodSeconds())
+                            .put("keyLifetimeSeconds", policy.keyLifetimeSeconds()));
+        } else {
+            out.println("Proactive recovery " + (options.dryRun() ? "would be" : "is")
+                    + (policy.isEnabled()
+                            ? " enabled, with a period of " + policy.periodSeconds() + " s."
+                            : " disabled."));
+        }
+        return Exit.OK;
+    }
+}

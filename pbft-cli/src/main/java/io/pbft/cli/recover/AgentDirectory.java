@@ -1,0 +1,146 @@
+package io.pbft.cli.recover;
+
+import io.pbft.cli.support.CliException;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Ed25519;
+import io.pbft.crypto.KeyFiles;
+import io.pbft.crypto.PublicKey;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.Link;
+import io.pbft.protocol.codec.Codec;
+import io.pbft.replica.server.DurableFile;
+import io.pbft.replica.server.KeptEras;
+import io.pbft.replica.server.ReplicaFolder;
+import java.io.IOException;
+import java.nio.channels.FileChannel;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.security.SecureRandom;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.LongStream;
+
+/**
+ * The files of a recovery agent, which the replica's user cannot access. The agent trusts nothing else on the machine.
+ *
+ * <pre>
+ * key.pem         the recovery key
+ * cluster.json    the newest configuration that the agent has verified
+ * era-N           the transition proofs, which the replica serves to nodes that were offline
+ * next.pem        the replica's next key, until it is installed
+ * prepared        the public half of the key for which the data directory was last rebuilt
+ * stopped         a marker that the agent has stopped the replica and must start it again
+ * program.sha256  the trusted digests of the installed program
+ * </pre>
+ */
+record AgentDirectory(Path path) {
+    /** Creates the directory from a replica's present configuration, unless it exists. Returns the recovery key. */
+    PublicKey create(ClusterConfig cluster, ReplicaFolder replica) throws IOException {
+        if (!Files.exists(path)) {
+            Files.createDirectories(path.toAbsolutePath().resolveSibling(""));
+            Files.createDirectory(
+                    path, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
+        }
+        requirePrivate();
+        if (!Files.exists(keyFile())) {
+            advance(cluster, new KeptEras(replica).links(cluster.era().number()));
+            KeyFiles.writePrivate(keyFile(), Ed25519.newPrivateKey(new SecureRandom()));
+        }
+        return publicKey(recoveryKey());
+    }
+
+    /** Checks the directory, and opens the file that a running agent locks. */
+    FileChannel openLockFile() throws IOException {
+        if (!Files.exists(keyFile())) {
+            throw CliException.usage("there is no recovery key in " + path + ". Create one with: pbft recover init");
+        }
+        requirePrivate();
+        return FileChannel.open(path.resolve("lock"), StandardOpenOption.CREATE, StandardOpenOption.WRITE);
+    }
+
+    private void requirePrivate() throws IOException {
+        if (!PosixFilePermissions.toString(Files.getPosixFilePermissions(path)).endsWith("------")) {
+            throw CliException.usage("other users have access to " + path + ". Run: chmod 700 " + path);
+        }
+    }
+
+    private Path keyFile() {
+        return path.resolve("key.pem");
+    }
+
+    Bytes recoveryKey() {
+        return KeyFiles.readPrivate(keyFile());
+    }
+
+    Path digests() {
+        return path.resolve("program.sha256");
+    }
+
+    ClusterConfig config() {
+        return ClusterConfig.read(path.resolve("cluster.json"), new Ed25519());
+    }
+
+    /** Stores a verified configuration after the proofs that lead to it, so that a crash leaves no gap. */
+    void advance(ClusterConfig next, List<Link> links) {
+        for (Link link : links) {
+            DurableFile.write(path.resolve("era-" + link.plan().plan().era()), Codec.encode(link));
+        }
+        DurableFile.write(path.resolve("cluster.json"), next.toJson().getBytes(StandardCharsets.UTF_8));
+    }
+
+    /** Returns the files of the transition proofs up to {@code era}. */
+    List<Path> linkFiles(long era) {
+        return LongStream.rangeClosed(1, era)
+                .mapToObj(number -> path.resolve("era-" + number))
+                .filter(Files::exists)
+                .toList();
+    }
+
+    private Path nextKeyFile() {
+        return path.resolve("next.pem");
+    }
+
+    Optional<Bytes> nextKey() {
+        return Files.exists(nextKeyFile()) ? Optional.of(KeyFiles.readPrivate(nextKeyFile())) : Optional.empty();
+    }
+
+    /** Returns the next key, and generates it if necessary. It is reused, because an earlier request may still commit. */
+    Bytes ensureNextKey() {
+        if (nextKey().isEmpty()) {
+            KeyFiles.writePrivate(nextKeyFile(), Ed25519.newPrivateKey(new SecureRandom()));
+        }
+        return nextKey().orElseThrow();
+    }
+
+    void deleteNextKey() {
+        DurableFile.delete(nextKeyFile());
+    }
+
+    boolean isPreparedFor(PublicKey key) throws IOException {
+        Path file = path.resolve("prepared");
+        return Files.exists(file) && Files.readString(file).equals(key.toString());
+    }
+
+    void setPreparedFor(PublicKey key) {
+        DurableFile.write(path.resolve("prepared"), key.toString().getBytes(StandardCharsets.UTF_8));
+    }
+
+    boolean isStopped() {
+        return Files.exists(path.resolve("stopped"));
+    }
+
+    void setStopped(boolean stopped) {
+        if (stopped) {
+            DurableFile.make(path.resolve("stopped"));
+        } else {
+            DurableFile.delete(path.resolve("stopped"));
+        }
+    }
+
+    static PublicKey publicKey(Bytes privateKey) {
+        return new Ed25519().signer(privateKey).publicKey();
+    }
+}

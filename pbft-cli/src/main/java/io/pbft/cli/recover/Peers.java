@@ -1,0 +1,62 @@
+package io.pbft.cli.recover;
+
+import io.pbft.cli.probe.ClientKey;
+import io.pbft.cli.probe.ClusterLook;
+import io.pbft.client.ClientConfig;
+import io.pbft.client.PbftClient;
+import io.pbft.client.PbftException;
+import io.pbft.client.discovery.EraDiscovery;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Ed25519;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.membership.AdminOperation;
+import io.pbft.protocol.membership.AdminResult;
+import io.pbft.protocol.membership.Plan;
+import io.pbft.protocol.membership.RecoveryAgents;
+import io.pbft.replica.server.status.ProbeResult;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+
+/** The agent's access to the other replicas. */
+interface Peers {
+    /** Returns the newest configuration that the replicas can prove. */
+    EraDiscovery.Found discover(ClusterConfig known);
+
+    /** Returns the status of every member, or the reason for its absence. */
+    List<ProbeResult> probe(ClusterConfig cluster);
+
+    /** Submits a renewal and returns the verdict, or empty if the outcome is unknown. */
+    Optional<AdminResult.Verdict> renew(ClusterConfig cluster, Plan plan, Duration timeout);
+
+    /** Reaches the replicas over the network, with the recovery key of {@code replica}. */
+    record OverNetwork(int replica, Bytes recoveryKey) implements Peers {
+        private static final Duration PROBE_TIMEOUT = Duration.ofSeconds(3);
+        private static final Duration CLOSE_TIMEOUT = Duration.ofMillis(200);
+
+        @Override
+        public EraDiscovery.Found discover(ClusterConfig known) {
+            return EraDiscovery.find(known, RecoveryAgents.client(replica), recoveryKey);
+        }
+
+        @Override
+        public List<ProbeResult> probe(ClusterConfig cluster) {
+            return ClusterLook.by(new ClientKey(RecoveryAgents.client(replica), recoveryKey), cluster, PROBE_TIMEOUT);
+        }
+
+        @Override
+        public Optional<AdminResult.Verdict> renew(ClusterConfig cluster, Plan plan, Duration timeout) {
+            Plan.Approved signed = plan.approve(cluster.clusterId(), List.of(new Ed25519().signer(recoveryKey)));
+            ClientConfig config = ClientConfig.of(cluster, RecoveryAgents.client(replica), recoveryKey)
+                    .withDeadline(timeout)
+                    .withCloseTimeout(CLOSE_TIMEOUT);
+            try (PbftClient client = PbftClient.connect(config)) {
+                Bytes result =
+                        client.call(new AdminOperation.Adopt(signed).encode()).result();
+                return Optional.of(((AdminResult.Made) AdminResult.decode(result)).verdict());
+            } catch (PbftException e) {
+                return Optional.empty();
+            }
+        }
+    }
+}

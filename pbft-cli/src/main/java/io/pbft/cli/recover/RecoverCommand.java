@@ -1,0 +1,232 @@
+package io.pbft.cli.recover;
+
+import io.pbft.checkpoint.StorageFailure;
+import io.pbft.cli.admin.RecoveryPolicyCommand;
+import io.pbft.cli.cluster.ClusterDirOption;
+import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.cli.support.CliException;
+import io.pbft.cli.support.Exit;
+import io.pbft.cli.support.Failures;
+import io.pbft.cli.support.Json;
+import io.pbft.crypto.PublicKey;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.replica.server.ReplicaFolder;
+import java.io.IOException;
+import java.nio.channels.FileChannel;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.concurrent.Callable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.ParameterException;
+import picocli.CommandLine.Spec;
+
+/** {@code pbft recover}. */
+@Command(
+        name = "recover",
+        description = "Periodically give each replica a new key and a verified state (proactive recovery).",
+        subcommands = {
+            RecoverCommand.Init.class,
+            RecoveryPolicyCommand.Enable.class,
+            RecoverCommand.Run.class,
+            RecoveryPolicyCommand.Disable.class
+        })
+public final class RecoverCommand implements Runnable {
+    @Spec
+    private CommandSpec spec;
+
+    @Override
+    public void run() {
+        throw new ParameterException(spec.commandLine(), "missing command: expected init, enable, run or disable");
+    }
+
+    /** The options that locate a replica and its agent. */
+    static final class Target {
+        @Mixin
+        private ClusterDirOption dir;
+
+        @Option(names = "--id", required = true, paramLabel = "I", description = "The replica's ID.")
+        private int id;
+
+        @Option(
+                names = "--agent-dir",
+                required = true,
+                paramLabel = "A",
+                description = "The agent's own directory, outside D. The replica's user must have no access to it.")
+        private Path agentDir;
+
+        AgentDirectory agent() {
+            if (agentDir.toAbsolutePath()
+                    .normalize()
+                    .startsWith(data().path().toAbsolutePath().normalize())) {
+                throw CliException.usage("--agent-dir: " + agentDir
+                        + " is inside the replica's directory. Choose a directory that the replica cannot modify");
+            }
+            return new AgentDirectory(agentDir);
+        }
+
+        ReplicaDirectory data() {
+            return new ReplicaDirectory(dir.folder().path(), id);
+        }
+    }
+
+    /** {@code pbft recover init}. */
+    @Command(
+            name = "init",
+            description = {
+                "Create the recovery agent of a replica on its machine, and print the public recovery key.",
+                "The agent copies the configuration in D and trusts it, so run this before the "
+                        + "replica can have been compromised. Repeating the command prints the same key."
+            },
+            footer = {"Example:", "  pbft recover init --dir D --id 2 --agent-dir /var/lib/pbft-recover-2"})
+    static final class Init implements Callable<Integer> {
+        @Spec
+        private CommandSpec spec;
+
+        @Mixin
+        private Target target;
+
+        @Option(names = "--json", description = "Print one JSON document.")
+        private boolean json;
+
+        @Override
+        public Integer call() {
+            ReplicaDirectory data = target.data();
+            ClusterConfig cluster = new ClusterFolder(data.path()).read();
+            ReplicaFolder replica = ReplicaFolder.of(data.path(), data.id());
+            replica.requireFolder();
+            if (!cluster.administrators().exist()) {
+                throw CliException.usage("proactive recovery needs protocol version 2. Run: pbft upgrade activate");
+            }
+            PublicKey key;
+            try {
+                if (!data.neighbors().isEmpty()) {
+                    throw CliException.usage("a recovery replaces all replica data in " + data.path()
+                            + ", which also contains " + data.neighbors().get(0) + ". Give each replica its own --dir");
+                }
+                key = target.agent().create(cluster, replica);
+            } catch (IOException e) {
+                throw CliException.usage("cannot create " + target.agentDir + ": " + Failures.reason(e), e);
+            }
+            if (json) {
+                Json.print(spec.commandLine().getOut(), Json.object().put("publicKey", key.toString()));
+            } else {
+                spec.commandLine().getOut().println(key);
+            }
+            return Exit.OK;
+        }
+    }
+
+    /** {@code pbft recover run}. */
+    @Command(
+            name = "run",
+            description = {
+                "Run the recovery agent of one replica in the foreground.",
+                "In the replica's slot, and only if a quorum of its peers is voting, the agent "
+                        + "stops the replica, replaces its key, checks the program against "
+                        + "A/program.sha256, quarantines its data and starts it. An interrupted recovery "
+                        + "continues at the next start."
+            },
+            footer = {
+                "Example:",
+                "  pbft recover run --dir D --id 2 --agent-dir /var/lib/pbft-recover-2 \\",
+                "      --stop 'systemctl stop pbft@2' --start 'systemctl start pbft@2'"
+            })
+    public static final class Run implements Callable<Integer> {
+        private static final Logger LOG = LoggerFactory.getLogger(RecoverCommand.class);
+        private static final long RETRY_MILLIS = 2_000;
+
+        @Mixin
+        private Target target;
+
+        @Option(
+                names = "--stop",
+                required = true,
+                paramLabel = "COMMAND",
+                description = "Stop the replica with this shell command. It must end all of the replica's "
+                        + "processes, and succeed if there are none.")
+        private String stop;
+
+        @Option(
+                names = "--start",
+                required = true,
+                paramLabel = "COMMAND",
+                description = "Start the replica with this shell command. It must return, and succeed if the "
+                        + "replica is already running.")
+        private String start;
+
+        @Option(
+                names = "--once",
+                description = "Recover now, regardless of the slot, and exit after starting the replica.")
+        private boolean once;
+
+        @Option(
+                names = "--give-up-seconds",
+                paramLabel = "S",
+                defaultValue = "15",
+                description = "Restart the replica with its old data if its new key is not in effect after this"
+                        + " long (${DEFAULT-VALUE}).")
+        private int giveUpSeconds;
+
+        @Override
+        public Integer call() throws InterruptedException {
+            CliException.checkRange("--give-up-seconds", giveUpSeconds, 1, 3_600);
+            AgentDirectory own = target.agent();
+            ReplicaDirectory data = target.data();
+            if (!Files.isDirectory(data.path())) {
+                throw CliException.usage("--dir: there is no directory " + data.path());
+            }
+            try (FileChannel lockFile = own.openLockFile()) {
+                if (lockFile.tryLock() == null) {
+                    throw CliException.usage("another agent is running with " + own.path() + ". Stop it first");
+                }
+                RecoveryAgent agent = new RecoveryAgent(
+                        own,
+                        data,
+                        new Peers.OverNetwork(data.id(), own.recoveryKey()),
+                        new ReplicaControl.Shell(stop, start),
+                        System::currentTimeMillis,
+                        Duration.ofSeconds(giveUpSeconds));
+                if (once) {
+                    agent.recoverNow();
+                } else {
+                    serve(agent, own);
+                }
+                return Exit.OK;
+            } catch (IOException e) {
+                throw CliException.usage(
+                        "cannot recover replica " + data.id() + ": " + e + ". Fix the cause and repeat the command", e);
+            }
+        }
+
+        /** Runs until the process ends. It needs no graceful shutdown, because the next start resumes any recovery. */
+        private void serve(RecoveryAgent agent, AgentDirectory own) throws InterruptedException {
+            try {
+                new ProgramDigests(own.digests()).verify();
+            } catch (CliException e) {
+                LOG.warn("The next recovery will fail: {}", e.getMessage());
+            }
+            LOG.info("The recovery agent of replica {} is running", target.id);
+            String lastProblem = "";
+            while (!Thread.currentThread().isInterrupted()) {
+                long pauseMillis = RETRY_MILLIS;
+                try {
+                    pauseMillis = agent.step();
+                    lastProblem = "";
+                } catch (IOException | CliException | StorageFailure e) {
+                    String problem = e instanceof IOException ? e.toString() : String.valueOf(e.getMessage());
+                    if (!problem.equals(lastProblem)) {
+                        LOG.warn("Cannot recover replica {} yet: {}", target.id, problem);
+                    }
+                    lastProblem = problem;
+                }
+                Thread.sleep(pauseMillis);
+            }
+        }
+    }
+}

@@ -1,0 +1,273 @@
+package io.pbft.cli.recover;
+
+import io.pbft.cli.support.CliException;
+import io.pbft.client.discovery.EraDiscovery;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.PublicKey;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.membership.AdminResult;
+import io.pbft.protocol.membership.Plan;
+import io.pbft.protocol.membership.RecoveryPolicy;
+import io.pbft.protocol.membership.Renewal;
+import io.pbft.replica.server.status.ProbeResult;
+import io.pbft.replica.server.status.ReplicaNews;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Recovers one replica: stops it, has its peers agree on a new key, verifies the program, rebuilds the data directory and
+ * starts it. Every step is recorded in the {@link AgentDirectory} first, so {@link #resume} can continue after a crash.
+ * The old data is not touched until a transition proof shows that the cluster has moved on without the old key. See
+ * docs/explanation/proactive-recovery.md. Not thread-safe.
+ */
+final class RecoveryAgent {
+    private static final Logger LOG = LoggerFactory.getLogger(RecoveryAgent.class);
+    private static final long ERA_POLL_MILLIS = 250;
+    private static final long RETRY_MILLIS = 1_000;
+
+    /** The longest wait between two checks for a new configuration. */
+    private static final long IDLE_MILLIS_MAX = 60_000;
+
+    /** A replica in a view change counts, because a faulty primary can push a correct backup into one. */
+    private static final Set<String> VOTING = Set.of("NORMAL", "VIEW_CHANGE");
+
+    private final int id;
+    private final AgentDirectory own;
+    private final ReplicaDirectory data;
+    private final Peers peers;
+    private final ReplicaControl replica;
+    private final LongSupplier clock;
+    private final Duration patience;
+
+    /** When this process last stopped the replica. It does so once per slot, which bounds the harm of lying peers. */
+    private long lastStopMillis = Long.MIN_VALUE;
+
+    /** @param patience how long the replica may stay down for a renewal that does not take effect */
+    RecoveryAgent(
+            AgentDirectory own,
+            ReplicaDirectory data,
+            Peers peers,
+            ReplicaControl replica,
+            LongSupplier clock,
+            Duration patience) {
+        this.id = data.id();
+        this.own = own;
+        this.data = data;
+        this.peers = peers;
+        this.replica = replica;
+        this.clock = clock;
+        this.patience = patience;
+    }
+
+    /** Does whatever is due, and returns the number of milliseconds until the next call. */
+    long step() throws IOException, InterruptedException {
+        resume();
+        ClusterConfig cluster = own.config();
+        RecoveryPolicy.Agent agent = registration(cluster);
+        RecoverySlot slot = RecoverySlot.of(cluster, id);
+        long now = clock.getAsLong();
+        if (slot.isOpen(now)
+                && lastStopMillis < slot.lastStart(now)
+                && slot.lastStart(now) >= cluster.era().recovery().nextRenewalMillis(agent)) {
+            recover(cluster);
+            return RETRY_MILLIS;
+        }
+        boolean mayStillCommit = own.nextKey().isPresent() && now < lastStopMillis + 2 * Renewal.VALID_MILLIS;
+        return mayStillCommit ? RETRY_MILLIS : Math.min(IDLE_MILLIS_MAX, slot.nextStart(now) - now);
+    }
+
+    /** Completes an interrupted recovery, or else recovers the replica regardless of its slot. */
+    void recoverNow() throws IOException, InterruptedException {
+        if (resume()) {
+            return;
+        }
+        ClusterConfig cluster = own.config();
+        long earliest = cluster.era().recovery().nextRenewalMillis(registration(cluster));
+        if (clock.getAsLong() < earliest) {
+            throw CliException.failed("the cluster accepts no new key for replica " + id + " before "
+                    + Instant.ofEpochMilli(earliest) + ". To replace it earlier, run: pbft key rotate");
+        }
+        recover(cluster);
+    }
+
+    /** Finishes a recovery whose key is in effect and returns true. Otherwise restarts a replica that it left stopped. */
+    private boolean resume() throws IOException, InterruptedException {
+        ClusterConfig cluster = refresh();
+        Optional<Bytes> next = own.nextKey().filter(key -> isInEffect(cluster, key));
+        if (next.isPresent()) {
+            stop();
+            install(cluster, next.get());
+        } else if (own.isStopped()) {
+            start();
+        }
+        return next.isPresent();
+    }
+
+    private ClusterConfig refresh() {
+        EraDiscovery.Found found = peers.discover(own.config());
+        if (!found.links().isEmpty()) {
+            own.advance(found.config(), found.links());
+        }
+        return own.config();
+    }
+
+    private boolean isInEffect(ClusterConfig cluster, Bytes key) {
+        return cluster.replica(id)
+                .filter(member -> member.publicKey().equals(AgentDirectory.publicKey(key)))
+                .isPresent();
+    }
+
+    private RecoveryPolicy.Agent registration(ClusterConfig cluster) {
+        PublicKey key = AgentDirectory.publicKey(own.recoveryKey());
+        return cluster.era()
+                .recovery()
+                .agent(id)
+                .filter(agent -> agent.key().equals(key))
+                .orElseThrow(() -> CliException.failed("the recovery key of replica " + id
+                        + " is not registered, or no replica is reachable. To register it, run: pbft "
+                        + "recover enable --agent "
+                        + id + "=" + key));
+    }
+
+    private void recover(ClusterConfig cluster) throws IOException, InterruptedException {
+        // A malformed list of digests is the operator's mistake and no reason to stop the replica.
+        var unused = new ProgramDigests(own.digests());
+        List<Integer> voting = requireMargin(cluster);
+        Bytes next = own.ensureNextKey();
+        lastStopMillis = clock.getAsLong();
+        LOG.info("Stopping replica {} for its recovery. Replicas {} are voting", id, voting);
+        ClusterConfig renewed;
+        try {
+            stop();
+            renewed = renew(cluster, next, leader(cluster, voting));
+        } catch (IOException | RuntimeException e) {
+            start();
+            throw e;
+        }
+        install(renewed, next);
+    }
+
+    /**
+     * Requires a quorum of voting peers, and returns their IDs. The replica's own report is ignored, so it cannot excuse
+     * itself. Requiring more peers would let the other faulty replicas postpone its recovery forever.
+     */
+    private List<Integer> requireMargin(ClusterConfig cluster) {
+        List<Integer> voting = peers.probe(cluster).stream()
+                .filter(seen -> seen.id() != id && isVoting(seen.news(), cluster))
+                .map(ProbeResult::id)
+                .toList();
+        if (voting.size() < cluster.quorum().quorum()) {
+            throw CliException.failed("the cluster has no fault margin: it needs "
+                    + cluster.quorum().quorum() + " voting replicas besides replica " + id + ", but has only " + voting
+                    + ". Find the cause with: pbft doctor");
+        }
+        return voting;
+    }
+
+    private static boolean isVoting(@Nullable ReplicaNews news, ClusterConfig cluster) {
+        return news != null
+                && VOTING.contains(news.status().state())
+                && news.status().era() == cluster.era().number();
+    }
+
+    /** Prefers the member two slots ahead, which has not just restarted and is not the next to stop. */
+    private int leader(ClusterConfig cluster, List<Integer> voting) {
+        int preferred = cluster.era().members().rank(id) + 2;
+        return voting.stream()
+                .min(Comparator.comparingInt(peer -> Math.floorMod(
+                        cluster.era().members().rank(peer) - preferred,
+                        cluster.replicas().size())))
+                .orElseThrow();
+    }
+
+    /** Returns the configuration in which {@code next} is the replica's key. */
+    private ClusterConfig renew(ClusterConfig cluster, Bytes next, int leader) throws InterruptedException {
+        long deadline = System.nanoTime() + patience.toNanos();
+        Plan current = new Plan(
+                cluster.era().number(),
+                cluster.replicas(),
+                cluster.parameters(),
+                cluster.era().leader(),
+                0,
+                cluster.era().recovery());
+        Plan plan = Renewal.plan(current, id, AgentDirectory.publicKey(next), leader, clock.getAsLong());
+        Optional<AdminResult.Verdict> verdict = peers.renew(cluster, plan, patience);
+        if (verdict.isPresent() && verdict.get() != AdminResult.Verdict.DONE) {
+            if (verdict.get() == AdminResult.Verdict.KEY_IN_USE) {
+                own.deleteNextKey();
+            }
+            throw CliException.failed(
+                    "the cluster rejected the new key of replica " + id + ": " + reason(verdict.get()));
+        }
+        while (true) {
+            ClusterConfig now = refresh();
+            if (isInEffect(now, next)) {
+                return now;
+            }
+            if (System.nanoTime() - deadline >= 0) {
+                throw CliException.unreachable(
+                        "the new key of replica " + id + " did not take effect within " + patience.toSeconds()
+                                + " s, so the replica was restarted with its old data. If the key takes effect "
+                                + "later, the agent completes the recovery. Check the other replicas with: pbft "
+                                + "doctor");
+            }
+            Thread.sleep(ERA_POLL_MILLIS);
+        }
+    }
+
+    private static String reason(AdminResult.Verdict verdict) {
+        return switch (verdict) {
+            case BORDER_AHEAD, OUTDATED -> "another reconfiguration is pending or has just completed. See: pbft config";
+            case TOO_LATE, NOT_POSSIBLE -> "this machine's clock differs from the cluster's. Correct the clock";
+            default -> verdict.toString();
+        };
+    }
+
+    /** The directory is rebuilt once per key. Doing it again could erase votes that the replica has cast with that key. */
+    private void install(ClusterConfig cluster, Bytes next) throws IOException, InterruptedException {
+        new ProgramDigests(own.digests()).verify();
+        PublicKey key = AgentDirectory.publicKey(next);
+        if (!own.isPreparedFor(key)) {
+            deleteQuarantined();
+            data.rebuild(cluster, own.linkFiles(cluster.era().number()));
+            own.setPreparedFor(key);
+        }
+        data.installKey(next);
+        own.deleteNextKey();
+        start();
+        LOG.info(
+                "Started replica {} with a new key in era {}. It votes once it has fetched the "
+                        + "state of certified checkpoint {} or a later one",
+                id,
+                cluster.era().number(),
+                cluster.era().base().seq());
+    }
+
+    /** An intruder can create files that are hard to delete, and must not be able to block the recovery that way. */
+    private void deleteQuarantined() {
+        try {
+            data.deleteQuarantined();
+        } catch (IOException e) {
+            LOG.warn("Cannot delete the data of an earlier recovery in {}: {}", data.path(), e.toString());
+        }
+    }
+
+    private void stop() throws IOException, InterruptedException {
+        own.setStopped(true);
+        replica.stop();
+    }
+
+    private void start() throws IOException, InterruptedException {
+        replica.start();
+        own.setStopped(false);
+    }
+}

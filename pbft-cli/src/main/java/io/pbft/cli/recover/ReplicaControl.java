@@ -1,0 +1,39 @@
+package io.pbft.cli.recover;
+
+import java.io.IOException;
+import java.util.concurrent.TimeUnit;
+
+/** Stops and starts the replica. Both operations are idempotent. */
+interface ReplicaControl {
+    /** Returns only when no process of the replica is left. */
+    void stop() throws IOException, InterruptedException;
+
+    void start() throws IOException, InterruptedException;
+
+    /** Runs the operator's shell commands. */
+    record Shell(String stopCommand, String startCommand) implements ReplicaControl {
+        private static final long MINUTES_MAX = 5;
+
+        @Override
+        public void stop() throws IOException, InterruptedException {
+            run(stopCommand);
+        }
+
+        @Override
+        public void start() throws IOException, InterruptedException {
+            run(startCommand);
+        }
+
+        private static void run(String command) throws IOException, InterruptedException {
+            Process process =
+                    new ProcessBuilder("/bin/sh", "-c", command).inheritIO().start();
+            if (!process.waitFor(MINUTES_MAX, TimeUnit.MINUTES)) {
+                process.destroyForcibly();
+                throw new IOException("'" + command + "' did not finish within " + MINUTES_MAX + " minutes");
+            }
+            if (process.exitValue() != 0) {
+                throw new IOException("'" + command + "' exited with " + process.exitValue());
+            }
+        }
+    }
+}

@@ -1,0 +1,178 @@
+package io.pbft.cli.recover;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.pbft.cli.CommandRun;
+import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.cli.support.CliException;
+import io.pbft.client.ClientConfig;
+import io.pbft.client.PbftClient;
+import io.pbft.client.PbftException;
+import io.pbft.client.kv.KvClient;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.replica.kv.KvStateMachine;
+import io.pbft.replica.server.ReplicaFolder;
+import io.pbft.replica.server.ReplicaServer;
+import io.pbft.replica.server.net.FreePorts;
+import java.net.URI;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Recovers every replica of a real cluster, in which each replica has its own directory. */
+@Tag("slow")
+class RecoverCommandTest {
+    private static final Bytes KEY = Bytes.utf8("counter");
+
+    @TempDir
+    Path temporary;
+
+    private final Map<Integer, ReplicaServer> servers = new TreeMap<>();
+
+    @AfterEach
+    void close() {
+        servers.values().forEach(ReplicaServer::close);
+    }
+
+    private static String run(Object... words) {
+        CommandRun run = CommandRun.of(words);
+        assertThat(run.exit()).as(List.of(words) + ": " + run.err()).isZero();
+        return run.out().strip();
+    }
+
+    private Path data(int id) {
+        return temporary.resolve("data-" + id);
+    }
+
+    private void start(int id) {
+        servers.computeIfAbsent(id, unused -> ReplicaServer.fromDirectory(data(id), id, new KvStateMachine()));
+    }
+
+    @Test
+    void nodesThatMissedAWholeRoundKeepWorking() throws Exception {
+        Path dir = temporary.resolve("operator");
+        ClusterFolder operator = new ClusterFolder(dir);
+        ClusterConfig first = operator.create(new ClusterFolder.Plan("127.0.0.1", FreePorts.on("127.0.0.1", 4), 1));
+        List<Object> enable = new ArrayList<>(List.of("recover", "enable", "--dir", dir, "--period", "1s"));
+        for (int id = 0; id < 4; id++) {
+            Files.copy(operator.configFile(), Files.createDirectory(data(id)).resolve("cluster.json"));
+            Files.move(operator.replica(id), ReplicaFolder.of(data(id), id).path());
+            start(id);
+            String key = run(
+                    "recover",
+                    "init",
+                    "--dir",
+                    data(id),
+                    "--id",
+                    id,
+                    "--agent-dir",
+                    agentDirectory(id).path());
+            enable.addAll(List.of("--agent", id + "=" + key));
+        }
+        run("incr", "--dir", dir, "counter");
+        assertThat(CommandRun.of(enable.subList(0, enable.size() - 2).toArray()).err())
+                .contains("replica 3 has no recovery key");
+        run(enable.toArray());
+        ClusterConfig enabled = operator.read();
+
+        for (int id = 0; id < 4; id++) {
+            recover(id);
+        }
+
+        Path clientKey = operator.client(0).resolve("key.pem");
+        try (PbftClient away = PbftClient.connect(first, 0, clientKey)) {
+            assertThat(new KvClient(away).increment(KEY, 1)).isEqualTo(2);
+            assertThat(away.cluster().replicas()).doesNotContainAnyElementsOf(first.replicas());
+        }
+        String metrics = new String(
+                URI.create("http://127.0.0.1:"
+                                + servers.values().iterator().next().adminPort() + "/metrics")
+                        .toURL()
+                        .openStream()
+                        .readAllBytes(),
+                StandardCharsets.UTF_8);
+        assertThat(metrics)
+                .containsPattern("pbft_recovery_age_seconds\\{.*member=\"3\"")
+                .contains("pbft_recovery_period_seconds");
+        Path oldConfig = Files.writeString(
+                Files.createDirectory(temporary.resolve("old")).resolve("cluster.json"), first.toJson());
+        run("put", "--dir", dir, "key", "value", "--receipt", temporary.resolve("receipt"), "--receipt-from-era", 0);
+        run("verify", "--config", oldConfig, temporary.resolve("receipt"));
+        run("backup", "--dir", data(0), temporary.resolve("backup"));
+        run("restore", "--dir", temporary.resolve("restored"), "--config", oldConfig, temporary.resolve("backup"));
+        run("status", "--dir", dir);
+        operator.replaceConfig(enabled);
+        run("params", "set", "--dir", dir, "pipelineDepth=7");
+        assertThat(operator.read().era().recovery().agents()).hasSize(4);
+
+        run("recover", "enable", "--dir", dir, "--key-lifetime", "2s");
+        assertThatThrownBy(() -> incrementUntilFailure(operator.read(), clientKey))
+                .isInstanceOf(PbftException.class);
+        run("recover", "disable", "--dir", dir);
+        run("incr", "--dir", dir, "counter");
+    }
+
+    /** No agent is running, so the keys expire. */
+    private static void incrementUntilFailure(ClusterConfig cluster, Path key) {
+        long deadline = System.nanoTime() + TimeUnit.MINUTES.toNanos(1);
+        try (PbftClient client =
+                PbftClient.connect(ClientConfig.of(cluster, 0, key).withDeadline(Duration.ofSeconds(1)))) {
+            while (System.nanoTime() - deadline < 0) {
+                new KvClient(client).increment(KEY, 1);
+            }
+        }
+    }
+
+    private AgentDirectory agentDirectory(int id) {
+        return new AgentDirectory(temporary.resolve("agent-" + id));
+    }
+
+    /** Retries like the daemon, until the rate limit has passed and the previous replica votes again. */
+    private void recover(int id) throws Exception {
+        AgentDirectory own = agentDirectory(id);
+        Path program = Files.writeString(temporary.resolve("program"), "genuine");
+        Files.writeString(own.digests(), Digest.of(Bytes.utf8("genuine")).toHex() + "  " + program);
+        ReplicaControl control = new ReplicaControl() {
+            @Override
+            public void stop() {
+                Optional.ofNullable(servers.remove(id)).ifPresent(ReplicaServer::close);
+            }
+
+            @Override
+            public void start() {
+                RecoverCommandTest.this.start(id);
+            }
+        };
+        RecoveryAgent agent = new RecoveryAgent(
+                own,
+                new ReplicaDirectory(data(id), id),
+                new Peers.OverNetwork(id, own.recoveryKey()),
+                control,
+                System::currentTimeMillis,
+                Duration.ofMinutes(1));
+        long deadline = System.nanoTime() + TimeUnit.MINUTES.toNanos(1);
+        while (true) {
+            try {
+                agent.recoverNow();
+                return;
+            } catch (CliException e) {
+                assertThat(e.getMessage()).containsPattern("no fault margin|accepts no new key");
+                assertThat(System.nanoTime() - deadline).as(e.getMessage()).isNegative();
+            }
+        }
+    }
+}

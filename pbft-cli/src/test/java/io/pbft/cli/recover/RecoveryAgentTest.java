@@ -1,0 +1,314 @@
+package io.pbft.cli.recover;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.client.discovery.EraDiscovery;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.crypto.KeyFiles;
+import io.pbft.crypto.PublicKey;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.Link;
+import io.pbft.protocol.NodeId;
+import io.pbft.protocol.membership.AdminResult;
+import io.pbft.protocol.membership.Plan;
+import io.pbft.protocol.membership.RecoveryPolicy;
+import io.pbft.protocol.message.CheckpointCertificate;
+import io.pbft.replica.server.ReplicaFolder;
+import io.pbft.replica.server.ReplicaStatus;
+import io.pbft.replica.server.status.ProbeResult;
+import io.pbft.replica.server.status.ReplicaNews;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.function.Supplier;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Runs the agent on real files, with a cluster and a service manager that the test controls. */
+class RecoveryAgentTest {
+    private static final int PERIOD_SECONDS = 400;
+    private static final long ENABLED_MILLIS = 4_000_000_000L;
+
+    /** Ends the agent at an arbitrary point, like a power loss. */
+    private static final class Crash extends Error {}
+
+    @TempDir
+    Path temporary;
+
+    private final List<String> calls = new ArrayList<>();
+    private final Map<Integer, String> states = new TreeMap<>();
+    private final List<Link> links = new ArrayList<>();
+    private AgentDirectory own;
+    private ReplicaFolder replica;
+    private ClusterConfig cluster;
+    private Path program;
+    private long now = ENABLED_MILLIS + 1_000L * PERIOD_SECONDS;
+    private boolean commits = true;
+    private boolean running = true;
+    private @Nullable Plan delayed;
+    private int stepsUntilCrash = -1;
+
+    private void create(int replicas) throws IOException {
+        ClusterFolder all = new ClusterFolder(temporary.resolve("all"));
+        cluster = all.create(ClusterFolder.Plan.of(replicas, 1, "127.0.0.1", 7_000));
+        replica = ReplicaFolder.of(Files.createDirectory(temporary.resolve("data")), 0);
+        Files.move(all.replica(0), replica.path());
+        Files.writeString(Files.createDirectory(replica.journal()).resolve("votes"), "old");
+        own = new AgentDirectory(temporary.resolve("agent"));
+        PublicKey key = own.create(cluster, replica);
+        program = Files.writeString(temporary.resolve("pbft.jar"), "genuine");
+        Files.writeString(own.digests(), Digest.of(Bytes.utf8("genuine")).toHex() + "  " + program + "\r\n");
+        RecoveryPolicy policy =
+                new RecoveryPolicy(PERIOD_SECONDS, 0, List.of(new RecoveryPolicy.Agent(0, key, ENABLED_MILLIS)));
+        adopt(new Plan(1, cluster.replicas(), cluster.parameters(), 0, 0, policy));
+    }
+
+    private void adopt(Plan plan) {
+        Link link = new Link(
+                new Plan.Approved(plan, List.of()), new CheckpointCertificate(64 * plan.era(), Digest.ZERO, List.of()));
+        links.add(link);
+        cluster = cluster.next(link);
+    }
+
+    private RecoveryAgent agent() {
+        Fake fake = new Fake();
+        return new RecoveryAgent(
+                own, new ReplicaDirectory(temporary.resolve("data"), 0), fake, fake, () -> now, Duration.ZERO);
+    }
+
+    private void assertRecovered() {
+        assertThat(AgentDirectory.publicKey(KeyFiles.readPrivate(replica.key())))
+                .isEqualTo(cluster.key(NodeId.replica(0)));
+        assertThat(new ClusterFolder(temporary.resolve("data")).read()).isEqualTo(cluster);
+        assertThat(replica.journal().resolve("votes")).doesNotExist();
+        assertThat(replica.path().resolve("era-" + cluster.era().number())).exists();
+        assertThat(own.nextKey()).isEmpty();
+        assertThat(running).isTrue();
+    }
+
+    private void assertUntouched() {
+        assertThat(replica.journal().resolve("votes")).hasContent("old");
+        assertThat(running).isTrue();
+    }
+
+    @Test
+    void recoveryDiscardsEverythingThatTheReplicaCouldWrite() throws Exception {
+        create(4);
+        Path data = temporary.resolve("data");
+        Path outside = Files.writeString(
+                Files.createDirectory(temporary.resolve("outside")).resolve("cluster.json"), "precious");
+        Files.createSymbolicLink(data.resolve("cluster.json.new"), outside);
+        Files.createSymbolicLink(data.resolve("quarantine-1"), outside.resolveSibling(""));
+        Files.createSymbolicLink(replica.state(), outside.resolveSibling(""));
+        Files.writeString(Files.createDirectory(data.resolve("replica-9")).resolve("cluster.era.json"), "forged");
+
+        agent().recoverNow();
+        now += 1_000L * PERIOD_SECONDS;
+        agent().recoverNow();
+
+        assertRecovered();
+        assertThat(calls).containsExactly("stop", "start", "stop", "start");
+        assertThat(data.resolve("replica-9")).doesNotExist();
+        assertThat(outside).hasContent("precious");
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11})
+    void interruptedRecoveryLosesNeitherOldDataNorNewVotes(int steps) throws Exception {
+        create(4);
+        stepsUntilCrash = steps;
+        assertThatThrownBy(() -> agent().recoverNow()).isInstanceOf(Crash.class);
+        if (cluster.era().number() == 1) {
+            assertThat(replica.journal().resolve("votes")).hasContent("old");
+        }
+        boolean votedWithNewKey = running && calls.contains("start");
+        if (votedWithNewKey) {
+            Files.writeString(Files.createDirectory(replica.journal()).resolve("new"), "new");
+        }
+
+        agent().step();
+
+        assertRecovered();
+        assertThat(cluster.era().number()).isEqualTo(2);
+        assertThat(Files.exists(replica.journal().resolve("new"))).isEqualTo(votedWithNewKey);
+    }
+
+    @Test
+    void directoryIsNotRebuiltOnceItsKeyMayHaveVoted() throws Exception {
+        create(4);
+        agent().recoverNow();
+        // The state after a crash between installing the key and deleting the agent's copy, followed by a reboot.
+        KeyFiles.writePrivate(own.path().resolve("next.pem"), KeyFiles.readPrivate(replica.key()));
+        Path vote = Files.writeString(Files.createDirectory(replica.journal()).resolve("new"), "new");
+
+        agent().step();
+
+        assertRecovered();
+        assertThat(vote).exists();
+    }
+
+    @ParameterizedTest
+    @CsvSource({"4, 1, HALTED", "4, 1, REJOINING", "7, 2, NO_QUORUM"})
+    void replicaIsNotStoppedWithoutAFaultMargin(int replicas, int unavailable, String state) throws Exception {
+        create(replicas);
+        IntStream.rangeClosed(1, unavailable).forEach(id -> states.put(id, state));
+
+        assertThatThrownBy(() -> agent().step()).hasMessageContaining("no fault margin");
+        assertThat(calls).isEmpty();
+    }
+
+    @ParameterizedTest
+    @CsvSource({"4, 1", "7, 2"})
+    void faultyReplicasCannotPostponeTheirOwnRecovery(int replicas, int faulty) throws Exception {
+        create(replicas);
+        IntStream.range(0, faulty).forEach(id -> states.put(id, "HALTED"));
+        states.put(replicas - 1, "VIEW_CHANGE");
+
+        agent().step();
+
+        assertRecovered();
+    }
+
+    @Test
+    void replicaRestartsOncePerSlotIfPeersOnlyClaimToVote() throws Exception {
+        create(4);
+        commits = false;
+        RecoveryAgent agent = agent();
+
+        assertThatThrownBy(agent::step).hasMessageContaining("restarted with its old data");
+        agent.step();
+
+        assertUntouched();
+        assertThat(calls).containsExactly("stop", "start");
+
+        adopt(Optional.ofNullable(delayed).orElseThrow());
+        agent.step();
+
+        assertRecovered();
+    }
+
+    @Test
+    void modifiedProgramGetsNoKeyUntilItIsRepaired() throws Exception {
+        create(4);
+        Files.writeString(program, "modified");
+
+        assertThatThrownBy(() -> agent().step()).hasMessageContaining("does not match its digest");
+        assertThatThrownBy(() -> agent().step()).hasMessageContaining("does not match its digest");
+        assertThat(running).isFalse();
+        assertThat(AgentDirectory.publicKey(KeyFiles.readPrivate(replica.key())))
+                .isNotEqualTo(cluster.key(NodeId.replica(0)));
+
+        Files.writeString(program, "genuine");
+        agent().step();
+
+        assertRecovered();
+    }
+
+    @Test
+    void malformedDigestsDoNotStopTheReplica() throws Exception {
+        create(4);
+        Files.writeString(own.digests(), "abc  pbft.jar");
+
+        assertThatThrownBy(() -> agent().step()).hasMessageContaining("line 1");
+        assertThat(calls).isEmpty();
+    }
+
+    @Test
+    void agentWaitsForItsSlotAndForTheRateLimit() throws Exception {
+        create(4);
+        now = ENABLED_MILLIS + 1;
+        assertThatThrownBy(() -> agent().recoverNow()).hasMessageContaining("accepts no new key");
+        agent().step();
+        now = ENABLED_MILLIS + 1_000L * PERIOD_SECONDS - 7;
+
+        assertThat(agent().step()).isEqualTo(7);
+        assertThat(calls).isEmpty();
+    }
+
+    @Test
+    void slotsOfDifferentMembersNeverOverlap() {
+        for (long time = 0; time < 2_000; time++) {
+            long at = time;
+            assertThat(IntStream.range(0, 7)
+                            .filter(rank -> new RecoverySlot(1_000, rank, 7).isOpen(at))
+                            .count())
+                    .isLessThanOrEqualTo(1);
+        }
+        assertThat(new RecoverySlot(1_000, 2, 4).nextStart(1_499)).isEqualTo(1_500);
+    }
+
+    private final class Fake implements Peers, ReplicaControl {
+        private <T> T mayCrash(Supplier<T> action) {
+            if (stepsUntilCrash-- == 0) {
+                throw new Crash();
+            }
+            T result = action.get();
+            if (stepsUntilCrash-- == 0) {
+                throw new Crash();
+            }
+            return result;
+        }
+
+        @Override
+        public EraDiscovery.Found discover(ClusterConfig known) {
+            return mayCrash(() -> new EraDiscovery.Found(
+                    cluster, links.subList((int) known.era().number(), links.size())));
+        }
+
+        @Override
+        public List<ProbeResult> probe(ClusterConfig known) {
+            return mayCrash(() -> known.replicas().stream()
+                    .map(member -> {
+                        ReplicaStatus status =
+                                ReplicaStatus.parse("{\"state\": \"" + states.getOrDefault(member.id(), "NORMAL")
+                                        + "\", \"era\": " + cluster.era().number() + "}");
+                        return ProbeResult.of(
+                                member.id(), "", new ReplicaNews(status, true, "", "", 0, 0, List.of()), 0, 0);
+                    })
+                    .toList());
+        }
+
+        @Override
+        public Optional<AdminResult.Verdict> renew(ClusterConfig known, Plan plan, Duration timeout) {
+            return mayCrash(() -> {
+                assertThat(running).isFalse();
+                delayed = plan;
+                if (commits) {
+                    adopt(plan);
+                }
+                return commits ? Optional.of(AdminResult.Verdict.DONE) : Optional.empty();
+            });
+        }
+
+        @Override
+        public void stop() {
+            control("stop", false);
+        }
+
+        @Override
+        public void start() {
+            control("start", true);
+        }
+
+        private void control(String call, boolean runs) {
+            var unused = mayCrash(() -> {
+                running = runs;
+                return calls.add(call);
+            });
+        }
+    }
+}
