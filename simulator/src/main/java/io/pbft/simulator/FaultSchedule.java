@@ -3,6 +3,7 @@ package io.pbft.simulator;
 import io.pbft.protocol.ProtocolParameters;
 import io.pbft.replica.core.Config;
 import io.pbft.replica.core.ExecutionParameters;
+import io.pbft.simulator.byzantine.Intruder;
 import io.pbft.simulator.check.Probes;
 import io.pbft.simulator.node.AdministratorNode;
 import io.pbft.simulator.node.ClientNode;
@@ -21,6 +22,7 @@ final class FaultSchedule {
     private final List<ClientNode> clients;
     private final Optional<AdministratorNode> administrators;
     private final Processes processes;
+    private final Optional<Intruder> intruder;
 
     FaultSchedule(
             SimOptions options,
@@ -35,6 +37,8 @@ final class FaultSchedule {
         this.clients = clients;
         this.administrators = administrators;
         this.processes = processes;
+        this.intruder =
+                options.has(NodeFault.Kind.BREAK_IN) ? Optional.of(new Intruder(world, replicas)) : Optional.empty();
     }
 
     /** Starts the replicas that run from the beginning. */
@@ -121,7 +125,11 @@ final class FaultSchedule {
                     ROTATE_ADMINISTRATOR,
                     ACTIVATE_VERSION,
                     REPLACE_REPLICA,
-                    ROTATE_REPLICA -> () -> tellAdministrators(fault.kind(), fault.replica());
+                    ROTATE_REPLICA,
+                    RECOVER_REPLICA -> () -> tellAdministrators(fault.kind(), fault.replica());
+            case BREAK_IN -> () -> intruder.orElseThrow().breakInto(replica(fault));
+            case STEAL_RECOVERY_KEY ->
+                () -> administrators.orElseThrow().agents().steal(fault.replica());
             case CHANGE_PARAMETERS ->
                 () -> administrators
                         .orElseThrow()
@@ -159,6 +167,9 @@ final class FaultSchedule {
                     ACTIVATE_VERSION,
                     REPLACE_REPLICA,
                     ROTATE_REPLICA,
+                    RECOVER_REPLICA,
+                    BREAK_IN,
+                    STEAL_RECOVERY_KEY,
                     CHANGE_PARAMETERS -> throw new IllegalStateException(fault.kind() + " has no end");
         };
     }

@@ -103,6 +103,12 @@ public record NodeFault(Kind kind, int replica, long atMicros, long untilMicros,
         REPLACE_REPLICA("--replace-replica", Of.REPLICA, Form.MOMENT, Harm.NONE),
         /** Has administrators rotate the replica's key. */
         ROTATE_REPLICA("--rotate-replica", Of.REPLICA, Form.MOMENT, Harm.NONE),
+        /** Has the replica's recovery agent replace its key and discard its disk. Enables proactive recovery first. */
+        RECOVER_REPLICA("--recover-replica", Of.REPLICA, Form.MOMENT, Harm.NONE),
+        /** Gives the replica's present key to an attacker, who keeps it and forges decisions with all stolen keys. */
+        BREAK_IN("--break-in", Of.REPLICA, Form.MOMENT, Harm.NONE),
+        /** Gives the replica's recovery key to an attacker, who submits plans that this key must not authorize. */
+        STEAL_RECOVERY_KEY("--steal-recovery-key", Of.REPLICA, Form.MOMENT, Harm.NONE),
         /** Has administrators change parameters while the replicas run. */
         CHANGE_PARAMETERS("--change-parameters", Of.CLUSTER, Form.SETTINGS, Harm.NONE);
 
@@ -141,18 +147,27 @@ public record NodeFault(Kind kind, int replica, long atMicros, long untilMicros,
             };
         }
 
-        /** Returns whether this is an administrative change rather than a failure. */
+        /** Returns whether this is an administrative change or a theft of keys, both of which need administrators. */
         public boolean isAdministered() {
             return switch (this) {
-                case ADD_CLIENT, REVOKE_CLIENT, ROTATE_CLIENT, CHANGE_RIGHTS, ROTATE_ADMINISTRATOR, ACTIVATE_VERSION ->
-                    true;
+                case ADD_CLIENT,
+                        REVOKE_CLIENT,
+                        ROTATE_CLIENT,
+                        CHANGE_RIGHTS,
+                        ROTATE_ADMINISTRATOR,
+                        ACTIVATE_VERSION,
+                        BREAK_IN,
+                        STEAL_RECOVERY_KEY -> true;
                 default -> endsEra();
             };
         }
 
         /** Returns whether the change starts a new era. */
         public boolean endsEra() {
-            return this == REPLACE_REPLICA || this == ROTATE_REPLICA || this == CHANGE_PARAMETERS;
+            return this == REPLACE_REPLICA
+                    || this == ROTATE_REPLICA
+                    || this == CHANGE_PARAMETERS
+                    || this == RECOVER_REPLICA;
         }
 
         public String option() {

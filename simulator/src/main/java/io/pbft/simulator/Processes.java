@@ -2,6 +2,7 @@ package io.pbft.simulator;
 
 import io.pbft.protocol.membership.AdminResult;
 import io.pbft.replica.core.Config;
+import io.pbft.replica.core.ReplicaReport;
 import io.pbft.simulator.node.AdministratorNode;
 import io.pbft.simulator.node.NodeKey;
 import io.pbft.simulator.node.ReplicaNode;
@@ -127,6 +128,27 @@ final class Processes implements AdministratorNode.Machines {
         ReplicaNode node = replicas.get(replica);
         node.joins(now);
         comes(node);
+    }
+
+    @Override
+    public boolean votes(int replica) {
+        return replicas.get(replica)
+                .report()
+                .filter(report -> report.status() == ReplicaReport.Status.NORMAL
+                        || report.status() == ReplicaReport.Status.VIEW_CHANGE)
+                .isPresent();
+    }
+
+    @Override
+    public void hold(int replica) {
+        replicas.get(replica).hold();
+        stop(replica);
+    }
+
+    @Override
+    public void reinstall(int replica, NodeKey key, AdminResult.Standing now) {
+        replicas.get(replica).reinstall(key, now);
+        comes(replicas.get(replica));
     }
 
     @Override

@@ -186,7 +186,9 @@ public record SimOptions(
 
     /** Returns the number of era changes. */
     public int borders() {
-        return (int) faults.stream().filter(fault -> fault.kind().endsEra()).count();
+        int enablesRecovery = has(NodeFault.Kind.RECOVER_REPLICA) ? 1 : 0;
+        return enablesRecovery
+                + (int) faults.stream().filter(fault -> fault.kind().endsEra()).count();
     }
 
     private boolean isReplaced(int replica) {
@@ -202,6 +204,16 @@ public record SimOptions(
     /** Returns whether the client's permissions are changed during the run. */
     public boolean isLimited(int client) {
         return happens(NodeFault.Kind.CHANGE_RIGHTS, client);
+    }
+
+    /** Returns whether the run has a fault of this kind. */
+    public boolean has(NodeFault.Kind kind) {
+        return faults.stream().anyMatch(fault -> fault.kind() == kind);
+    }
+
+    /** Returns whether an attacker sends messages in the name of this replica, although its process is correct. */
+    public boolean isImpersonated(int replica) {
+        return happens(NodeFault.Kind.BREAK_IN, replica);
     }
 
     private boolean happens(NodeFault.Kind kind, int node) {

@@ -11,6 +11,7 @@ import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.Change;
 import io.pbft.protocol.membership.Learners;
 import io.pbft.protocol.membership.Plan;
+import io.pbft.protocol.membership.RecoveryAgents;
 import io.pbft.protocol.membership.Registration;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.Signed;
@@ -217,9 +218,12 @@ public final class Access {
                     () -> "replica " + replica + " answers " + made + " at " + last + " to " + make + ", which is "
                             + (allowed ? "" : "not ") + "allowed, and the configuration has the number " + number);
         } else if (operation instanceof AdminOperation.Adopt adopt && told instanceof AdminResult.Made made) {
-            planned(replica, adopt.plan(), made, borders::adopted);
+            boolean isAuthorized = RecoveryAgents.has(answer.client())
+                    ? isRenewal(adopt.plan(), answer, made)
+                    : isApproved(adopt.plan().approvals());
+            planned(replica, adopt.plan(), isAuthorized, made, borders::adopted);
         } else if (operation instanceof AdminOperation.Await await && told instanceof AdminResult.Made made) {
-            planned(replica, await.plan(), made, borders::awaits);
+            planned(replica, await.plan(), isApproved(await.plan().approvals()), made, borders::awaits);
         } else if (operation instanceof AdminOperation.Ready && told instanceof AdminResult.Made made) {
             boolean isToJoin = Learners.has(answer.client()) && borders.ready(last, Learners.replica(answer.client()));
             demand(
@@ -240,10 +244,27 @@ public final class Access {
         }
     }
 
-    private void planned(int replica, Plan.Approved approved, AdminResult.Made made, BiConsumer<Long, Plan> accepted) {
+    /** Reports an accepted renewal that breaks a rule. Returns whether the preceding era has a plan to renew. */
+    private boolean isRenewal(Plan.Approved approved, Effect.UnsignedReply answer, AdminResult.Made made) {
+        int owner = RecoveryAgents.replica(answer.client());
+        Optional<Plan> before = borders.plan(approved.plan().era() - 1, last);
+        if (made.verdict() == AdminResult.Verdict.DONE) {
+            before.flatMap(plan -> Renewals.violation(plan, approved, owner, answer.timeMillis(), replicaKeys))
+                    .ifPresent(why -> findings.report(
+                            Check.ACCESS, "the renewal of replica " + owner + " at " + last + " " + why));
+        }
+        return before.isPresent();
+    }
+
+    private void planned(
+            int replica,
+            Plan.Approved approved,
+            boolean isAuthorized,
+            AdminResult.Made made,
+            BiConsumer<Long, Plan> accepted) {
         if (made.verdict() == AdminResult.Verdict.DONE) {
             demand(
-                    isApproved(approved.approvals()) && approved.isSigned(clusterId, scheme),
+                    isAuthorized && approved.isSigned(clusterId, scheme),
                     () -> "replica " + replica + " takes at " + last + " what too few have signed: " + approved);
             number++;
             approved.plan().replicas().forEach(one -> replicaKeys.add(one.publicKey()));
@@ -315,6 +336,10 @@ public final class Access {
         Map<Integer, PublicKey> expected = new TreeMap<>();
         after(seq).values().stream().filter(Registration::active).forEach(one -> expected.put(one.id(), one.key()));
         borders.learners(era, seq).forEach(one -> expected.put(Learners.client(one.id()), one.publicKey()));
+        borders.plan(era, seq)
+                .ifPresent(plan -> plan.recovery()
+                        .agents()
+                        .forEach(agent -> expected.put(RecoveryAgents.client(agent.replica()), agent.key())));
         demand(
                 keys.equals(expected),
                 () -> "replica " + replica + " serves " + keys + " after " + seq + ", and the order gives " + expected);

@@ -43,6 +43,7 @@ public final class Borders {
         final Set<Integer> ids;
         Optional<Plan> next = Optional.empty();
         long border = Long.MAX_VALUE;
+        long adoptedAt = Long.MAX_VALUE;
 
         /** A plan that is waiting for its learners, and the learners that have reported ready. */
         Optional<Plan> awaited = Optional.empty();
@@ -137,6 +138,13 @@ public final class Borders {
         return last == null ? List.of() : last.getValue();
     }
 
+    /** Returns the plan that created {@code era}, if the state after {@code seq} contains it. */
+    Optional<Plan> plan(long era, long seq) {
+        return era < 1 || era >= eras.size() || eras.get((int) era - 1).adoptedAt > seq
+                ? Optional.empty()
+                : eras.get((int) era - 1).next;
+    }
+
     /** Records that the plan was adopted at {@code seq}. */
     void adopted(long seq, Plan plan) {
         Known era = eras.get(eras.size() - 1);
@@ -158,6 +166,7 @@ public final class Borders {
         }
         era.next = Optional.of(plan);
         era.border = border;
+        era.adoptedAt = seq;
         era.awaited = Optional.empty();
         era.learners.put(seq, era.newIn(plan));
         eras.add(new Known(

@@ -163,6 +163,7 @@ public final class Checks implements Watch {
                         .flatMap(List::stream)
                         .allMatch(lie -> lie.name().startsWith("partial-"))
                 && options.faults().stream().allMatch(fault -> fault.kind().isAdministered())
+                && !options.has(NodeFault.Kind.BREAK_IN)
                 && options.flip() == 0
                 && options.net().topology() == io.pbft.simulator.world.Topology.LAN;
     }
@@ -339,6 +340,7 @@ public final class Checks implements Watch {
         if (from.isReplica()
                 && !options.faulty().contains(from.index())
                 && message.type() != MessageType.REQUEST
+                && !(message.type() == MessageType.DECISION && options.isImpersonated(from.index()))
                 && why.reason() != Rejection.OTHER_ERA
                 && (!hasBorders || replicas.apply(replica).knows(from.index()))) {
             findings.report(

@@ -53,6 +53,15 @@ public final class AdministratorNode implements SimNetwork.Endpoint {
 
         void stop(int replica);
 
+        /** Returns whether the replica is running and voting. */
+        boolean votes(int replica);
+
+        /** Stops a replica and keeps it down until {@link #reinstall}. */
+        void hold(int replica);
+
+        /** Starts a held replica in the current era, with a new key and an empty disk. */
+        void reinstall(int replica, NodeKey key, AdminResult.Standing now);
+
         /** Returns the configuration of any replica, for the fields that never change. */
         Config config();
     }
@@ -95,6 +104,7 @@ public final class AdministratorNode implements SimNetwork.Endpoint {
     private Optional<NodeKey> next = Optional.empty();
 
     private final Planner planner;
+    private final Optional<RecoveryAgentNodes> agents;
     private final Machines machines;
     private long ticket;
 
@@ -124,6 +134,9 @@ public final class AdministratorNode implements SimNetwork.Endpoint {
         this.patienceMicros = patienceMicros(world.options());
         this.process = new ClientProcess(world, node, name(), keys.get(0), watch, new User());
         this.endpoint = world.network().add(this);
+        boolean recovers = world.options().has(NodeFault.Kind.RECOVER_REPLICA)
+                || world.options().has(NodeFault.Kind.STEAL_RECOVERY_KEY);
+        this.agents = recovers ? Optional.of(new RecoveryAgentNodes(world, machines)) : Optional.empty();
     }
 
     /** Returns the first administrator's initial timeout. */
@@ -204,6 +217,11 @@ public final class AdministratorNode implements SimNetwork.Endpoint {
         look();
     }
 
+    /** Returns the recovery agents of a run that has any. */
+    public RecoveryAgentNodes agents() {
+        return agents.orElseThrow();
+    }
+
     public boolean isDone() {
         return tasks.isEmpty();
     }
@@ -257,6 +275,10 @@ public final class AdministratorNode implements SimNetwork.Endpoint {
     /** Each plan names the era that it creates, so a repeated plan is rejected and the administrators poll again. */
     private void standing(AdminResult.Standing now) {
         Task task = tasks.element();
+        if (task.kind() == NodeFault.Kind.RECOVER_REPLICA) {
+            recover(task, now);
+            return;
+        }
         if (task.kind() == NodeFault.Kind.ROTATE_REPLICA && next.isEmpty()) {
             next = Optional.of(world.newKey(NodeId.replica(task.node())));
             machines.prepare(task.node(), next.get());
@@ -274,9 +296,7 @@ public final class AdministratorNode implements SimNetwork.Endpoint {
             }
             done(task);
             if (now.number() > 0) {
-                world.eras().tell(machines.config(), now);
-                clients.forEach(ClientNode::restart);
-                process.restart(process.key());
+                distribute(now);
             }
         } else if (now.border() > 0) {
             looksAgainMicros = world.now() + PAUSE_MICROS;
@@ -300,6 +320,28 @@ public final class AdministratorNode implements SimNetwork.Endpoint {
                     waits
                             ? new AdminOperation.Await(wanted.get().approveWaiting(world.clusterId(), signers))
                             : new AdminOperation.Adopt(wanted.get().approve(world.clusterId(), signers)));
+        }
+    }
+
+    private void distribute(AdminResult.Standing now) {
+        world.eras().tell(machines.config(), now);
+        clients.forEach(ClientNode::restart);
+        process.restart(process.key());
+    }
+
+    /** Administrators only enable proactive recovery. The agent then needs none of their keys. */
+    private void recover(Task task, AdminResult.Standing now) {
+        boolean enabled = Planner.recovery(now).isEnabled();
+        if (enabled && agents().recover(task.node(), now)) {
+            done(task);
+            distribute(now);
+            return;
+        }
+        looksAgainMicros = world.now() + PAUSE_MICROS;
+        if (!enabled && now.border() == 0) {
+            Plan plan = agents().enabling(planner.nobodyNew(now));
+            ask(new AdminOperation.Adopt(
+                    plan.approve(world.clusterId(), signers(world.founders().needed(), task.node()))));
         }
     }
 

@@ -73,7 +73,7 @@ public final class Eras {
     Config joins(int self, Config any, AdminResult.Standing now) {
         Plan plan = now.plan().orElseThrow().plan();
         CheckpointCertificate base = new CheckpointCertificate(now.base(), now.root(), List.of());
-        Era era = new Era(now.number(), now.id(), base, plan.members(), now.leader());
+        Era era = new Era(now.number(), now.id(), base, plan.members(), now.leader(), plan.recovery());
         return config(self, any, era, plan, List.of());
     }
 

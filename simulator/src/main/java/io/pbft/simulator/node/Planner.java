@@ -4,6 +4,7 @@ import io.pbft.protocol.ClusterConfig.ReplicaInfo;
 import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.Plan;
+import io.pbft.protocol.membership.RecoveryPolicy;
 import io.pbft.simulator.NodeFault;
 import io.pbft.simulator.world.Fault;
 import io.pbft.simulator.world.Mix;
@@ -44,6 +45,10 @@ final class Planner {
         return now.plan()
                 .map(approved -> approved.plan().parameters())
                 .orElse(world.options().parameters());
+    }
+
+    static RecoveryPolicy recovery(AdminResult.Standing now) {
+        return now.plan().map(approved -> approved.plan().recovery()).orElse(RecoveryPolicy.NONE);
     }
 
     /** Returns the ID of the next replacement replica. */
@@ -100,6 +105,12 @@ final class Planner {
         int leader = staying.get((int) Long.remainderUnsigned(chance, staying.size()))
                 .id();
         long until = World.WALL_MILLIS + world.now() / 1_000 + AdministratorNode.VALID_MILLIS;
-        return new Plan(now.number() + 1, replicas, parameters, leader, until);
+        return new Plan(
+                now.number() + 1,
+                replicas,
+                parameters,
+                leader,
+                until,
+                recovery(now).restrictedTo(replicas));
     }
 }

@@ -81,6 +81,9 @@ public final class ReplicaNode implements SimNetwork.Endpoint {
     private boolean crosses;
 
     private boolean rejoins;
+    /** Whether a recovery agent keeps the replica from starting. */
+    private boolean held;
+
     private long starts;
     private long ticks;
 
@@ -268,6 +271,21 @@ public final class ReplicaNode implements SimNetwork.Endpoint {
         files.join(now);
     }
 
+    /** Keeps the replica from starting until {@link #reinstall}. */
+    public void hold() {
+        held = true;
+    }
+
+    /** Replaces the key, configuration and disk. The replica stays correct, because its new key has never voted. */
+    public void reinstall(NodeKey key, AdminResult.Standing now) {
+        crash();
+        world.trace().event("reinstall", name, starts, now.number(), "");
+        disk.lose();
+        stores.lose();
+        files.reinstall(key, now);
+        held = false;
+    }
+
     /** Returns whether {@code replica} is a member of this replica's current era. */
     public boolean knows(int replica) {
         return files.config().era().members().has(replica);
@@ -285,7 +303,7 @@ public final class ReplicaNode implements SimNetwork.Endpoint {
 
     /** Starts the process from the data on its disk. */
     public void start(boolean rejoin) {
-        if (process != null) {
+        if (process != null || held) {
             return;
         }
         starts++;

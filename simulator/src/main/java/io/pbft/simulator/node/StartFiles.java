@@ -84,6 +84,12 @@ final class StartFiles {
         begun = config;
     }
 
+    /** Replaces all files, as a recovery agent does. */
+    void reinstall(NodeKey key, AdminResult.Standing now) {
+        sealer = key.sealer();
+        join(now);
+    }
+
     /** Returns whether an older configuration exists that still lists the replica's key. */
     boolean hasOlder() {
         return config.era().number() > begun.era().number() && nextKey.isEmpty();

@@ -40,6 +40,7 @@ class PlantedBugsTest {
         "founders-after-a-restart, access",
         "one-complaint-is-enough, calm",
         "left-out-for-all, robustness",
+        "recovery-key-changes-parameters, access",
     })
     void bugsOfOtherKindsAreCaught(String name, String check) {
         assertThat(firstViolation(name, 200, check)).startsWith(check);

@@ -1,0 +1,174 @@
+package io.pbft.simulator.node;
+
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.PublicKey;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.NodeId;
+import io.pbft.protocol.membership.AdminOperation;
+import io.pbft.protocol.membership.AdminResult;
+import io.pbft.protocol.membership.Plan;
+import io.pbft.protocol.membership.RecoveryAgents;
+import io.pbft.protocol.membership.RecoveryPolicy;
+import io.pbft.protocol.membership.Renewal;
+import io.pbft.protocol.message.Message;
+import io.pbft.protocol.message.client.Request;
+import io.pbft.simulator.NodeFault;
+import io.pbft.simulator.world.Fault;
+import io.pbft.simulator.world.Mix;
+import io.pbft.simulator.world.SendOnlyEndpoint;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.IntStream;
+
+/**
+ * Simulates the recovery agents of the initial replicas, and thieves of their keys. {@link AdministratorNode} supplies
+ * the current era and runs one recovery at a time, as the slots of real agents do. Not thread-safe.
+ */
+public final class RecoveryAgentNodes {
+    private static final int PERIOD_SECONDS = 1;
+    private static final long RESEND_MICROS = 300_000;
+    private static final long THIEF_PAUSE_MICROS = 60_000;
+    private static final int ABUSES = 6;
+
+    private final World world;
+    private final AdministratorNode.Machines machines;
+    private final List<NodeKey> keys = new ArrayList<>();
+    private final List<Integer> endpoints = new ArrayList<>();
+
+    /** The latest plan that an agent has seen. */
+    private Optional<Plan> current = Optional.empty();
+
+    /** The new key of the replica that is stopped for its recovery. */
+    private Optional<NodeKey> next = Optional.empty();
+
+    private long resendMicros;
+    private long sent;
+
+    RecoveryAgentNodes(World world, AdministratorNode.Machines machines) {
+        this.world = world;
+        this.machines = machines;
+        for (int replica = 0; replica < world.options().replicas(); replica++) {
+            NodeId node = NodeId.client(RecoveryAgents.client(replica));
+            keys.add(world.newKey(node));
+            endpoints.add(world.network().add(new SendOnlyEndpoint(node, "agent-" + replica, false)));
+        }
+    }
+
+    private long nowMillis() {
+        return World.WALL_MILLIS + world.now() / 1_000;
+    }
+
+    /** Returns {@code plan} with proactive recovery enabled. */
+    Plan enabling(Plan plan) {
+        List<RecoveryPolicy.Agent> agents = IntStream.range(0, keys.size())
+                .mapToObj(replica ->
+                        new RecoveryPolicy.Agent(replica, keys.get(replica).publicKey(), nowMillis()))
+                .toList();
+        return with(plan, plan.replicas(), new RecoveryPolicy(PERIOD_SECONDS, 0, agents).restrictedTo(plan.replicas()));
+    }
+
+    /** Advances the recovery of {@code replica}, and returns whether it is over. */
+    boolean recover(int replica, AdminResult.Standing now) {
+        Plan plan = now.plan().orElseThrow().plan();
+        current = Optional.of(plan);
+        Optional<RecoveryPolicy.Agent> agent = plan.recovery().agent(replica);
+        if (next.isPresent() && plan.keys().contains(next.get().publicKey())) {
+            machines.reinstall(replica, next.get(), now);
+            next = Optional.empty();
+            return true;
+        }
+        List<Integer> peers = plan.members().ids().stream()
+                .filter(id -> id != replica
+                        && !world.options().faulty().contains(id)
+                        && !world.options().gone().contains(id))
+                .toList();
+        int quorum = plan.members().quorum().quorum();
+        if (agent.isEmpty() || peers.size() < quorum || mayAgreedTimeBeAhead()) {
+            // A real agent would find no fault margin, or give up and restart its replica.
+            return true;
+        }
+        if (next.isEmpty()
+                && nowMillis() >= plan.recovery().nextRenewalMillis(agent.get())
+                && peers.stream().filter(machines::votes).count() >= quorum) {
+            machines.hold(replica);
+            next = Optional.of(world.newKey(NodeId.replica(replica)));
+        }
+        if (next.isPresent() && now.border() == 0 && world.now() >= resendMicros) {
+            resendMicros = world.now() + RESEND_MICROS;
+            submit(replica, Renewal.plan(plan, replica, next.get().publicKey(), peers.get(0), nowMillis()), plan);
+        }
+        return false;
+    }
+
+    /** Replicas reject every renewal as expired while the agreed time is far ahead of the agents' clocks. */
+    private boolean mayAgreedTimeBeAhead() {
+        return world.options().faults().stream()
+                        .filter(fault -> fault.kind() == NodeFault.Kind.STEP_CLOCK)
+                        .map(NodeFault::replica)
+                        .distinct()
+                        .count()
+                > world.options().quorum().faulty();
+    }
+
+    /** Makes a thief of the replica's recovery key submit forbidden plans until the last fault ends. */
+    public void steal(int replica) {
+        world.events().after(THIEF_PAUSE_MICROS, () -> {
+            current.ifPresent(plan -> plan.recovery().agent(replica).ifPresent(agent -> abuse(plan, agent)));
+            if (world.now() < world.options().quietMicros()) {
+                steal(replica);
+            }
+        });
+    }
+
+    /** Submits a plan that breaks one rule for renewals and follows the others. */
+    private void abuse(Plan plan, RecoveryPolicy.Agent agent) {
+        int own = agent.replica();
+        int other = plan.members().ids().stream()
+                .filter(id -> id != own)
+                .findFirst()
+                .orElseThrow();
+        PublicKey key = world.newKey(NodeId.client(RecoveryAgents.client(own))).publicKey();
+        Plan legal = Renewal.plan(plan, own, key, other, nowMillis());
+        RecoveryPolicy policy = legal.recovery();
+        Plan forbidden = switch ((int) world.keyed().between(Fault.KEY, Mix.mix(9, own), sent, 0, ABUSES - 1)) {
+            case 0 -> with(legal, Renewal.plan(legal, other, spareKey(), own, 0).replicas(), policy);
+            case 1 -> with(legal, legal.replicas(), new RecoveryPolicy(PERIOD_SECONDS + 1, 0, policy.agents()));
+            case 2 ->
+                new Plan(
+                        legal.era(),
+                        legal.replicas(),
+                        legal.parameters().toBuilder()
+                                .batchOperationsMax(legal.parameters().batchOperationsMax() + 1)
+                                .build(),
+                        other,
+                        legal.validUntilMillis(),
+                        policy);
+            case 3 -> Renewal.plan(plan, own, key, other, agent.renewedMillis() + 1);
+            case 4 -> Renewal.plan(plan, own, key, other, nowMillis() + 3_600_000);
+            default -> Renewal.plan(plan, own, world.replicaKey(own), other, nowMillis());
+        };
+        world.probe("a thief abuses a recovery key");
+        submit(own, forbidden, plan);
+    }
+
+    private PublicKey spareKey() {
+        return world.newKey(NodeId.client(RecoveryAgents.LAST_ID)).publicKey();
+    }
+
+    private static Plan with(Plan plan, List<ClusterConfig.ReplicaInfo> replicas, RecoveryPolicy policy) {
+        return new Plan(plan.era(), replicas, plan.parameters(), plan.leader(), plan.validUntilMillis(), policy);
+    }
+
+    private void submit(int replica, Plan plan, Plan before) {
+        NodeKey key = keys.get(replica);
+        Bytes operation = new AdminOperation.Adopt(plan.approve(world.clusterId(), List.of(key.signer()))).encode();
+        long epoch = nowMillis() << 20 | ++sent;
+        Message request = key.sealer()
+                .seal(new Request(RecoveryAgents.client(replica), epoch, 1, 1, -1, List.of(operation)))
+                .message();
+        for (int to : before.members().ids()) {
+            world.network().send(endpoints.get(replica), NodeId.replica(to), request, 0);
+        }
+    }
+}

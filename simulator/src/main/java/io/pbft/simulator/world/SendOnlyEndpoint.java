@@ -1,0 +1,21 @@
+package io.pbft.simulator.world;
+
+import io.pbft.protocol.NodeId;
+
+/** An endpoint that sends messages in the name of a node and receives none. */
+public record SendOnlyEndpoint(NodeId node, String name, boolean faulty) implements SimNetwork.Endpoint {
+    @Override
+    public boolean reachableFrom(int from, long now) {
+        return false;
+    }
+
+    @Override
+    public void deliver(Parcel parcel) {
+        throw new IllegalStateException(name + " receives no messages");
+    }
+
+    @Override
+    public void deliverSpoilt(Parcel parcel) {
+        deliver(parcel);
+    }
+}
