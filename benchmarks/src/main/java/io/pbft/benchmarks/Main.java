@@ -10,6 +10,7 @@ import io.pbft.benchmarks.compare.ServeCommand;
 import io.pbft.benchmarks.compare.SessionsCommand;
 import io.pbft.benchmarks.kafka.KafkaCommand;
 import io.pbft.benchmarks.micro.MicroCommand;
+import io.pbft.benchmarks.proactive.ProactiveCommand;
 import io.pbft.benchmarks.profile.ProfileCommand;
 import io.pbft.benchmarks.zookeeper.SuiteCommand;
 import io.pbft.benchmarks.zookeeper.WatchesCommand;
@@ -28,6 +29,7 @@ import picocli.CommandLine.Command;
             CompareCommand.class,
             AttackCommand.class,
             RecoveryCommand.class,
+            ProactiveCommand.class,
             ProfileCommand.class,
             LoadCommand.class,
             ServeCommand.class,
