@@ -75,6 +75,10 @@
                   <mapper><type>perm</type></mapper>
                 </data>
                 <data>
+                  <type>file</type><src>src/service/pbft-recover@.service</src><dst>/usr/lib/systemd/system/pbft-recover@.service</dst>
+                  <mapper><type>perm</type></mapper>
+                </data>
+                <data>
                   <type>file</type><src>src/service/pbft.env</src><dst>/etc/pbft/pbft.env</dst>
                   <conffile>true</conffile>
                   <mapper><type>perm</type></mapper>

@@ -109,6 +109,28 @@ tests:
       - expr: 'count by (alertname, cluster) (ALERTS{alertstate="firing"})'
         eval_time: 4m
         exp_samples: [{labels: '{alertname="PbftDoesNotServe", cluster="two"}', value: 1}]
+  - name: replica 0 misses its recovery, hides that, and accuses replica 1
+    interval: 1m
+    input_series:
+      - {series: 'pbft_recovery_period_seconds{instance="a"}', values: '999999x30'}
+      - {series: 'pbft_recovery_age_seconds{instance="a", member="0"}', values: '0x30'}
+      - {series: 'pbft_recovery_age_seconds{instance="a", member="1"}', values: '999999x30'}
+      - {series: 'pbft_recovery_period_seconds{instance="b"}', values: '3600x30'}
+      - {series: 'pbft_recovery_age_seconds{instance="b", member="0"}', values: '4800+60x30'}
+      - {series: 'pbft_recovery_age_seconds{instance="b", member="1"}', values: '0+60x30'}
+      - {series: 'pbft_recovery_period_seconds{instance="c"}', values: '3600x30'}
+      - {series: 'pbft_recovery_age_seconds{instance="c", member="0"}', values: '4800+60x30'}
+      - {series: 'pbft_recovery_age_seconds{instance="c", member="1"}', values: '0+60x30'}
+      - {series: 'pbft_recovery_period_seconds{instance="d"}', values: '3600x30'}
+      - {series: 'pbft_recovery_age_seconds{instance="d", member="0"}', values: '4800+60x30'}
+      - {series: 'pbft_recovery_age_seconds{instance="d", member="1"}', values: '0+60x30'}
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="PbftRecoveryOverdue"}) or vector(0)'
+        eval_time: 10m
+        exp_samples: [{labels: '{}', value: 0}]
+      - expr: 'count by (member) (ALERTS{alertname="PbftRecoveryOverdue", alertstate="firing"})'
+        eval_time: 17m
+        exp_samples: [{labels: '{member="0"}', value: 1}]
   - name: all targets vanish
     interval: 1m
     input_series:

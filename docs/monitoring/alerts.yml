@@ -75,6 +75,16 @@ groups:
         annotations:
           summary: "The clocks of {{ $labels.instance }} and replica {{ $labels.peer }} differ by more than 2 seconds."
           todo: "Check time synchronization on both machines, and enable it with timedatectl set-ntp true."
+      # Every replica reports all ages, and the median keeps a lying one from hiding or raising this alert.
+      - alert: PbftRecoveryOverdue
+        expr: >-
+          quantile by (cluster, member) (0.5, pbft_recovery_age_seconds) > on (cluster) group_left
+          1.5 * (quantile by (cluster) (0.5, pbft_recovery_period_seconds) > 0)
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "Replica {{ $labels.member }} has missed its proactive recovery."
+          todo: "Read the log of its agent with journalctl -u pbft-recover@{{ $labels.member }}."
       - alert: PbftDiskFull
         expr: pbft_disk_free_bytes >= 0 and pbft_disk_free_bytes < 1e9
         for: 1m
