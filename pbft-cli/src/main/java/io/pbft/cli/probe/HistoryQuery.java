@@ -1,5 +1,6 @@
 package io.pbft.cli.probe;
 
+import io.pbft.client.discovery.EraDiscovery;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Ed25519;
 import io.pbft.protocol.ClusterConfig;
@@ -34,8 +35,12 @@ public final class HistoryQuery implements FrameHandler {
         this.fromEra = fromEra;
         this.toEra = toEra;
         NodeId self = NodeId.client(client.id());
-        this.transport =
-                new Transport(TransportConfig.client(known, self, known.key(self), client.privateKey()), this, threads);
+        // Proactive recovery may have replaced every key in the known configuration.
+        ClusterConfig current = known.era().number() < toEra
+                ? EraDiscovery.find(known, client.id(), client.privateKey()).config()
+                : known;
+        this.transport = new Transport(
+                TransportConfig.client(current, self, known.key(self), client.privateKey()), this, threads);
     }
 
     /** Returns an encoded {@link EraProofChain.Answer}, or empty if no replica supplies one in time. */
