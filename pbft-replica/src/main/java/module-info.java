@@ -23,6 +23,10 @@ module io.pbft.replica {
     exports io.pbft.replica.core.engine to
             io.pbft.benchmarks,
             io.pbft.simulator;
+    exports io.pbft.replica.frontend to
+            io.pbft.etcd,
+            io.pbft.guest,
+            io.pbft.zookeeper;
     exports io.pbft.replica.server.admin to
             io.pbft.benchmarks,
             io.pbft.cli;

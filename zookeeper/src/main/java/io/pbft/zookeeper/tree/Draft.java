@@ -16,7 +16,7 @@ import java.util.TreeSet;
  * <p>The changes of the current write are held separately until {@link #keep} or {@link #undo} is called, which makes
  * each write atomic. Not thread-safe.
  */
-final class Draft {
+final class Draft implements State {
     private static final int SCAN_ENTRIES = 64;
 
     private final StateView state;
@@ -27,7 +27,8 @@ final class Draft {
         this.state = state;
     }
 
-    Optional<Bytes> get(Bytes key) {
+    @Override
+    public Optional<Bytes> get(Bytes key) {
         Optional<Bytes> drafted = open.get(key);
         if (drafted == null) {
             drafted = kept.get(key);
@@ -35,12 +36,23 @@ final class Draft {
         return drafted == null ? state.get(key) : drafted;
     }
 
-    void put(Bytes key, Bytes value) {
+    @Override
+    public void put(Bytes key, Bytes value) {
         open.put(key, Optional.of(value));
     }
 
-    void delete(Bytes key) {
+    @Override
+    public boolean delete(Bytes key) {
+        boolean existed = get(key).isPresent();
         open.put(key, Optional.empty());
+        return existed;
+    }
+
+    @Override
+    public List<Entry> scan(Bytes prefix, Bytes from, int limit) {
+        return keys(prefix, from, limit).stream()
+                .map(key -> new Entry(key, get(key).orElseThrow()))
+                .toList();
     }
 
     /** Discards the changes of the current write. */

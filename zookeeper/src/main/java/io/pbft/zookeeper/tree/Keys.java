@@ -8,11 +8,11 @@ import io.pbft.protocol.wire.WireWriter;
  *
  * <pre>
  *   A                           global counters ({@link TreeCounters})
- *   B speaker                   a front end ({@link Speaker})
+ *   B speaker                   a front end, stored by the session clock
  *   D path                      the first {@link Tree#PART_BYTES} of data that is too large to be stored inline
  *   E session path              index of ephemeral nodes by session
  *   N path                      a node ({@link Node})
- *   P speaker part              a part of a large write that is being uploaded ({@link Upload})
+ *   P speaker part              a part of a large write that is being uploaded
  *   Q path 00 part              the remaining parts of a node's data
  *   S session                   a session ({@link SessionRecord})
  *   T speaker timeout session   index of each front end's sessions, shortest timeout first
@@ -25,16 +25,13 @@ final class Keys {
     static final Bytes SPEAKERS = Bytes.utf8("B");
     static final Bytes DATA = Bytes.utf8("D");
     static final Bytes NODES = Bytes.utf8("N");
+    static final Bytes UPLOADS = Bytes.utf8("P");
     static final Bytes MORE_DATA = Bytes.utf8("Q");
     static final Bytes SESSIONS = Bytes.utf8("S");
     static final Bytes EXPIRING = Bytes.utf8("X");
     static final Bytes LOG = Bytes.utf8("Z");
 
     private Keys() {}
-
-    static Bytes speaker(long speaker) {
-        return numbered('B', speaker);
-    }
 
     static Bytes data(String path) {
         return DATA.concat(Bytes.utf8(path));
@@ -47,10 +44,6 @@ final class Keys {
      */
     static Bytes moreData(String path, int part) {
         return MORE_DATA.concat(Bytes.utf8(path)).concat(Bytes.wrap(new byte[] {0, (byte) part}));
-    }
-
-    static Bytes upload(long speaker, int part) {
-        return numbered('P', speaker, part);
     }
 
     static Bytes ephemerals(long session) {

@@ -5,6 +5,8 @@ import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.PublicKey;
 import io.pbft.crypto.Signer;
 import io.pbft.protocol.wire.WireWriter;
+import io.pbft.replica.frontend.SessionClock;
+import io.pbft.replica.frontend.Upload;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -23,6 +25,12 @@ public final class Sessions {
 
     /** The high byte of every session ID. It distinguishes session IDs from the special owners of a {@link Node}. */
     private static final long ID = 1L << 56;
+
+    /**
+     * How long a front end may respond to clients after it sent a heartbeat. This is added to each session timeout, so
+     * that the front end has stopped responding before a session expires.
+     */
+    private static final int LEASE_MILLIS = 2_000;
 
     private static final Ed25519 SCHEME = new Ed25519();
     private static final Bytes NO_KEY = Bytes.EMPTY;
@@ -117,5 +125,27 @@ public final class Sessions {
         draft.delete(Keys.session(id));
         draft.delete(Keys.timeout(session.speaker(), session.timeoutMillis(), id));
         return gone;
+    }
+
+    /**
+     * Returns up to {@code limit} expired sessions. A session's idle time is that of its speaker. Also evicts speakers
+     * that have no sessions and have been idle for a minute.
+     */
+    List<Long> expired(int limit) {
+        List<Long> expired = new ArrayList<>();
+        for (SessionClock.Idle idle : clock.speakers()) {
+            Bytes timeouts = Keys.timeouts(idle.speaker());
+            List<Bytes> sessions = idle.millis() <= LEASE_MILLIS ? List.of() : draft.keys(timeouts, timeouts, limit);
+            for (Bytes session : sessions) {
+                if (expired.size() < limit && idle.millis() > Keys.number(session, 1) + LEASE_MILLIS) {
+                    expired.add(Keys.number(session, 2));
+                }
+            }
+            if (idle.millis() > SessionClock.EVICTION_MILLIS && sessions.isEmpty()) {
+                clock.evict(idle.speaker());
+                new Upload(draft, Keys.UPLOADS, idle.speaker()).discard();
+            }
+        }
+        return expired;
     }
 }

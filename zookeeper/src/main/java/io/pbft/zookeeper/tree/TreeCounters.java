@@ -3,6 +3,7 @@ package io.pbft.zookeeper.tree;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
+import io.pbft.replica.frontend.SessionClock;
 
 /** The tree's global counters, which are stored in one state entry. Not thread-safe. */
 final class TreeCounters {
@@ -12,14 +13,7 @@ final class TreeCounters {
     /** The zxid of the last write. */
     long zxid = ZXID_BEFORE;
 
-    /** The value of the {@link SessionClock}, which starts at 0. */
-    long clockMillis;
-
-    /** The agreed time of the last heartbeat. */
-    long beatMillis;
-
-    /** The number of registered speakers. */
-    int speakers;
+    SessionClock.Counters clock = new SessionClock.Counters();
 
     /** The key at which the next scan for expired container and TTL nodes starts. */
     Bytes expiring = Bytes.EMPTY;
@@ -36,9 +30,7 @@ final class TreeCounters {
         WireReader in = new WireReader(encoded);
         TreeCounters counters = new TreeCounters();
         counters.zxid = in.i64("zxid");
-        counters.clockMillis = in.i64("clock");
-        counters.beatMillis = in.i64("beat");
-        counters.speakers = in.u32("speakers", Integer.MAX_VALUE);
+        counters.clock = SessionClock.Counters.read(in);
         counters.expiring = in.bytes("fading", TreeCodec.KEY_BYTES_MAX);
         counters.oldest = in.i64("oldest");
         counters.logBytes = in.i64("log");
@@ -49,9 +41,7 @@ final class TreeCounters {
     Bytes encode() {
         WireWriter out = new WireWriter();
         out.i64(zxid);
-        out.i64(clockMillis);
-        out.i64(beatMillis);
-        out.u32(speakers);
+        clock.write(out);
         out.bytes(expiring);
         out.i64(oldest);
         out.i64(logBytes);

@@ -3,8 +3,11 @@ package io.pbft.zookeeper.tree;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
+import io.pbft.protocol.wire.WireReader;
 import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
+import io.pbft.replica.frontend.SessionClock;
+import io.pbft.replica.frontend.Upload;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -32,12 +35,12 @@ public final class TreeMachine implements StateMachine {
         }
         if (request instanceof TreeRequest.Part part) {
             Run run = new Run(operation, state);
-            run.upload(part.speaker()).add(part);
+            run.upload(part.speaker()).add(part.part(), part.content());
             return run.end(state, part.speaker());
         }
         if (request instanceof TreeRequest.Whole whole) {
             Run run = new Run(operation, state);
-            run.write(run.upload(whole.speaker()).end(whole.parts()), whole.speaker());
+            run.write(uploaded(run.upload(whole.speaker()).end(whole.parts())), whole.speaker());
             return run.end(state, whole.speaker());
         }
         if (request instanceof TreeRequest.Beat beat) {
@@ -59,6 +62,17 @@ public final class TreeMachine implements StateMachine {
                     + " may only read, or only use some keys; a front end for ZooKeeper needs one without such limits");
         }
         return TreeRequest.decode(operation.payload());
+    }
+
+    private static TreeRequest.SessionWrite uploaded(Bytes whole) {
+        if (whole.size() > TreeRequest.LARGE_BYTES_MAX) {
+            throw new IllegalArgumentException(
+                    "a write has at most " + TreeRequest.LARGE_BYTES_MAX + " bytes, not " + whole.size());
+        }
+        WireReader in = new WireReader(whole);
+        TreeRequest.SessionWrite write = TreeCodec.sessionWrite(in);
+        in.end();
+        return write;
     }
 
     private static Bytes read(TreeRequest request, StateView state) {
@@ -115,7 +129,7 @@ public final class TreeMachine implements StateMachine {
                 tree.createBuiltInNodes();
                 draft.keep();
             }
-            this.clock = new SessionClock(draft, counters);
+            this.clock = new SessionClock(draft, Keys.SPEAKERS, counters.clock);
             this.sessions = new Sessions(draft, clock, tree);
         }
 
@@ -123,7 +137,7 @@ public final class TreeMachine implements StateMachine {
             if (!clock.isRegistered(speaker, operation.client())) {
                 throw new IllegalStateException("this front end has not been heard of lately");
             }
-            return new Upload(draft, speaker);
+            return new Upload(draft, Keys.UPLOADS, speaker);
         }
 
         void write(TreeRequest.SessionWrite write, long speaker) {
@@ -185,8 +199,8 @@ public final class TreeMachine implements StateMachine {
 
         /** Advances the session clock, and then deletes expired sessions, containers and TTL nodes. */
         void beat(TreeRequest.Beat beat) {
-            clock.beat(beat, operation.client(), operation.timeMillis());
-            for (long session : clock.expired(EXPIRED_SESSIONS_MAX)) {
+            clock.beat(beat.speaker(), beat.clockMillis(), operation.client(), operation.timeMillis());
+            for (long session : sessions.expired(EXPIRED_SESSIONS_MAX)) {
                 Tree.Now now = next();
                 emit(now, 0, 0, session, Write.CLOSE_SESSION, Errors.OK, sessions.end(session, now));
             }
@@ -232,7 +246,7 @@ public final class TreeMachine implements StateMachine {
             if (!events.isEmpty()) {
                 state.emit(Notice.KEY, new Notice(speaker, counters.zxid).encode());
             }
-            return TreeResult.Written.encode(counters.zxid, counters.speakers, events);
+            return TreeResult.Written.encode(counters.zxid, counters.clock.speakers(), events);
         }
     }
 }

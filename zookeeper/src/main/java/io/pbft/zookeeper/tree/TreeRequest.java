@@ -5,6 +5,7 @@ import io.pbft.protocol.MalformedMessage;
 import io.pbft.protocol.MalformedMessage.Reason;
 import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
+import io.pbft.replica.frontend.Upload;
 import java.util.ArrayList;
 import java.util.List;
 

@@ -1,4 +1,4 @@
-package io.pbft.zookeeper.tree;
+package io.pbft.replica.frontend;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.wire.WireReader;
