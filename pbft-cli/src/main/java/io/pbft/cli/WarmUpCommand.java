@@ -2,7 +2,7 @@ package io.pbft.cli;
 
 import io.pbft.cli.cluster.ClusterFolder;
 import io.pbft.cli.demo.DemoCluster;
-import io.pbft.cli.run.ReplicaCommand;
+import io.pbft.cli.run.BuiltInServices;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Json;
 import io.pbft.client.ClientConfig;
@@ -67,7 +67,7 @@ final class WarmUpCommand implements Callable<Integer> {
                 ClusterConfig config = folder.read();
                 for (int id : config.era().members().ids()) {
                     servers.add(ReplicaServer.start(
-                            config, id, folder.replica(id), ReplicaCommand.services(), ServerOptions.DEFAULT));
+                            config, id, folder.replica(id), BuiltInServices.of(config), ServerOptions.DEFAULT));
                 }
                 ClientConfig identity = ClientConfig.of(
                                 config, 0, folder.client(0).resolve("key.pem"))

@@ -2,11 +2,13 @@ package io.pbft.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.pbft.cli.run.ReplicaCommand;
+import io.pbft.cli.run.BuiltInServices;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Json;
 import io.pbft.client.ClientConfig;
 import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Ed25519;
+import io.pbft.protocol.ClusterConfig;
 import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.server.ServerOptions;
 import io.pbft.replica.server.net.FreePorts;
@@ -194,7 +196,7 @@ class ReleasedDataTest {
 
     private void start(Path dir, int... ids) {
         for (int id : ids) {
-            servers.add(ReplicaServer.fromDirectory(dir, id, ReplicaCommand.services(), ServerOptions.DEFAULT));
+            servers.add(ReplicaServer.fromDirectory(dir, id, BuiltInServices.of(ClusterConfig.read(dir.resolve("cluster.json"), new Ed25519())), ServerOptions.DEFAULT));
         }
     }
 

@@ -2,7 +2,6 @@ package io.pbft.cli.cluster;
 
 import io.pbft.cli.support.CliException;
 import io.pbft.crypto.Bytes;
-import io.pbft.crypto.Digest;
 import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.KeyFiles;
 import io.pbft.crypto.PublicKey;
@@ -13,6 +12,7 @@ import io.pbft.protocol.ClusterConfig.ReplicaInfo;
 import io.pbft.protocol.ConfigException;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.ProtocolParameters;
+import io.pbft.protocol.membership.ClusterIds;
 import io.pbft.protocol.wire.Addresses;
 import io.pbft.replica.server.ReplicaFolder;
 import java.io.IOException;
@@ -193,10 +193,8 @@ public record ClusterFolder(Path path) {
                 clients.add(new ClientInfo(i, newKey(client(i), random)));
             }
             Administrators administrators = new Administrators(1, List.of(newKey(admin(0), random)));
-            byte[] clusterId = new byte[Digest.SIZE];
-            random.nextBytes(clusterId);
             ClusterConfig config = new ClusterConfig(
-                    Digest.copyOf(clusterId, 0, Digest.SIZE),
+                    ClusterIds.create(random),
                     replicas,
                     clients,
                     ProtocolParameters.NEW_CLUSTER,

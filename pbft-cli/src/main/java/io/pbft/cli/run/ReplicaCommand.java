@@ -12,19 +12,14 @@ import io.pbft.cli.support.Log;
 import io.pbft.crypto.NativeProvider;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ConfigException;
-import io.pbft.replica.StateMachine;
-import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.server.Corruption;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.server.ServerOptions;
-import io.pbft.replica.service.Services;
 import io.pbft.simulator.BehaviourSpec;
 import io.pbft.simulator.byzantine.LiveLiar;
 import io.pbft.simulator.model.Recording;
 import io.pbft.transport.TransportException;
-import io.pbft.zookeeper.tree.TreeMachine;
-import io.pbft.zookeeper.tree.TreeRequest;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.InetSocketAddress;
@@ -194,7 +189,7 @@ public final class ReplicaCommand implements Callable<Integer> {
             return EndSignal.during(
                     () -> {
                         try (ReplicaServer server =
-                                ReplicaServer.start(cluster, id, folder.replica(id), services(), chosen)) {
+                                ReplicaServer.start(cluster, id, folder.replica(id), BuiltInServices.of(cluster), chosen)) {
                             LOG.debug("replica {} has its endpoint on port {}", id, server.adminPort());
                             return end.join();
                         }
@@ -210,11 +205,6 @@ public final class ReplicaCommand implements Callable<Integer> {
     private static boolean isListenFailure(RuntimeException e) {
         return e instanceof TransportException
                 || (e instanceof ConfigException config && config.file().equals("--admin"));
-    }
-
-    /** Returns the key-value service combined with the ZooKeeper-compatible tree. */
-    public static StateMachine services() {
-        return Services.of(new KvStateMachine()).with(TreeRequest.SERVICE, new TreeMachine());
     }
 
     public Log.Format logFormat() {

@@ -1,7 +1,6 @@
 package io.pbft.replica.server;
 
 import io.pbft.crypto.Bytes;
-import io.pbft.crypto.Digest;
 import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.KeyFiles;
 import io.pbft.crypto.PublicKey;
@@ -11,6 +10,7 @@ import io.pbft.protocol.ClusterConfig.ClientInfo;
 import io.pbft.protocol.ClusterConfig.ReplicaInfo;
 import io.pbft.protocol.ConfigException;
 import io.pbft.protocol.ProtocolParameters;
+import io.pbft.protocol.membership.ClusterIds;
 import io.pbft.replica.server.net.FreePorts;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -146,10 +146,8 @@ public final class NewCluster {
         for (int id = 0; id < clients; id++) {
             identities.add(new ClientInfo(id, known.get(addresses.size() + id)));
         }
-        byte[] clusterId = new byte[Digest.SIZE];
-        random.nextBytes(clusterId);
         return new ClusterConfig(
-                Digest.copyOf(clusterId, 0, Digest.SIZE),
+                ClusterIds.create(random),
                 replicas,
                 identities,
                 parameters,

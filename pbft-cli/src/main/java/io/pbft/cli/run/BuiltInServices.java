@@ -1,0 +1,50 @@
+package io.pbft.cli.run;
+
+import io.pbft.checkpoint.State;
+import io.pbft.checkpoint.StateView;
+import io.pbft.crypto.Bytes;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.membership.ClusterIds;
+import io.pbft.replica.Operation;
+import io.pbft.replica.Releases;
+import io.pbft.replica.StateMachine;
+import io.pbft.replica.kv.KvStateMachine;
+import io.pbft.replica.service.Services;
+import io.pbft.zookeeper.tree.TreeMachine;
+import io.pbft.zookeeper.tree.TreeRequest;
+
+/** The services that {@code pbft replica} hosts. */
+public final class BuiltInServices {
+    private BuiltInServices() {}
+
+    /** Returns the state machine for a replica of the given cluster. */
+    public static Services of(ClusterConfig cluster) {
+        return Services.of(new KvStateMachine()).with(TreeRequest.SERVICE, new TreeMachine());
+    }
+
+    /**
+     * Wraps a service that older releases lack, so that a rolling upgrade can add it. Version 1 behaves as if the
+     * service did not exist, and version 2 is the service. An older cluster stays at version 1 until an administrator
+     * runs {@code pbft upgrade activate --service NAME=2}.
+     *
+     * @param generation the first {@link ClusterIds generation} of clusters that start at version 2
+     */
+    static Releases added(ClusterConfig cluster, int generation, String name, StateMachine machine) {
+        return ClusterIds.generation(cluster.clusterId()) >= generation
+                ? Releases.of(name, 2, machine)
+                : Releases.of(name, 1, new Absent()).with(2, machine, state -> {});
+    }
+
+    /** Fails every operation with exactly the result that release 0.2.0 produces for an unknown service. */
+    private static final class Absent implements StateMachine {
+        @Override
+        public Bytes apply(Operation operation, State state) {
+            return query(operation, state);
+        }
+
+        @Override
+        public Bytes query(Operation operation, StateView state) {
+            throw new IllegalArgumentException("this cluster has no service of that name");
+        }
+    }
+}
