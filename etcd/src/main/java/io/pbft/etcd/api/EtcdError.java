@@ -27,9 +27,11 @@ public enum EtcdError {
     KEY_TOO_LONG(3, "pbft: a key may have at most 4000 bytes"),
     TOO_MANY_KEYS(8, "pbft: a request may delete or compare at most 20000 keys; split it into smaller ranges"),
     TOO_MANY_LEASE_KEYS(8, "pbft: a lease may have at most 20000 keys; use several leases"),
-    RESPONSE_TOO_LARGE(8, "pbft: the response would exceed 256 MiB; set a limit and read the range in pages"),
+    RESPONSE_TOO_LARGE(8, "pbft: the response is too large; set a limit and read the range in pages"),
     /** The write took effect, but a compaction removed the values for its response. */
     RESPONSE_COMPACTED(14, "pbft: the write succeeded, but a compaction removed the values for its response"),
+    /** The write took effect, but its response does not fit into the front end's memory. */
+    RESPONSE_DROPPED(8, "pbft: the write succeeded, but its response is too large to send"),
     /** The cluster rejected the request, for example because it does not run the etcd service. */
     REJECTED(14, "pbft: the cluster rejected the request");
 

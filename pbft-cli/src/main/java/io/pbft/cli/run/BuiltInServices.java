@@ -3,6 +3,7 @@ package io.pbft.cli.run;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
+import io.pbft.etcd.store.EtcdMachine;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.membership.ClusterIds;
 import io.pbft.replica.Operation;
@@ -19,7 +20,9 @@ public final class BuiltInServices {
 
     /** Returns the state machine for a replica of the given cluster. */
     public static Services of(ClusterConfig cluster) {
-        return Services.of(new KvStateMachine()).with(TreeRequest.SERVICE, new TreeMachine());
+        return Services.of(new KvStateMachine())
+                .with(TreeRequest.SERVICE, new TreeMachine())
+                .with(EtcdMachine.SERVICE, added(cluster, 1, EtcdMachine.SERVICE, new EtcdMachine()));
     }
 
     /**

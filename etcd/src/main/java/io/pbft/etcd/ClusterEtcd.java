@@ -1,0 +1,177 @@
+package io.pbft.etcd;
+
+import io.pbft.client.ClientConfig;
+import io.pbft.etcd.api.Etcd;
+import io.pbft.etcd.api.Kv.CompactionRequest;
+import io.pbft.etcd.api.Kv.CompactionResponse;
+import io.pbft.etcd.api.Kv.DeleteRangeRequest;
+import io.pbft.etcd.api.Kv.DeleteRangeResponse;
+import io.pbft.etcd.api.Kv.PutRequest;
+import io.pbft.etcd.api.Kv.PutResponse;
+import io.pbft.etcd.api.Kv.RangeRequest;
+import io.pbft.etcd.api.Kv.RangeResponse;
+import io.pbft.etcd.api.Kv.TxnRequest;
+import io.pbft.etcd.api.Kv.TxnResponse;
+import io.pbft.etcd.api.Lease.LeaseGrantRequest;
+import io.pbft.etcd.api.Lease.LeaseGrantResponse;
+import io.pbft.etcd.api.Lease.LeaseKeepAliveRequest;
+import io.pbft.etcd.api.Lease.LeaseKeepAliveResponse;
+import io.pbft.etcd.api.Lease.LeaseLeasesResponse;
+import io.pbft.etcd.api.Lease.LeaseRevokeRequest;
+import io.pbft.etcd.api.Lease.LeaseRevokeResponse;
+import io.pbft.etcd.api.Lease.LeaseTimeToLiveRequest;
+import io.pbft.etcd.api.Lease.LeaseTimeToLiveResponse;
+import io.pbft.etcd.api.ResponseHeader;
+import io.pbft.etcd.api.Status;
+import io.pbft.etcd.api.Watch;
+import io.pbft.protocol.ConfigException;
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ScheduledExecutorService;
+
+/**
+ * etcd's API on a pbft cluster whose replicas host {@link io.pbft.etcd.store.EtcdMachine}. It accepts a result only if
+ * at least f + 1 replicas agree on it. All reads are linearizable, including those that request only serializability.
+ * Thread-safe.
+ */
+public final class ClusterEtcd implements Etcd, AutoCloseable {
+    /**
+     * The optional behavior of a front end.
+     *
+     * @param progressInterval how often an idle watcher receives progress, if it has requested notifications
+     * @param autoCompactionRevisions the number of revisions that automatic compaction retains, or 0 for no such limit
+     * @param autoCompactionAge the time span that automatic compaction retains, or zero for no such limit
+     */
+    public record Options(Duration progressInterval, long autoCompactionRevisions, Duration autoCompactionAge) {
+        /** Progress every ten minutes and no automatic compaction, as in etcd. */
+        public static final Options DEFAULT = new Options(Duration.ofMinutes(10), 0, Duration.ZERO);
+
+        public Options {
+            if (progressInterval.toMillis() <= 0 || autoCompactionRevisions < 0 || autoCompactionAge.isNegative()) {
+                throw new IllegalArgumentException(
+                        "The progress interval must be positive, and the compaction limits must not be negative");
+            }
+        }
+    }
+
+    private final Driver driver;
+
+    private ClusterEtcd(Driver driver) {
+        this.driver = driver;
+    }
+
+    /**
+     * Connects to a cluster in the background. Requests may be made immediately.
+     *
+     * @param config the cluster and the identity to use in it; this client must have unrestricted permissions
+     * @param loop a single-threaded executor that runs the front end and completes its futures. It must keep running
+     *     until {@link #close} has returned
+     * @throws ConfigException if the cluster has not activated protocol version 2
+     */
+    public static ClusterEtcd start(ClientConfig config, ScheduledExecutorService loop, Options options) {
+        if (!config.cluster().administrators().exist()) {
+            // Release 0.1.0 rejects unknown services with a different result, so one request would split the replicas.
+            throw new ConfigException(
+                    "cluster.json",
+                    "administrators",
+                    "the etcd service needs protocol version 2. Upgrade all replicas, run 'pbft upgrade activate' and"
+                            + " 'pbft upgrade activate --service etcd=2', and use the updated cluster.json");
+        }
+        Driver driver = new Driver(config, loop, options);
+        driver.start();
+        return new ClusterEtcd(driver);
+    }
+
+    /**
+     * Returns a future that completes when the cluster has executed the first heartbeat. It fails with an {@link
+     * io.pbft.etcd.api.EtcdException} if the cluster rejects that heartbeat, for example because the service is not
+     * active. While the cluster is unreachable, it does not complete.
+     */
+    public CompletableFuture<Void> ready() {
+        return driver.ready();
+    }
+
+    @Override
+    public CompletableFuture<RangeResponse> range(RangeRequest request) {
+        return driver.call((core, callback) -> core.range(request, callback));
+    }
+
+    @Override
+    public CompletableFuture<PutResponse> put(PutRequest request) {
+        return driver.call((core, callback) -> core.put(request, callback));
+    }
+
+    @Override
+    public CompletableFuture<DeleteRangeResponse> deleteRange(DeleteRangeRequest request) {
+        return driver.call((core, callback) -> core.deleteRange(request, callback));
+    }
+
+    @Override
+    public CompletableFuture<TxnResponse> txn(TxnRequest request) {
+        return driver.call((core, callback) -> core.txn(request, callback));
+    }
+
+    @Override
+    public CompletableFuture<CompactionResponse> compact(CompactionRequest request) {
+        return driver.call((core, callback) -> core.compact(request, callback));
+    }
+
+    @Override
+    public CompletableFuture<LeaseGrantResponse> leaseGrant(LeaseGrantRequest request) {
+        return driver.call((core, callback) -> core.leases().grant(request, callback));
+    }
+
+    @Override
+    public CompletableFuture<LeaseRevokeResponse> leaseRevoke(LeaseRevokeRequest request) {
+        return driver.call((core, callback) -> core.leases().revoke(request, callback));
+    }
+
+    @Override
+    public CompletableFuture<LeaseKeepAliveResponse> leaseKeepAlive(LeaseKeepAliveRequest request) {
+        return driver.call((core, callback) -> core.leases().keepAlive(request, callback));
+    }
+
+    @Override
+    public CompletableFuture<LeaseTimeToLiveResponse> leaseTimeToLive(LeaseTimeToLiveRequest request) {
+        return driver.call((core, callback) -> core.leases().timeToLive(request, callback));
+    }
+
+    @Override
+    public CompletableFuture<LeaseLeasesResponse> leaseLeases() {
+        return driver.call((core, callback) -> core.leases().list(callback));
+    }
+
+    @Override
+    public CompletableFuture<Status> status() {
+        return driver.call((core, callback) -> core.status(callback));
+    }
+
+    @Override
+    public Watch.Stream watch(Watch.Listener listener) {
+        return driver.watch(listener);
+    }
+
+    @Override
+    public ResponseHeader header() {
+        return driver.header();
+    }
+
+    @Override
+    public boolean hasLeader() {
+        return driver.hasLeader();
+    }
+
+    @Override
+    public void onLeaderLost(Runnable action) {
+        driver.onLeaderLost(action);
+    }
+
+    /**
+     * Fails the outstanding requests and streams, and disconnects. Leases stay valid, so clients can renew them through
+     * a different front end.
+     */
+    @Override
+    public void close() {
+        driver.close();
+    }
+}

@@ -1,0 +1,363 @@
+package io.pbft.etcd;
+
+import io.pbft.client.ClientConfig;
+import io.pbft.client.ClosedException;
+import io.pbft.client.EventsEndedException;
+import io.pbft.client.Follower;
+import io.pbft.client.OperationFailedException;
+import io.pbft.client.OverloadedException;
+import io.pbft.client.PbftClient;
+import io.pbft.client.PbftException;
+import io.pbft.client.ReadMode;
+import io.pbft.client.RejectedException;
+import io.pbft.client.Reply;
+import io.pbft.crypto.Bytes;
+import io.pbft.etcd.api.EtcdError;
+import io.pbft.etcd.api.EtcdException;
+import io.pbft.etcd.api.ResponseHeader;
+import io.pbft.etcd.api.Watch;
+import io.pbft.etcd.core.Callback;
+import io.pbft.etcd.core.Effects;
+import io.pbft.etcd.core.FrontEnd;
+import io.pbft.etcd.store.EtcdMachine;
+import io.pbft.protocol.Emitted;
+import io.pbft.protocol.Place;
+import io.pbft.protocol.service.Service;
+import java.security.SecureRandom;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Queue;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.ScheduledFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.BiConsumer;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Runs the front end's core on an executor, and connects it to a cluster client. Every input passes through a queue,
+ * even on the executor's own thread. Callbacks therefore never re-enter the core, and the inputs that arrive together
+ * form one round. Thread-safe.
+ */
+final class Driver {
+    private static final Logger LOG = LoggerFactory.getLogger(ClusterEtcd.class);
+    private static final Bytes PREFIX = Service.prefix(EtcdMachine.SERVICE);
+
+    /** The time for one command, which covers a few view changes. */
+    private static final Duration DEADLINE = Duration.ofSeconds(15);
+
+    private static final int TICK_MILLIS = 20;
+
+    /** A round ends after this many inputs, so that a steady stream of requests cannot delay their commands. */
+    private static final int ROUND_INPUTS_MAX = 4_096;
+
+    private static final long RESPONSE_BYTES = 512 << 20;
+    private static final long BUFFER_BYTES = 16 << 20;
+    private static final long WINDOW_BYTES = 1 << 20;
+
+    private final PbftClient client;
+    private final ScheduledExecutorService loop;
+    private final FrontEnd core;
+    private final Queue<Runnable> inputs = new ConcurrentLinkedQueue<>();
+    private final AtomicBoolean scheduled = new AtomicBoolean();
+    private final CompletableFuture<Void> ready = new CompletableFuture<>();
+    private final List<Runnable> leaderActions = new CopyOnWriteArrayList<>();
+    private volatile ResponseHeader header;
+    private volatile boolean hasLeader;
+    private volatile boolean stopped;
+    private volatile @Nullable ScheduledFuture<?> ticks;
+    private String loggedFailure = "";
+
+    Driver(ClientConfig config, ScheduledExecutorService loop, ClusterEtcd.Options options) {
+        long clusterId = (config.cluster().clusterId().toBytes().getLong(0) >>> 2) + 1;
+        FrontEnd.Settings settings = new FrontEnd.Settings(
+                clusterId,
+                clusterId + 1 + config.clientId(),
+                new SecureRandom().nextLong() & Long.MAX_VALUE,
+                options.progressInterval().toMillis(),
+                options.autoCompactionRevisions(),
+                options.autoCompactionAge().toMillis(),
+                Math.min(RESPONSE_BYTES, Runtime.getRuntime().maxMemory() / 3),
+                BUFFER_BYTES,
+                WINDOW_BYTES);
+        this.loop = loop;
+        this.core = new FrontEnd(settings, this::send);
+        this.header = core.header();
+        this.client = PbftClient.connect(config.withCallbacks(Runnable::run).withWhenFull(ClientConfig.WhenFull.FAIL));
+    }
+
+    void start() {
+        ticks = loop.scheduleWithFixedDelay(this::round, 0, TICK_MILLIS, TimeUnit.MILLISECONDS);
+        subscribe();
+    }
+
+    private void subscribe() {
+        var unused = client.follow(PREFIX, Place.NOW, new Notifications());
+    }
+
+    <T> CompletableFuture<T> call(BiConsumer<FrontEnd, Callback<T>> request) {
+        Response<T> response = new Response<>();
+        enqueue(() -> {
+            if (stopped) {
+                response.fail(new EtcdException(EtcdError.STOPPED));
+            } else {
+                request.accept(core, response);
+            }
+        });
+        return response;
+    }
+
+    Watch.Stream watch(Watch.Listener listener) {
+        QueuedStream stream = new QueuedStream();
+        enqueue(() -> {
+            if (stopped) {
+                listener.onError(new EtcdException(EtcdError.STOPPED));
+            } else {
+                stream.target = core.watch(listener);
+            }
+        });
+        return stream;
+    }
+
+    private void enqueue(Runnable input) {
+        inputs.add(input);
+        if (stopped) {
+            // The executor may have ended. Inputs no longer use the core, so any thread can run them.
+            runInputs(Integer.MAX_VALUE);
+        } else {
+            schedule();
+        }
+    }
+
+    private void schedule() {
+        if (!scheduled.get() && scheduled.compareAndSet(false, true)) {
+            try {
+                loop.execute(this::round);
+            } catch (RejectedExecutionException e) {
+                LOG.debug("The executor of the etcd front end has been shut down", e);
+                stopped = true;
+                runInputs(Integer.MAX_VALUE);
+            }
+        }
+    }
+
+    private void runInputs(int max) {
+        for (int i = 0; i < max; i++) {
+            Runnable input = inputs.poll();
+            if (input == null) {
+                return;
+            }
+            input.run();
+        }
+    }
+
+    private void round() {
+        if (stopped) {
+            return;
+        }
+        try {
+            scheduled.set(true);
+            core.tick(TimeUnit.NANOSECONDS.toMillis(System.nanoTime()));
+            runInputs(ROUND_INPUTS_MAX);
+            if (!stopped) {
+                core.flush();
+                publish();
+            }
+        } catch (RuntimeException e) {
+            // The core may be inconsistent, and continuing could make a watcher miss events without noticing.
+            LOG.error("The etcd front end stopped because of an internal error. Restart it.", e);
+            stop();
+        }
+        scheduled.set(false);
+        if (!inputs.isEmpty()) {
+            schedule();
+        }
+    }
+
+    /** Makes the core's state visible to other threads, and reports changes in the cluster's availability. */
+    private void publish() {
+        header = core.header();
+        if (core.hasLeader() && !hasLeader) {
+            hasLeader = true;
+            loggedFailure = "";
+            if (!ready.complete(null)) {
+                LOG.info("The cluster is executing requests again");
+            }
+        } else if (!core.hasLeader() && hasLeader) {
+            LOG.warn("The cluster has not executed a heartbeat for two seconds");
+            loseLeader();
+        }
+        EtcdException failure = core.heartbeatFailure();
+        if (failure != null && failure.error() == EtcdError.REJECTED) {
+            String message = String.valueOf(failure.getMessage());
+            if (!ready.completeExceptionally(failure) && !message.equals(loggedFailure)) {
+                LOG.warn("{}", message);
+            }
+            loggedFailure = message;
+        }
+    }
+
+    private void loseLeader() {
+        hasLeader = false;
+        leaderActions.forEach(Runnable::run);
+    }
+
+    private void send(long id, Effects.Mode mode, Bytes command) {
+        Bytes operation = PREFIX.concat(command);
+        CompletableFuture<Reply> reply = switch (mode) {
+            case ORDERED -> client.submit(operation, DEADLINE);
+            case FAST -> client.read(operation, ReadMode.FAST, DEADLINE);
+            case STALE -> client.read(operation, ReadMode.STALE, DEADLINE);
+        };
+        var unused = reply.whenComplete((done, failure) -> toCore(() -> complete(id, done, failure)));
+    }
+
+    private void toCore(Runnable input) {
+        enqueue(() -> {
+            if (!stopped) {
+                input.run();
+            }
+        });
+    }
+
+    private void complete(long id, @Nullable Reply reply, @Nullable Throwable failure) {
+        if (reply != null) {
+            core.answered(id, reply.result());
+        } else if (failure instanceof RejectedException rejected
+                && rejected.reason() == RejectedException.Reason.RESULTS_FULL) {
+            core.answered(id, Bytes.EMPTY);
+        } else {
+            core.failed(id, translate(failure));
+        }
+    }
+
+    private static EtcdException translate(@Nullable Throwable failure) {
+        String message = String.valueOf(failure == null ? null : failure.getMessage());
+        if (failure instanceof OperationFailedException && message.contains("no service of that name")) {
+            return new EtcdException(
+                    EtcdError.REJECTED,
+                    "its etcd service is not active. Upgrade all replicas, and then run"
+                            + " 'pbft upgrade activate --service etcd=2'");
+        }
+        if (failure instanceof OperationFailedException || failure instanceof RejectedException) {
+            return new EtcdException(EtcdError.REJECTED, message);
+        }
+        if (failure instanceof OverloadedException) {
+            return new EtcdException(EtcdError.TOO_MANY_REQUESTS);
+        }
+        LOG.debug("A command failed: {}", message);
+        return new EtcdException(failure instanceof ClosedException ? EtcdError.STOPPED : EtcdError.TIMEOUT);
+    }
+
+    CompletableFuture<Void> ready() {
+        return ready.copy();
+    }
+
+    ResponseHeader header() {
+        return header;
+    }
+
+    boolean hasLeader() {
+        return hasLeader;
+    }
+
+    void onLeaderLost(Runnable action) {
+        leaderActions.add(action);
+    }
+
+    /** Runs on the executor. */
+    private void stop() {
+        stopped = true;
+        core.stop();
+        ready.completeExceptionally(new EtcdException(EtcdError.STOPPED));
+        if (hasLeader) {
+            loseLeader();
+        }
+        runInputs(Integer.MAX_VALUE);
+    }
+
+    void close() {
+        ScheduledFuture<?> timer = ticks;
+        if (timer != null) {
+            timer.cancel(false);
+        }
+        toCore(this::stop);
+        client.close(Duration.ofSeconds(1));
+    }
+
+    /** A future that the core completes. */
+    private static final class Response<T> extends CompletableFuture<T> implements Callback<T> {
+        @Override
+        public void succeed(T value) {
+            complete(value);
+        }
+
+        @Override
+        public void fail(EtcdException error) {
+            completeExceptionally(error);
+        }
+    }
+
+    /** Forwards the calls on a watch stream to the core. */
+    private final class QueuedStream implements Watch.Stream {
+        private Watch.@Nullable Stream target;
+
+        private void forward(Consumer<Watch.Stream> action) {
+            toCore(() -> {
+                if (target != null) {
+                    action.accept(target);
+                }
+            });
+        }
+
+        @Override
+        public void send(Watch.WatchRequest request) {
+            forward(stream -> stream.send(request));
+        }
+
+        @Override
+        public void acknowledge() {
+            forward(Watch.Stream::acknowledge);
+        }
+
+        @Override
+        public void close() {
+            forward(Watch.Stream::close);
+        }
+    }
+
+    /** Forwards the revisions that the state machine emits, so that watchers need not poll. */
+    private final class Notifications implements Follower<Emitted> {
+        private boolean subscribed;
+
+        @Override
+        public void onEvents(List<Emitted> events) {
+            long revision = events.get(events.size() - 1).body().getLong(0);
+            toCore(() -> core.committed(revision));
+        }
+
+        @Override
+        public void onQuiet(Place place, Instant asOf) {
+            if (!subscribed) {
+                subscribed = true;
+                toCore(() -> core.setNotified(true));
+            }
+        }
+
+        @Override
+        public void onEnd(PbftException cause) {
+            toCore(() -> core.setNotified(false));
+            if (cause instanceof EventsEndedException ended && ended.reason() == EventsEndedException.Reason.GONE) {
+                subscribe();
+            }
+        }
+    }
+}

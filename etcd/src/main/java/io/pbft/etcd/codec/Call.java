@@ -1,0 +1,71 @@
+package io.pbft.etcd.codec;
+
+import io.pbft.crypto.Bytes;
+import io.pbft.etcd.api.Kv.TxnRequest;
+
+/** One request to the state machine. Any call may result in {@link Result.Failed}. */
+public sealed interface Call {
+    /** Returns whether the call can run as a query. */
+    default boolean isReadOnly() {
+        return true;
+    }
+
+    /** A call that always changes the state. */
+    sealed interface Write extends Call {
+        @Override
+        default boolean isReadOnly() {
+            return false;
+        }
+    }
+
+    /**
+     * Runs a transaction, with the result {@link Result.Executed}.
+     *
+     * @param plain whether the transaction only wraps a request that the client sent by itself. etcd checks plain requests
+     *     slightly differently
+     */
+    record Txn(TxnRequest request, boolean plain) implements Call {
+        @Override
+        public boolean isReadOnly() {
+            return Requests.isReadOnly(request);
+        }
+    }
+
+    /** Discards the history before a revision, with the result {@link Result.Store}. */
+    record Compact(long revision) implements Write {}
+
+    /** Creates a lease, with the result {@link Result.LeaseState}. */
+    record Grant(long id, long ttl) implements Write {}
+
+    /** Deletes a lease and its keys, with the result {@link Result.Store}. */
+    record Revoke(long id) implements Write {}
+
+    /** Renews a lease, with the result {@link Result.LeaseState}. */
+    record KeepAlive(long id) implements Write {}
+
+    /** Advances the clock, expires leases and removes compacted history, with the result {@link Result.Store}. */
+    record Beat(long speaker, long clockMillis) implements Write {}
+
+    /** Reads the {@link Result.Store}. */
+    record Status() implements Call {}
+
+    /** Reads a {@link Result.LeaseState}, optionally with a page of the keys that start at {@code from}. */
+    record TimeToLive(long id, boolean keys, Bytes from) implements Call {}
+
+    /** Reads a {@link Result.LeaseList}. Its IDs start at {@code from} and are in unsigned order. */
+    record ListLeases(long from) implements Call {}
+
+    /**
+     * Reads a {@link Result.Page} of a range in a past view.
+     *
+     * @param resume the {@link Result.Page#resume} of the previous page, or 0
+     * @param take the number of keys to return; further keys are only counted
+     */
+    record Scan(KeyRange range, long view, long resume, int take, boolean values) implements Call {}
+
+    /** Reads one {@link Result.ValuePart} of the large value at {@code position}, which is visible in {@code view}. */
+    record Value(long view, long position, int part) implements Call {}
+
+    /** Reads the {@link Result.Changes} in a range, from a position up to and including a revision. */
+    record Log(KeyRange range, long from, long lastRevision, boolean previous) implements Call {}
+}

@@ -1,0 +1,106 @@
+package io.pbft.etcd.codec;
+
+import io.pbft.crypto.Bytes;
+import io.pbft.protocol.wire.WireReader;
+import io.pbft.protocol.wire.WireWriter;
+
+/** Encodes and decodes {@link Call calls}. The first byte identifies the kind of call. */
+public final class CallCodec {
+    private CallCodec() {}
+
+    public static Bytes encode(Call call) {
+        WireWriter out = WireWriter.scratch();
+        if (call instanceof Call.Txn txn) {
+            out.u8(0);
+            TxnCodec.write(out, txn.request());
+            out.bool(txn.plain());
+        } else if (call instanceof Call.Compact compact) {
+            numbers(out, 1, compact.revision());
+        } else if (call instanceof Call.Grant grant) {
+            numbers(out, 2, grant.id(), grant.ttl());
+        } else if (call instanceof Call.Revoke revoke) {
+            numbers(out, 3, revoke.id());
+        } else if (call instanceof Call.KeepAlive keepAlive) {
+            numbers(out, 4, keepAlive.id());
+        } else if (call instanceof Call.Beat beat) {
+            numbers(out, 5, beat.speaker(), beat.clockMillis());
+        } else if (call instanceof Call.Status) {
+            out.u8(6);
+        } else if (call instanceof Call.TimeToLive timeToLive) {
+            numbers(out, 7, timeToLive.id());
+            out.bool(timeToLive.keys());
+            out.bytes(timeToLive.from());
+        } else if (call instanceof Call.ListLeases list) {
+            numbers(out, 8, list.from());
+        } else if (call instanceof Call.Scan scan) {
+            range(out, 9, scan.range());
+            out.i64(scan.view());
+            out.i64(scan.resume());
+            out.u32(scan.take());
+            out.bool(scan.values());
+        } else if (call instanceof Call.Value value) {
+            numbers(out, 10, value.view(), value.position());
+            out.u8(value.part());
+        } else {
+            Call.Log log = (Call.Log) call;
+            range(out, 11, log.range());
+            out.i64(log.from());
+            out.i64(log.lastRevision());
+            out.bool(log.previous());
+        }
+        return out.toBytes();
+    }
+
+    private static void numbers(WireWriter out, int kind, long... numbers) {
+        out.u8(kind);
+        for (long number : numbers) {
+            out.i64(number);
+        }
+    }
+
+    private static void range(WireWriter out, int kind, KeyRange range) {
+        out.u8(kind);
+        out.bytes(range.from());
+        out.bytes(range.to());
+    }
+
+    /**
+     * Decodes one call from untrusted bytes.
+     *
+     * @throws io.pbft.protocol.MalformedMessage if the bytes are invalid
+     */
+    public static Call decode(Bytes encoded) {
+        WireReader in = WireReader.ofViews(encoded);
+        Call call = read(in);
+        in.end();
+        return call;
+    }
+
+    static Call read(WireReader in) {
+        return switch (in.u8("call", 11)) {
+            case 0 -> new Call.Txn(TxnCodec.read(in), in.bool("plain"));
+            case 1 -> new Call.Compact(in.anyI64("revision"));
+            case 2 -> new Call.Grant(in.anyI64("id"), in.anyI64("ttl"));
+            case 3 -> new Call.Revoke(in.anyI64("id"));
+            case 4 -> new Call.KeepAlive(in.anyI64("id"));
+            case 5 -> new Call.Beat(in.i64("speaker"), in.anyI64("clock"));
+            case 6 -> new Call.Status();
+            case 7 -> new Call.TimeToLive(in.anyI64("id"), in.bool("keys"), bound(in));
+            case 8 -> new Call.ListLeases(in.anyI64("from"));
+            case 9 ->
+                new Call.Scan(
+                        new KeyRange(bound(in), bound(in)),
+                        in.i64("view"),
+                        in.i64("resume"),
+                        in.u32("take", Integer.MAX_VALUE),
+                        in.bool("values"));
+            case 10 -> new Call.Value(in.i64("view"), in.i64("position"), in.u8("part", 0xFF));
+            default ->
+                new Call.Log(new KeyRange(bound(in), bound(in)), in.i64("from"), in.i64("last"), in.bool("previous"));
+        };
+    }
+
+    static Bytes bound(WireReader in) {
+        return in.bytes("bound", KeyRange.BOUND_BYTES_MAX);
+    }
+}

@@ -1,0 +1,84 @@
+package io.pbft.etcd.codec;
+
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.protocol.wire.WireReader;
+import io.pbft.protocol.wire.WireWriter;
+import io.pbft.replica.frontend.Upload;
+import java.util.ArrayList;
+import java.util.List;
+
+/** One operation or query of the cluster. Its result is a list of {@link Result results}. */
+public sealed interface Command {
+    /**
+     * Runs independent calls in order. If the result or the work budget is used up, there are fewer results than calls.
+     * The remaining calls have not run, and the front end sends them again. The first call always runs.
+     */
+    record Batch(List<Call> calls) implements Command {}
+
+    /** Stores one part of a large call. Each front end uploads one call at a time. */
+    record Part(long speaker, int index, Bytes content) implements Command {}
+
+    /**
+     * Runs the uploaded call.
+     *
+     * @param digest the digest of the call. It prevents a delayed part of an abandoned upload from changing this call
+     */
+    record Whole(long speaker, int parts, Digest digest) implements Command {}
+
+    /** Encodes a {@link Batch} of calls that {@link CallCodec} has already encoded. */
+    static Bytes batch(List<Bytes> calls) {
+        WireWriter out = WireWriter.scratch();
+        out.u8(0);
+        out.u32(calls.size());
+        calls.forEach(out::raw);
+        return out.toBytes();
+    }
+
+    /** Encodes a {@link Part}. */
+    static Bytes part(long speaker, int index, Bytes content) {
+        WireWriter out = WireWriter.scratch();
+        out.u8(1);
+        out.i64(speaker);
+        out.u32(index);
+        out.bytes(content);
+        return out.toBytes();
+    }
+
+    /** Encodes a {@link Whole}. */
+    static Bytes whole(long speaker, int parts, Digest digest) {
+        WireWriter out = WireWriter.scratch();
+        out.u8(2);
+        out.i64(speaker);
+        out.u32(parts);
+        out.digest(digest);
+        return out.toBytes();
+    }
+
+    /**
+     * Decodes untrusted bytes. The command shares memory with them.
+     *
+     * @throws io.pbft.protocol.MalformedMessage if the bytes are invalid
+     */
+    static Command decode(Bytes encoded) {
+        WireReader in = WireReader.ofViews(encoded);
+        Command command = switch (in.u8("command", 2)) {
+            case 0 -> {
+                int count = in.count("calls", EtcdLimits.CALLS_MAX, 1);
+                List<Call> calls = new ArrayList<>(count);
+                for (int i = 0; i < count; i++) {
+                    calls.add(CallCodec.read(in));
+                }
+                yield new Batch(calls);
+            }
+            case 1 ->
+                new Part(
+                        in.i64("speaker"),
+                        in.u32("index", Upload.PARTS_MAX - 1),
+                        in.bytes("content", EtcdLimits.COMMAND_BYTES_MAX));
+            default -> new Whole(in.i64("speaker"), in.u32("parts", Upload.PARTS_MAX), in.digest("digest"));
+        };
+        in.end();
+        return command;
+    }
+}

@@ -1,0 +1,73 @@
+package io.pbft.etcd.codec;
+
+import io.pbft.crypto.Bytes;
+import io.pbft.etcd.api.EtcdError;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The result of one {@link Call}. Results that describe the past omit the current revision, so that replicas at
+ * different sequence numbers still return the same bytes.
+ */
+public sealed interface Result {
+    /** The call had no effect. */
+    record Failed(EtcdError error) implements Result {}
+
+    /** The replica has not reached the requested revision yet. */
+    record NotYet() implements Result {}
+
+    /** The requested history has been removed by the compaction at this revision, or by an earlier one. */
+    record Gone(long compactRevision) implements Result {}
+
+    /**
+     * The state of the store after the call.
+     *
+     * @param backlog whether expired leases or compacted history are waiting for the next heartbeat
+     */
+    record Store(long revision, long compactRevision, long bytes, boolean backlog) implements Result {}
+
+    /**
+     * The result of a transaction.
+     *
+     * @param revision the revision before the transaction
+     * @param steps one step for the transaction and one for each executed operation, in execution order
+     */
+    record Executed(long revision, List<Step> steps) implements Result {}
+
+    /**
+     * The result of one operation in a transaction.
+     *
+     * @param number 1 if the comparisons of a transaction succeeded; for a write, the number of changed keys
+     * @param page the first page of a range or of the requested previous values; null if it did not fit
+     */
+    record Step(int number, @Nullable Page page) {}
+
+    /**
+     * A part of a range.
+     *
+     * @param count the number of keys in this part, including those that were only counted
+     * @param next the key at which the next page starts, or empty at the end of the range
+     * @param resume the position at which the search through the versions of {@code next} continues, or 0
+     */
+    record Page(List<Item> items, int count, Bytes next, long resume) implements Result {}
+
+    record ValuePart(Bytes content) implements Result {}
+
+    /** A change, and the key's value in the preceding revision if it was requested and is still available. */
+    record Change(Item item, @Nullable Item previous) {}
+
+    /** A part of the history. It contains all requested changes before the position {@code next}. */
+    record Changes(List<Change> changes, long next) implements Result {}
+
+    /**
+     * The state of a lease. If it does not exist, {@code ttl} is -1 and {@code grantedTtl} is 0.
+     *
+     * @param more whether more keys follow
+     */
+    record LeaseState(long revision, long id, long ttl, long grantedTtl, List<Bytes> keys, boolean more)
+            implements Result {}
+
+    record LeaseDeadline(long id, long deadlineMillis) {}
+
+    record LeaseList(long revision, List<LeaseDeadline> leases, boolean more) implements Result {}
+}

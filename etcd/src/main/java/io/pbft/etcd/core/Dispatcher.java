@@ -1,0 +1,261 @@
+package io.pbft.etcd.core;
+
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.etcd.api.EtcdError;
+import io.pbft.etcd.api.EtcdException;
+import io.pbft.etcd.codec.Call;
+import io.pbft.etcd.codec.CallCodec;
+import io.pbft.etcd.codec.Command;
+import io.pbft.etcd.codec.EtcdLimits;
+import io.pbft.etcd.codec.Result;
+import io.pbft.etcd.codec.ResultCodec;
+import io.pbft.etcd.core.Effects.Mode;
+import io.pbft.replica.frontend.Upload;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+
+/**
+ * Sends calls to the cluster. Calls that wait at the same time share one command, which amortizes signatures, replies
+ * and the update of the store's counters. A call is sent again only if the cluster reports that it did not run.
+ *
+ * <p>A linearizable read never joins a command that was sent before the read arrived. Not thread-safe.
+ */
+final class Dispatcher {
+    /** A call that could not be sent within this time fails. */
+    private static final int QUEUE_MILLIS_MAX = 10_000;
+
+    /** With this many commands of a lane in flight, calls wait until they fill a command or have lingered. */
+    private static final int EAGER_COMMANDS = 2;
+
+    private static final int LINGER_MILLIS = 20;
+    private static final int COMMANDS_MAX = 16;
+
+    /** New requests are rejected while this many bytes are queued. Each call counts at least its overhead. */
+    private static final long QUEUED_BYTES_MAX = 64 << 20;
+
+    private static final int CALL_OVERHEAD_BYTES = 512;
+
+    private record Queued(Bytes call, long sinceMillis, Callback<Result> callback) {}
+
+    private final Effects effects;
+    private final long speaker;
+    private final Map<Long, Callback<List<Result>>> inFlight = new TreeMap<>();
+    private final Lane writes = new Lane(Mode.ORDERED, EtcdLimits.CALLS_MAX);
+    private final Lane reads = new Lane(Mode.FAST, EtcdLimits.CALLS_MAX);
+
+    /** A page may fill a whole result, so each has its own command. */
+    private final Lane pages = new Lane(Mode.STALE, 1);
+
+    private final Lane heartbeats = new Lane(Mode.ORDERED, 1);
+    private final Lane uploads = new Lane(Mode.ORDERED, 1);
+    private final List<Lane> lanes = List.of(heartbeats, writes, reads, pages, uploads);
+    private long lastId;
+    private long nowMillis;
+
+    Dispatcher(Effects effects, long speaker) {
+        this.effects = effects;
+        this.speaker = speaker;
+    }
+
+    void setTime(long millis) {
+        nowMillis = millis;
+    }
+
+    long nowMillis() {
+        return nowMillis;
+    }
+
+    /** Runs a call on the current state. An etcd error reaches the callback as a failure. */
+    void call(Call call, Callback<Result> callback) {
+        Bytes encoded = CallCodec.encode(call);
+        if (encoded.size() > Upload.PARTS_MAX * EtcdLimits.COMMAND_BYTES_MAX) {
+            callback.fail(new EtcdException(EtcdError.REQUEST_TOO_LARGE));
+        } else if (writes.bytes + reads.bytes + uploads.bytes > QUEUED_BYTES_MAX) {
+            callback.fail(new EtcdException(EtcdError.TOO_MANY_REQUESTS));
+        } else if (encoded.size() > EtcdLimits.COMMAND_BYTES_MAX) {
+            uploads.add(encoded, callback);
+        } else {
+            (call.isReadOnly() ? reads : writes).add(encoded, callback);
+        }
+    }
+
+    /** Reads committed history. It never changes, so f + 1 matching replies suffice unless those replicas are behind. */
+    void readPast(Call call, Callback<Result> callback) {
+        pages.add(CallCodec.encode(call), callback);
+    }
+
+    /** Sends a heartbeat, which never waits behind other writes. */
+    void beat(Callback<Result> callback) {
+        heartbeats.add(CallCodec.encode(new Call.Beat(speaker, nowMillis)), callback);
+    }
+
+    /**
+     * Sends the calls that are due.
+     *
+     * @param registered whether the cluster has executed a heartbeat, without which it rejects uploads
+     */
+    void flush(boolean registered) {
+        for (Lane lane : lanes) {
+            lane.expire();
+            while (lane != uploads && lane.isDue()) {
+                lane.sendBatch();
+            }
+        }
+        if (registered && uploads.commands == 0 && !uploads.queue.isEmpty()) {
+            upload(uploads.poll());
+        }
+    }
+
+    private void upload(Queued queued) {
+        Bytes call = queued.call();
+        int parts = (call.size() - 1) / EtcdLimits.COMMAND_BYTES_MAX + 1;
+        Callback<List<Result>> done = uploads.start(List.of(queued));
+        List<EtcdException> failures = new ArrayList<>();
+        int[] missing = {parts};
+        Runnable partEnded = () -> {
+            if (--missing[0] == 0 && failures.isEmpty()) {
+                send(Mode.ORDERED, Command.whole(speaker, parts, Digest.of(call)), done);
+            } else if (missing[0] == 0) {
+                done.fail(failures.get(0));
+            }
+        };
+        for (int part = 0; part < parts; part++) {
+            int from = part * EtcdLimits.COMMAND_BYTES_MAX;
+            Bytes content = call.view(from, Math.min(call.size(), from + EtcdLimits.COMMAND_BYTES_MAX));
+            send(Mode.ORDERED, Command.part(speaker, part, content), Callback.of(stored -> partEnded.run(), error -> {
+                failures.add(error);
+                partEnded.run();
+            }));
+        }
+    }
+
+    private void send(Mode mode, Bytes command, Callback<List<Result>> callback) {
+        inFlight.put(++lastId, callback);
+        effects.send(lastId, mode, command);
+    }
+
+    void answered(long id, Bytes result) {
+        Callback<List<Result>> callback = inFlight.get(id);
+        if (callback != null) {
+            List<Result> results = ResultCodec.decode(result);
+            inFlight.remove(id);
+            callback.succeed(results);
+        }
+    }
+
+    void failed(long id, EtcdException error) {
+        Callback<List<Result>> callback = inFlight.remove(id);
+        if (callback != null) {
+            callback.fail(error);
+        }
+    }
+
+    /** Fails all calls that are queued or in flight. */
+    void failAll(EtcdException error) {
+        List.copyOf(inFlight.keySet()).forEach(id -> failed(id, error));
+        for (Lane lane : lanes) {
+            while (!lane.queue.isEmpty()) {
+                lane.poll().callback().fail(error);
+            }
+        }
+    }
+
+    /** A queue of calls that run in the same mode. */
+    private final class Lane {
+        private final Mode mode;
+        private final int callsMax;
+        private final ArrayDeque<Queued> queue = new ArrayDeque<>();
+        private long bytes;
+        private int commands;
+
+        /** The calls in the next command. It shrinks while commands run only partly, to limit what is sent again. */
+        private int batchSize;
+
+        Lane(Mode mode, int callsMax) {
+            this.mode = mode;
+            this.callsMax = callsMax;
+            this.batchSize = callsMax;
+        }
+
+        void add(Bytes call, Callback<Result> callback) {
+            add(new Queued(call, nowMillis, callback), false);
+        }
+
+        private void add(Queued queued, boolean first) {
+            bytes += CALL_OVERHEAD_BYTES + queued.call().size();
+            if (first) {
+                queue.addFirst(queued);
+            } else {
+                queue.addLast(queued);
+            }
+        }
+
+        Queued poll() {
+            Queued queued = queue.remove();
+            bytes -= CALL_OVERHEAD_BYTES + queued.call().size();
+            return queued;
+        }
+
+        void expire() {
+            while (!queue.isEmpty() && nowMillis - queue.element().sinceMillis() > QUEUE_MILLIS_MAX) {
+                poll().callback().fail(new EtcdException(EtcdError.TIMEOUT));
+            }
+        }
+
+        boolean isDue() {
+            return !queue.isEmpty()
+                    && commands < COMMANDS_MAX
+                    && (commands < EAGER_COMMANDS
+                            || queue.size() >= batchSize
+                            || bytes >= EtcdLimits.COMMAND_BYTES_MAX
+                            || nowMillis - queue.element().sinceMillis() >= LINGER_MILLIS);
+        }
+
+        void sendBatch() {
+            List<Queued> batch = new ArrayList<>();
+            List<Bytes> calls = new ArrayList<>();
+            int space = EtcdLimits.COMMAND_BYTES_MAX;
+            while (!queue.isEmpty()
+                    && batch.size() < batchSize
+                    && queue.element().call().size() <= space) {
+                Queued queued = poll();
+                space -= queued.call().size();
+                batch.add(queued);
+                calls.add(queued.call());
+            }
+            send(mode, Command.batch(calls), start(batch));
+        }
+
+        /** Counts a command as in flight, and returns the callback for its results. */
+        Callback<List<Result>> start(List<Queued> batch) {
+            commands++;
+            return Callback.of(results -> complete(batch, results), error -> {
+                commands--;
+                batch.forEach(queued -> queued.callback().fail(error));
+            });
+        }
+
+        private void complete(List<Queued> batch, List<Result> results) {
+            commands--;
+            int fitting = results.size() < batch.size() ? results.size() + 1 : batchSize * 2;
+            batchSize = Math.min(callsMax, fitting);
+            for (int i = batch.size() - 1; i >= results.size(); i--) {
+                add(batch.get(i), true);
+            }
+            for (int i = 0; i < results.size(); i++) {
+                Result result = results.get(i);
+                if (result instanceof Result.NotYet) {
+                    reads.add(batch.get(i), true);
+                } else if (result instanceof Result.Failed failed) {
+                    batch.get(i).callback().fail(new EtcdException(failed.error()));
+                } else {
+                    batch.get(i).callback().succeed(result);
+                }
+            }
+        }
+    }
+}

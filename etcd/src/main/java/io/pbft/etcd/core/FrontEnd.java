@@ -1,0 +1,176 @@
+package io.pbft.etcd.core;
+
+import io.pbft.crypto.Bytes;
+import io.pbft.etcd.api.EtcdError;
+import io.pbft.etcd.api.EtcdException;
+import io.pbft.etcd.api.Kv.CompactionRequest;
+import io.pbft.etcd.api.Kv.CompactionResponse;
+import io.pbft.etcd.api.Kv.DeleteRangeRequest;
+import io.pbft.etcd.api.Kv.DeleteRangeResponse;
+import io.pbft.etcd.api.Kv.PutRequest;
+import io.pbft.etcd.api.Kv.PutResponse;
+import io.pbft.etcd.api.Kv.RangeRequest;
+import io.pbft.etcd.api.Kv.RangeResponse;
+import io.pbft.etcd.api.Kv.RequestOp;
+import io.pbft.etcd.api.Kv.TxnRequest;
+import io.pbft.etcd.api.Kv.TxnResponse;
+import io.pbft.etcd.api.ResponseHeader;
+import io.pbft.etcd.api.Status;
+import io.pbft.etcd.api.Watch;
+import io.pbft.etcd.codec.Call;
+import io.pbft.etcd.codec.Result;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The etcd front end without its threads, sockets and clock. In each round, the driver calls {@link #tick}, passes all
+ * waiting requests and replies, and then calls {@link #flush}. The requests of one round share commands. The driver
+ * must run a round at least every few tens of milliseconds. Not thread-safe.
+ */
+public final class FrontEnd {
+    /**
+     * The configuration of a front end.
+     *
+     * @param speaker a random non-negative number that identifies this run of the front end
+     * @param progressMillis the interval of periodic progress notifications
+     * @param retainedRevisions the revisions that automatic compaction retains, or 0
+     * @param retainedMillis the time span that automatic compaction retains, or 0
+     * @param responseBytes the memory for all responses that are being assembled
+     * @param bufferBytes the memory for recent events
+     * @param windowBytes the unacknowledged responses of one watch stream
+     */
+    public record Settings(
+            long clusterId,
+            long memberId,
+            long speaker,
+            long progressMillis,
+            long retainedRevisions,
+            long retainedMillis,
+            long responseBytes,
+            long bufferBytes,
+            long windowBytes) {}
+
+    private final Dispatcher dispatcher;
+    private final Headers headers;
+    private final Transaction.Context context;
+    private final Heartbeats heartbeats;
+    private final AutoCompaction autoCompaction;
+    private final LeaseCalls leases;
+    private final Watches watches;
+
+    public FrontEnd(Settings settings, Effects effects) {
+        Memory memory = new Memory(settings.responseBytes());
+        dispatcher = new Dispatcher(effects, settings.speaker());
+        headers = new Headers(settings.clusterId(), settings.memberId());
+        context = new Transaction.Context(dispatcher, headers, new Counts(), memory);
+        heartbeats = new Heartbeats(dispatcher, headers);
+        autoCompaction = new AutoCompaction(dispatcher, settings.retainedRevisions(), settings.retainedMillis());
+        leases = new LeaseCalls(dispatcher, headers);
+        watches = new Watches(dispatcher, headers, memory, settings);
+    }
+
+    /** Starts a round at the given time of a monotonic clock. */
+    public void tick(long nowMillis) {
+        dispatcher.setTime(nowMillis);
+        heartbeats.tick();
+        watches.tick();
+        if (heartbeats.isRegistered()) {
+            autoCompaction.tick(headers.latest(), heartbeats.compacted());
+        }
+    }
+
+    /** Ends a round, and sends the commands and watch responses that are due. */
+    public void flush() {
+        watches.flush();
+        dispatcher.flush(heartbeats.isRegistered());
+    }
+
+    /** Receives the result of a command. An empty result means that the cluster did not execute the command. */
+    public void answered(long id, Bytes result) {
+        dispatcher.answered(id, result);
+    }
+
+    /** Reports that a command has failed or that its outcome is unknown. */
+    public void failed(long id, EtcdException error) {
+        dispatcher.failed(id, error);
+    }
+
+    /** Receives a notification that the cluster has committed a revision. Notifications may be lost. */
+    public void committed(long revision) {
+        headers.observe(revision);
+    }
+
+    /** Sets whether the driver receives notifications. Without them, the front end polls while it has watchers. */
+    public void setNotified(boolean enabled) {
+        watches.setNotified(enabled);
+    }
+
+    /** Fails all requests and streams. The front end must not be used afterwards. */
+    public void stop() {
+        EtcdException stopped = new EtcdException(EtcdError.STOPPED);
+        watches.failAll(stopped);
+        dispatcher.failAll(stopped);
+    }
+
+    public void range(RangeRequest request, Callback<RangeResponse> callback) {
+        plain(request, RangeResponse.class, callback);
+    }
+
+    public void put(PutRequest request, Callback<PutResponse> callback) {
+        plain(request, PutResponse.class, callback);
+    }
+
+    public void deleteRange(DeleteRangeRequest request, Callback<DeleteRangeResponse> callback) {
+        plain(request, DeleteRangeResponse.class, callback);
+    }
+
+    private <T> void plain(RequestOp op, Class<T> type, Callback<T> callback) {
+        Transaction.run(
+                context,
+                new Call.Txn(new TxnRequest(List.of(), List.of(op), List.of()), true),
+                callback.after(txn -> callback.succeed(type.cast(txn.responses().get(0)))));
+    }
+
+    public void txn(TxnRequest request, Callback<TxnResponse> callback) {
+        Transaction.run(context, new Call.Txn(request, false), callback);
+    }
+
+    /** Compacts the history. The space becomes available a few seconds later, even for a physical compaction. */
+    public void compact(CompactionRequest request, Callback<CompactionResponse> callback) {
+        dispatcher.call(new Call.Compact(request.revision()), callback.after(result -> {
+            Result.Store store = (Result.Store) result;
+            callback.succeed(new CompactionResponse(headers.at(store.revision())));
+        }));
+    }
+
+    public void status(Callback<Status> callback) {
+        dispatcher.call(new Call.Status(), callback.after(result -> {
+            Result.Store store = (Result.Store) result;
+            callback.succeed(new Status(headers.at(store.revision()), store.compactRevision(), store.bytes()));
+        }));
+    }
+
+    public LeaseCalls leases() {
+        return leases;
+    }
+
+    /** Opens a watch stream. Like the front end itself, the returned stream may only be used within a round. */
+    public Watch.Stream watch(Watch.Listener listener) {
+        return watches.open(listener);
+    }
+
+    /** Returns a header with the highest revision that is known to be committed. */
+    public ResponseHeader header() {
+        return headers.at(headers.latest());
+    }
+
+    /** Returns whether the cluster has recently executed a heartbeat. */
+    public boolean hasLeader() {
+        return heartbeats.hasLeader();
+    }
+
+    /** Returns why the last heartbeat failed, or null if it succeeded. */
+    public @Nullable EtcdException heartbeatFailure() {
+        return heartbeats.failure();
+    }
+}

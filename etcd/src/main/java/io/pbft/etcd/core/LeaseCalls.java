@@ -1,0 +1,100 @@
+package io.pbft.etcd.core;
+
+import io.pbft.crypto.Bytes;
+import io.pbft.etcd.api.Lease.LeaseGrantRequest;
+import io.pbft.etcd.api.Lease.LeaseGrantResponse;
+import io.pbft.etcd.api.Lease.LeaseKeepAliveRequest;
+import io.pbft.etcd.api.Lease.LeaseKeepAliveResponse;
+import io.pbft.etcd.api.Lease.LeaseLeasesResponse;
+import io.pbft.etcd.api.Lease.LeaseRevokeRequest;
+import io.pbft.etcd.api.Lease.LeaseRevokeResponse;
+import io.pbft.etcd.api.Lease.LeaseStatus;
+import io.pbft.etcd.api.Lease.LeaseTimeToLiveRequest;
+import io.pbft.etcd.api.Lease.LeaseTimeToLiveResponse;
+import io.pbft.etcd.codec.Call;
+import io.pbft.etcd.codec.KeyRange;
+import io.pbft.etcd.codec.Result;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+
+/**
+ * Serves etcd's Lease service. Leases belong to the cluster, so any front end can renew any lease. Leases have no
+ * history, so a list that spans several pages is not a snapshot. It does contain every entry that existed throughout
+ * the call. Not thread-safe.
+ */
+public final class LeaseCalls {
+    private final Dispatcher dispatcher;
+    private final Headers headers;
+
+    LeaseCalls(Dispatcher dispatcher, Headers headers) {
+        this.dispatcher = dispatcher;
+        this.headers = headers;
+    }
+
+    public void grant(LeaseGrantRequest request, Callback<LeaseGrantResponse> callback) {
+        dispatcher.call(new Call.Grant(request.id(), request.ttl()), callback.after(result -> {
+            Result.LeaseState lease = (Result.LeaseState) result;
+            callback.succeed(new LeaseGrantResponse(headers.at(lease.revision()), lease.id(), lease.grantedTtl()));
+        }));
+    }
+
+    public void revoke(LeaseRevokeRequest request, Callback<LeaseRevokeResponse> callback) {
+        dispatcher.call(new Call.Revoke(request.id()), callback.after(result -> {
+            Result.Store store = (Result.Store) result;
+            callback.succeed(new LeaseRevokeResponse(headers.at(store.revision())));
+        }));
+    }
+
+    /** Renews a lease. The response is sent only after the cluster has executed the renewal. */
+    public void keepAlive(LeaseKeepAliveRequest request, Callback<LeaseKeepAliveResponse> callback) {
+        dispatcher.call(new Call.KeepAlive(request.id()), callback.after(result -> {
+            Result.LeaseState lease = (Result.LeaseState) result;
+            callback.succeed(new LeaseKeepAliveResponse(headers.at(lease.revision()), lease.id(), lease.grantedTtl()));
+        }));
+    }
+
+    public void timeToLive(LeaseTimeToLiveRequest request, Callback<LeaseTimeToLiveResponse> callback) {
+        readKeys(request, new ArrayList<>(), callback);
+    }
+
+    private void readKeys(LeaseTimeToLiveRequest request, List<Bytes> keys, Callback<LeaseTimeToLiveResponse> callback) {
+        Bytes from = keys.isEmpty() ? Bytes.EMPTY : KeyRange.successor(keys.get(keys.size() - 1));
+        dispatcher.call(new Call.TimeToLive(request.id(), request.keys(), from), callback.after(result -> {
+            Result.LeaseState lease = (Result.LeaseState) result;
+            keys.addAll(lease.keys());
+            if (lease.more()) {
+                readKeys(request, keys, callback);
+            } else {
+                callback.succeed(new LeaseTimeToLiveResponse(
+                        headers.at(lease.revision()),
+                        lease.id(),
+                        lease.ttl(),
+                        lease.grantedTtl(),
+                        lease.ttl() < 0 ? List.of() : keys));
+            }
+        }));
+    }
+
+    /** Lists all leases in the order of their expiry. */
+    public void list(Callback<LeaseLeasesResponse> callback) {
+        readLeases(new ArrayList<>(), callback);
+    }
+
+    private void readLeases(List<Result.LeaseDeadline> leases, Callback<LeaseLeasesResponse> callback) {
+        long from = leases.isEmpty() ? 0 : leases.get(leases.size() - 1).id() + 1;
+        dispatcher.call(new Call.ListLeases(from), callback.after(result -> {
+            Result.LeaseList page = (Result.LeaseList) result;
+            leases.addAll(page.leases());
+            if (page.more()) {
+                readLeases(leases, callback);
+            } else {
+                List<LeaseStatus> ids = leases.stream()
+                        .sorted(Comparator.comparingLong(Result.LeaseDeadline::deadlineMillis))
+                        .map(lease -> new LeaseStatus(lease.id()))
+                        .toList();
+                callback.succeed(new LeaseLeasesResponse(headers.at(page.revision()), ids));
+            }
+        }));
+    }
+}

@@ -1,0 +1,60 @@
+package io.pbft.etcd.core;
+
+import io.pbft.etcd.api.EtcdError;
+import io.pbft.etcd.api.EtcdException;
+import io.pbft.etcd.codec.Item;
+
+/** Bounds the memory of all responses that are being assembled from pages. Not thread-safe. */
+final class Memory {
+    private static final long RESPONSE_BYTES_MAX = 256 << 20;
+
+    /** An estimate of the objects that represent one key. */
+    static final int ITEM_BYTES = 160;
+
+    private final long bytesMax;
+    private long used;
+
+    Memory(long bytesMax) {
+        this.bytesMax = bytesMax;
+    }
+
+    /** The memory of one response. */
+    final class Claim {
+        private final long claimMax;
+        private long bytes;
+
+        private Claim(long claimMax) {
+            this.claimMax = Math.min(claimMax, bytesMax);
+        }
+
+        /**
+         * Accounts for an item, including a large value that has yet to be read.
+         *
+         * @throws EtcdException if this response, or all responses together, are too large
+         */
+        void add(Item item) {
+            long size = ITEM_BYTES + item.key().size() + (long) item.size();
+            bytes += size;
+            used += size;
+            if (bytes > claimMax) {
+                throw new EtcdException(EtcdError.RESPONSE_TOO_LARGE);
+            }
+            if (used > bytesMax) {
+                throw new EtcdException(EtcdError.TOO_MANY_REQUESTS);
+            }
+        }
+
+        void release() {
+            used -= bytes;
+            bytes = 0;
+        }
+    }
+
+    Claim claim() {
+        return claim(RESPONSE_BYTES_MAX);
+    }
+
+    Claim claim(long claimMax) {
+        return new Claim(claimMax);
+    }
+}

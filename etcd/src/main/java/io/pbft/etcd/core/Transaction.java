@@ -1,0 +1,189 @@
+package io.pbft.etcd.core;
+
+import io.pbft.crypto.Bytes;
+import io.pbft.etcd.api.EtcdError;
+import io.pbft.etcd.api.EtcdException;
+import io.pbft.etcd.api.KeyValue;
+import io.pbft.etcd.api.Kv.DeleteRangeRequest;
+import io.pbft.etcd.api.Kv.DeleteRangeResponse;
+import io.pbft.etcd.api.Kv.PutRequest;
+import io.pbft.etcd.api.Kv.PutResponse;
+import io.pbft.etcd.api.Kv.RangeRequest;
+import io.pbft.etcd.api.Kv.RequestOp;
+import io.pbft.etcd.api.Kv.ResponseOp;
+import io.pbft.etcd.api.Kv.TxnRequest;
+import io.pbft.etcd.api.Kv.TxnResponse;
+import io.pbft.etcd.api.ResponseHeader;
+import io.pbft.etcd.codec.Call;
+import io.pbft.etcd.codec.Position;
+import io.pbft.etcd.codec.Result;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Iterator;
+import java.util.List;
+import java.util.function.Supplier;
+
+/**
+ * One transaction from its submission to its response. The cluster executes it once and returns the first page of each
+ * range. The remaining pages are then read from the views that the operations saw. Not thread-safe.
+ */
+final class Transaction {
+    /** How often a read starts again because a compaction removed its view. A write never starts again. */
+    private static final int READ_ATTEMPTS = 3;
+
+    /** The parts of the front end that all transactions share. */
+    record Context(Dispatcher dispatcher, Headers headers, Counts counts, Memory memory) {}
+
+    private final Context context;
+    private final Call.Txn call;
+    private final Callback<TxnResponse> callback;
+    private final int attempt;
+    private final Memory.Claim claim;
+    private final LargeValues values = new LargeValues();
+    private final ArrayDeque<RangeReader> unfinished = new ArrayDeque<>(1);
+    private long before;
+    private int changes;
+
+    private Transaction(Context context, Call.Txn call, Callback<TxnResponse> callback, int attempt) {
+        this.context = context;
+        this.call = call;
+        this.callback = callback;
+        this.attempt = attempt;
+        this.claim = context.memory().claim();
+    }
+
+    /**
+     * Validates and runs a transaction. The response of a plain request's only operation gets the complete header, so
+     * that the caller can return it by itself.
+     */
+    static void run(Context context, Call.Txn call, Callback<TxnResponse> callback) {
+        try {
+            Validation.check(call.request());
+        } catch (EtcdException e) {
+            callback.fail(e);
+            return;
+        }
+        new Transaction(context, call, callback, 1).submit();
+    }
+
+    private void submit() {
+        context.dispatcher().call(call, callback.after(result -> executed((Result.Executed) result)));
+    }
+
+    private void executed(Result.Executed result) {
+        before = result.revision();
+        Supplier<TxnResponse> response;
+        try {
+            response = txn(call.request(), result.steps().iterator(), true);
+        } catch (EtcdException e) {
+            fail(e);
+            return;
+        }
+        context.headers().observe(revision());
+        readPages(response);
+    }
+
+    /** Returns the store's revision after the operations that have been visited so far. */
+    private long revision() {
+        return changes > 0 ? before + 1 : before;
+    }
+
+    /** Consumes the steps of a transaction. The returned supplier may be called once all pages have been read. */
+    private Supplier<TxnResponse> txn(TxnRequest txn, Iterator<Result.Step> steps, boolean outermost) {
+        boolean succeeded = steps.next().number() == 1;
+        List<Supplier<? extends ResponseOp>> ops = new ArrayList<>();
+        for (RequestOp op : succeeded ? txn.success() : txn.failure()) {
+            ops.add(op instanceof TxnRequest nested ? txn(nested, steps, false) : op(op, steps.next()));
+        }
+        return () -> {
+            List<ResponseOp> responses = new ArrayList<>(ops.size());
+            ops.forEach(op -> responses.add(op.get()));
+            // etcd leaves the header of a nested transaction empty.
+            ResponseHeader header = outermost ? context.headers().at(revision()) : ResponseHeader.of(0);
+            return new TxnResponse(header, succeeded, responses);
+        };
+    }
+
+    private Supplier<? extends ResponseOp> op(RequestOp op, Result.Step step) {
+        long view = Position.of(before + 1, changes);
+        changes += step.number();
+        ResponseHeader header = call.plain() ? context.headers().at(revision()) : ResponseHeader.of(revision());
+        if (op instanceof RangeRequest range) {
+            RangeReader reader = reader(range, range.revision() > 0 ? Position.after(range.revision()) : view, step);
+            return () -> reader.response(header);
+        }
+        if (op instanceof PutRequest put) {
+            Supplier<List<KeyValue>> previous = previous(put.prevKv(), put.key(), Bytes.EMPTY, view, step);
+            return () -> {
+                List<KeyValue> kvs = previous.get();
+                return new PutResponse(header, kvs.isEmpty() ? null : kvs.get(0));
+            };
+        }
+        DeleteRangeRequest delete = (DeleteRangeRequest) op;
+        Supplier<List<KeyValue>> previous = previous(delete.prevKv(), delete.key(), delete.rangeEnd(), view, step);
+        return () -> new DeleteRangeResponse(header, step.number(), previous.get());
+    }
+
+    private Supplier<List<KeyValue>> previous(boolean wanted, Bytes key, Bytes end, long view, Result.Step step) {
+        if (!wanted) {
+            return List::of;
+        }
+        RangeReader reader = reader(RangeRequest.of(key, end, 0, 0), view, step);
+        return () -> reader.response(ResponseHeader.of(0)).kvs();
+    }
+
+    private RangeReader reader(RangeRequest range, long view, Result.Step step) {
+        RangeReader reader = new RangeReader(range, view, context.counts(), claim, values);
+        if (step.page() != null) {
+            reader.accept(step.page());
+        }
+        unfinished.add(reader);
+        return reader;
+    }
+
+    /** Requests the next missing page or value, or responds if there is none. */
+    private void readPages(Supplier<TxnResponse> response) {
+        Call next = values.next();
+        while (next == null && !unfinished.isEmpty()) {
+            next = unfinished.element().next();
+            if (next == null) {
+                unfinished.remove();
+            }
+        }
+        if (next == null) {
+            claim.release();
+            callback.succeed(response.get());
+        } else {
+            context.dispatcher().readPast(next, Callback.of(page -> received(page, response), this::fail));
+        }
+    }
+
+    private void received(Result result, Supplier<TxnResponse> response) {
+        if (result instanceof Result.Gone && call.isReadOnly() && attempt < READ_ATTEMPTS) {
+            claim.release();
+            new Transaction(context, call, callback, attempt + 1).submit();
+            return;
+        }
+        try {
+            if (result instanceof Result.Page page) {
+                unfinished.element().accept(page);
+            } else if (result instanceof Result.ValuePart part) {
+                values.accept(part);
+            } else {
+                throw new EtcdException(call.isReadOnly() ? EtcdError.COMPACTED : EtcdError.RESPONSE_COMPACTED);
+            }
+        } catch (EtcdException e) {
+            fail(e);
+            return;
+        }
+        readPages(response);
+    }
+
+    /** Fails after the execution. An error that invites a retry would hide that a write has taken effect. */
+    private void fail(EtcdException error) {
+        claim.release();
+        boolean tooLarge =
+                error.error() == EtcdError.TOO_MANY_REQUESTS || error.error() == EtcdError.RESPONSE_TOO_LARGE;
+        callback.fail(tooLarge && !call.isReadOnly() ? new EtcdException(EtcdError.RESPONSE_DROPPED) : error);
+    }
+}

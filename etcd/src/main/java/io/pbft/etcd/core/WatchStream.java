@@ -1,0 +1,355 @@
+package io.pbft.etcd.core;
+
+import io.pbft.etcd.api.EtcdError;
+import io.pbft.etcd.api.EtcdException;
+import io.pbft.etcd.api.Watch;
+import io.pbft.etcd.api.Watch.Event;
+import io.pbft.etcd.api.Watch.WatchCancelRequest;
+import io.pbft.etcd.api.Watch.WatchCreateRequest;
+import io.pbft.etcd.api.Watch.WatchRequest;
+import io.pbft.etcd.codec.Call;
+import io.pbft.etcd.codec.KeyRange;
+import io.pbft.etcd.codec.Position;
+import io.pbft.etcd.codec.Result;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One watch stream. Each watcher receives its events exactly once and in order, from the {@link Feed} while it is
+ * synced, and from the feed's buffer or the cluster's history while it is behind. A watcher falls behind if the client
+ * stops acknowledging responses, so no events are ever queued for a slow client.
+ *
+ * <p>Progress at a revision is sent only if every watcher has been sent all its events up to that revision and none
+ * after it. Clients resume from that revision, and Kubernetes serves consistent reads from its cache based on it. Not
+ * thread-safe.
+ */
+final class WatchStream implements Watch.Stream {
+    /** The total size of the requests that may wait while the client does not read responses. */
+    private static final long REQUEST_BYTES_MAX = 16 << 20;
+
+    private static final int REQUEST_OVERHEAD_BYTES = 200;
+
+    /** A request that waits for earlier requests. */
+    private static final class Waiting {
+        final WatchRequest request;
+        final long bytes;
+
+        /** The highest revision that the front end may have returned when the request arrived. */
+        final long revision;
+
+        /** For a new watcher, the state of the store at some time after the request arrived. */
+        Result.@Nullable Store store;
+
+        Waiting(WatchRequest request, long revision) {
+            this.request = request;
+            this.revision = revision;
+            this.bytes = REQUEST_OVERHEAD_BYTES
+                    + (request instanceof WatchCreateRequest create
+                            ? (long) create.key().size()
+                                    + create.rangeEnd().size()
+                                    + Long.BYTES * (long) create.filters().size()
+                            : 0);
+        }
+    }
+
+    final long number;
+    private final Watches watches;
+    private final Feed feed;
+    private final Watch.Listener listener;
+    private final WatchOutput output;
+    private final ArrayDeque<Waiting> requests = new ArrayDeque<>();
+
+    /** The watchers by ID. As in etcd, a watcher that a compaction has closed keeps its ID until it is canceled. */
+    private final Map<Long, Watcher> watchers = new TreeMap<>();
+
+    /** The watchers that are behind, in round-robin order. It may also contain watchers that have been closed. */
+    private final ArrayDeque<Watcher> behind = new ArrayDeque<>();
+
+    private long requestBytes;
+    private int openWatchers;
+    private long nextId;
+    private boolean reading;
+    private long retryMillis = Long.MIN_VALUE;
+    private long progressRequests;
+
+    /** Progress is reported only at or after this revision. */
+    private long progressRevision;
+
+    private long periodicProgressMillis;
+    private boolean closed;
+
+    WatchStream(long number, Watches watches, Watch.Listener listener) {
+        this.number = number;
+        this.watches = watches;
+        this.feed = watches.feed;
+        this.listener = listener;
+        this.output = new WatchOutput(listener, watches.headers, watches.settings.windowBytes());
+        this.periodicProgressMillis = watches.dispatcher.nowMillis() + watches.settings.progressMillis();
+    }
+
+    @Override
+    public void send(WatchRequest request) {
+        if (closed) {
+            return;
+        }
+        Waiting waiting = new Waiting(request, watches.headers.latest());
+        requests.add(waiting);
+        requestBytes += waiting.bytes;
+        watches.markBusy(this);
+        if (requestBytes > REQUEST_BYTES_MAX) {
+            fail(new EtcdException(EtcdError.TOO_MANY_REQUESTS));
+        } else if (request instanceof WatchCreateRequest) {
+            watches.dispatcher.call(
+                    new Call.Status(), Callback.of(store -> waiting.store = (Result.Store) store, this::fail));
+        }
+    }
+
+    @Override
+    public void acknowledge() {
+        output.acknowledge();
+    }
+
+    @Override
+    public void close() {
+        closed = true;
+        watchers.values().forEach(this::closeWatcher);
+        watchers.clear();
+        behind.clear();
+        requests.clear();
+        watches.closed(this);
+    }
+
+    void fail(EtcdException error) {
+        if (!closed) {
+            close();
+            listener.onError(error);
+        }
+    }
+
+    /** Does the work that is currently possible, and returns whether any remains. */
+    boolean work() {
+        while (!requests.isEmpty() && !output.isFull() && handle(requests.element())) {
+            requestBytes -= requests.remove().bytes;
+        }
+        catchUp();
+        if (openWatchers == 0) {
+            progressRequests = 0;
+        }
+        boolean synced = behind.isEmpty() && !reading && feed.head() >= progressRevision;
+        for (; synced && progressRequests > 0 && !output.isFull(); progressRequests--) {
+            output.progress(WatchOutput.NO_WATCHER, feed.head());
+        }
+        return !requests.isEmpty() || !behind.isEmpty() || progressRequests > 0;
+    }
+
+    /** Handles a request, or returns false if it has to wait. */
+    private boolean handle(Waiting waiting) {
+        if (waiting.request instanceof WatchCreateRequest create) {
+            if (waiting.store == null) {
+                return false;
+            }
+            create(create, waiting.store);
+        } else if (waiting.request instanceof WatchCancelRequest cancel) {
+            // Deliver the events of the writes that completed before the cancellation first, as etcd usually does.
+            if (feed.head() < waiting.revision) {
+                return false;
+            }
+            Watcher watcher = watchers.remove(cancel.watchId());
+            if (watcher != null) {
+                closeWatcher(watcher);
+                output.canceled(watcher.id, "");
+            }
+        } else if (openWatchers > 0) {
+            progressRequests++;
+            progressRevision = Math.max(progressRevision, waiting.revision);
+        }
+        return true;
+    }
+
+    private void create(WatchCreateRequest request, Result.Store store) {
+        String rejection = rejection(request);
+        if (rejection != null) {
+            output.rejected(store.revision(), rejection);
+            return;
+        }
+        long id = request.watchId() != 0 ? request.watchId() : unusedId();
+        output.created(id, store.revision());
+        Watcher watcher = new Watcher(watches.addWatcher(), id, this, request, store);
+        watchers.put(id, watcher);
+        openWatchers++;
+        progressRevision = Math.max(progressRevision, store.revision());
+        if (request.startRevision() != 0 && request.startRevision() < store.compactRevision()) {
+            closeWatcher(watcher);
+            output.compacted(id, store.compactRevision());
+        } else {
+            schedule(watcher);
+        }
+    }
+
+    private long unusedId() {
+        while (watchers.containsKey(nextId)) {
+            nextId++;
+        }
+        return nextId++;
+    }
+
+    /** Returns why a watcher cannot be created, or null if it can. The first two texts are etcd's. */
+    private @Nullable String rejection(WatchCreateRequest request) {
+        KeyRange range = Watcher.range(request);
+        if (!request.rangeEnd().isEmpty() && !range.endsAfter(range.from())) {
+            return "mvcc: watcher range is empty";
+        }
+        if (request.watchId() != 0 && watchers.containsKey(request.watchId())) {
+            return "mvcc: duplicate watch ID provided on the WatchStream";
+        }
+        return watches.isFull() ? "pbft: this front end has too many watchers; start another front end" : null;
+    }
+
+    private void closeWatcher(Watcher watcher) {
+        if (watcher.state != Watcher.State.CLOSED) {
+            watcher.state = Watcher.State.CLOSED;
+            feed.remove(watcher);
+            openWatchers--;
+            watches.removeWatcher();
+        }
+    }
+
+    /** Receives a new revision for a synced watcher. */
+    void deliver(Watcher watcher, long revision, List<Event> events) {
+        if (revision < watcher.next) {
+            return;
+        }
+        List<Event> selected = new ArrayList<>(events.size());
+        watcher.select(events, selected);
+        if (!selected.isEmpty() && output.isFull()) {
+            fallBehind(watcher, revision);
+        } else if (!selected.isEmpty()) {
+            output.events(watcher, revision, selected);
+        }
+    }
+
+    /** Makes a synced watcher read its own events, starting at {@code revision}. */
+    void fallBehind(Watcher watcher, long revision) {
+        feed.remove(watcher);
+        watcher.state = Watcher.State.BEHIND;
+        watcher.next = Math.max(watcher.next, revision);
+        behind.add(watcher);
+        watches.markBusy(this);
+    }
+
+    /** Hands a watcher to the feed if it has reached the head, and otherwise queues it for catching up. */
+    private void schedule(Watcher watcher) {
+        if (watcher.state == Watcher.State.BEHIND && watcher.next > feed.head()) {
+            feed.add(watcher);
+        } else if (watcher.state == Watcher.State.BEHIND) {
+            behind.add(watcher);
+            watches.markBusy(this);
+        }
+    }
+
+    private void catchUp() {
+        while (!behind.isEmpty() && !reading && !output.isFull() && watches.dispatcher.nowMillis() >= retryMillis) {
+            Watcher watcher = behind.remove();
+            if (watcher.state == Watcher.State.CLOSED) {
+                continue;
+            }
+            if (watcher.next > feed.head() || sendBuffered(watcher)) {
+                schedule(watcher);
+            } else {
+                reading = true;
+                Call.Log log = new Call.Log(watcher.range, Position.of(watcher.next, 0), feed.head(), watcher.previous);
+                LogReader.read(watches.dispatcher, log, watches.memory.claim(), new Read(watcher));
+            }
+        }
+    }
+
+    /** Sends events from the feed's buffer, and returns whether the buffer contains the watcher's next revision. */
+    private boolean sendBuffered(Watcher watcher) {
+        List<Event> selected = new ArrayList<>();
+        long space = output.space();
+        long last = 0;
+        for (Map.Entry<Long, List<Event>> revision : feed.since(watcher.next)) {
+            int before = selected.size();
+            watcher.select(revision.getValue(), selected);
+            space -= Watcher.size(selected.subList(before, selected.size()));
+            last = revision.getKey();
+            if (space <= 0) {
+                break;
+            }
+        }
+        if (last > 0) {
+            sendUpTo(watcher, last, selected);
+        }
+        return last > 0;
+    }
+
+    private void sendUpTo(Watcher watcher, long lastRevision, List<Event> selected) {
+        if (!selected.isEmpty()) {
+            output.events(watcher, lastRevision, selected);
+        }
+        watcher.next = lastRevision + 1;
+    }
+
+    /** Reports the current revision to the watchers that have requested it and have been idle for one interval. */
+    void sendPeriodicProgress() {
+        if (watches.dispatcher.nowMillis() < periodicProgressMillis) {
+            return;
+        }
+        periodicProgressMillis = watches.dispatcher.nowMillis() + watches.settings.progressMillis();
+        for (Watcher watcher : watchers.values()) {
+            boolean synced = watcher.state == Watcher.State.SYNCED && feed.head() >= watcher.createdRevision;
+            if (watcher.progressNotify && watcher.quiet && synced && !output.isFull()) {
+                output.progress(watcher.id, feed.head());
+            }
+            watcher.quiet = true;
+        }
+    }
+
+    /** The read of one watcher's events from the cluster. */
+    private final class Read implements LogReader.Listener {
+        private final Watcher watcher;
+
+        Read(Watcher watcher) {
+            this.watcher = watcher;
+        }
+
+        /** Ends the read, and returns whether the watcher is still open. */
+        private boolean end() {
+            reading = false;
+            return watcher.state != Watcher.State.CLOSED;
+        }
+
+        @Override
+        public void read(List<LogReader.Events> revisions, long lastRevision) {
+            if (end()) {
+                List<Event> selected = new ArrayList<>();
+                revisions.forEach(revision -> watcher.select(revision.events(), selected));
+                sendUpTo(watcher, lastRevision, selected);
+                schedule(watcher);
+            }
+        }
+
+        @Override
+        public void compacted(long compactRevision) {
+            if (end()) {
+                closeWatcher(watcher);
+                output.compacted(watcher.id, compactRevision);
+            }
+        }
+
+        @Override
+        public void failed(EtcdException error) {
+            if (end() && error.error() == EtcdError.RESPONSE_TOO_LARGE) {
+                closeWatcher(watcher);
+                output.canceled(watcher.id, "pbft: the events of revision " + watcher.next + " are too large to send");
+            } else {
+                retryMillis = watches.dispatcher.nowMillis() + Feed.RETRY_MILLIS;
+                schedule(watcher);
+            }
+        }
+    }
+}

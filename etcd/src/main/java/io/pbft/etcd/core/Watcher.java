@@ -1,0 +1,98 @@
+package io.pbft.etcd.core;
+
+import io.pbft.crypto.Bytes;
+import io.pbft.etcd.api.KeyValue;
+import io.pbft.etcd.api.Watch.Event;
+import io.pbft.etcd.api.Watch.EventType;
+import io.pbft.etcd.api.Watch.FilterType;
+import io.pbft.etcd.api.Watch.WatchCreateRequest;
+import io.pbft.etcd.codec.KeyRange;
+import io.pbft.etcd.codec.Result;
+import java.util.List;
+
+/** One watcher of a stream. Not thread-safe. */
+final class Watcher {
+    enum State {
+        /** The watcher has been sent all its events up to the head of the {@link Feed}, which delivers new ones. */
+        SYNCED,
+        /** The watcher's stream reads its events, starting at {@link Watcher#next}. */
+        BEHIND,
+        /** The watcher receives no more events. */
+        CLOSED
+    }
+
+    /** Identifies the watcher within the front end. */
+    final long number;
+
+    /** Identifies the watcher within its stream. */
+    final long id;
+
+    final WatchStream stream;
+    final KeyRange range;
+    final boolean previous;
+    final boolean fragment;
+    final boolean progressNotify;
+
+    /** The store's revision when the watcher was created. */
+    final long createdRevision;
+
+    private final long compactedAtCreation;
+    private final boolean puts;
+    private final boolean deletes;
+
+    State state = State.BEHIND;
+
+    /** The watcher needs no event before this revision. */
+    long next;
+
+    /** Whether no event has been sent since the last periodic progress check. */
+    boolean quiet = true;
+
+    Watcher(long number, long id, WatchStream stream, WatchCreateRequest request, Result.Store store) {
+        this.number = number;
+        this.id = id;
+        this.stream = stream;
+        this.range = range(request);
+        this.previous = request.prevKv();
+        this.fragment = request.fragment();
+        this.progressNotify = request.progressNotify();
+        this.createdRevision = store.revision();
+        this.compactedAtCreation = store.compactRevision();
+        this.puts = !request.filters().contains(FilterType.NOPUT);
+        this.deletes = !request.filters().contains(FilterType.NODELETE);
+        this.next = request.startRevision() > 0 ? request.startRevision() : store.revision() + 1;
+    }
+
+    /** Returns the watched keys. An empty key stands for the smallest valid key. */
+    static KeyRange range(WatchCreateRequest request) {
+        return KeyRange.of(request.key().isEmpty() ? KeyRange.successor(Bytes.EMPTY) : request.key(), request.rangeEnd());
+    }
+
+    /** Adds the events that this watcher has requested to {@code selected}. */
+    void select(List<Event> events, List<Event> selected) {
+        for (Event event : events) {
+            KeyValue kv = event.kv();
+            if ((event.type() == EventType.PUT ? puts : deletes) && range.contains(kv.key())) {
+                boolean withPrevious = previous && kv.modRevision() > compactedAtCreation;
+                selected.add(withPrevious || event.prevKv() == null ? event : new Event(event.type(), kv, null));
+            }
+        }
+    }
+
+    /** Estimates the memory of an event. */
+    static long size(Event event) {
+        return size(event.kv()) + (event.prevKv() == null ? 0 : size(event.prevKv()));
+    }
+
+    static long size(List<Event> events) {
+        long bytes = 0;
+        for (Event event : events) {
+            bytes += size(event);
+        }
+        return bytes;
+    }
+
+    private static long size(KeyValue kv) {
+        return (long) Memory.ITEM_BYTES + kv.key().size() + kv.value().size();
+    }
+}

@@ -1,0 +1,118 @@
+package io.pbft.etcd.core;
+
+import io.pbft.etcd.api.EtcdException;
+import io.pbft.etcd.api.Watch;
+import io.pbft.etcd.codec.Call;
+import io.pbft.etcd.codec.Result;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
+
+/** Holds the watch streams of a front end and the parts that they share. Not thread-safe. */
+final class Watches {
+    private static final int WATCHERS_MAX = 500_000;
+
+    /** How often to read the revision if the cluster sends no notifications. */
+    private static final int POLL_MILLIS = 50;
+
+    /** How often to check the streams' timers for periodic progress. */
+    private static final int SWEEP_MILLIS = 100;
+
+    private static final Comparator<WatchStream> BY_NUMBER = Comparator.comparingLong(stream -> stream.number);
+
+    final Dispatcher dispatcher;
+    final Headers headers;
+    final Memory memory;
+    final Feed feed;
+    final FrontEnd.Settings settings;
+
+    private final Set<WatchStream> streams = new TreeSet<>(BY_NUMBER);
+
+    /** The streams that have unhandled requests, watchers that are behind, or a pending progress request. */
+    private final Set<WatchStream> busy = new TreeSet<>(BY_NUMBER);
+
+    private long lastNumber;
+    private int watchers;
+    private boolean notified;
+    private boolean polling;
+    private long pollMillis = Long.MIN_VALUE;
+    private long sweepMillis = Long.MIN_VALUE;
+
+    Watches(Dispatcher dispatcher, Headers headers, Memory memory, FrontEnd.Settings settings) {
+        this.dispatcher = dispatcher;
+        this.headers = headers;
+        this.memory = memory;
+        this.settings = settings;
+        this.feed = new Feed(dispatcher, headers, memory, settings.bufferBytes());
+    }
+
+    WatchStream open(Watch.Listener listener) {
+        WatchStream stream = new WatchStream(++lastNumber, this, listener);
+        streams.add(stream);
+        return stream;
+    }
+
+    void closed(WatchStream stream) {
+        streams.remove(stream);
+        busy.remove(stream);
+    }
+
+    void markBusy(WatchStream stream) {
+        busy.add(stream);
+    }
+
+    boolean isFull() {
+        return watchers >= WATCHERS_MAX;
+    }
+
+    /** Counts a new watcher and returns its number. */
+    long addWatcher() {
+        // Without watchers the feed has nothing to deliver, so let it skip to the latest revision first.
+        feed.advance(watchers > 0);
+        watchers++;
+        return ++lastNumber;
+    }
+
+    void removeWatcher() {
+        watchers--;
+    }
+
+    void setNotified(boolean enabled) {
+        notified = enabled;
+    }
+
+    void tick() {
+        long now = dispatcher.nowMillis();
+        if (!notified && watchers > 0 && !polling && now >= pollMillis) {
+            polling = true;
+            pollMillis = now + POLL_MILLIS;
+            dispatcher.call(new Call.Status(), Callback.of(this::polled, error -> polling = false));
+        }
+        if (now >= sweepMillis) {
+            sweepMillis = now + SWEEP_MILLIS;
+            streams.forEach(WatchStream::sendPeriodicProgress);
+        }
+    }
+
+    private void polled(Result result) {
+        polling = false;
+        headers.observe(((Result.Store) result).revision());
+    }
+
+    /** Lets the feed and the busy streams make progress. */
+    void flush() {
+        feed.advance(watchers > 0);
+        if (!busy.isEmpty()) {
+            for (WatchStream stream : List.copyOf(busy)) {
+                if (!stream.work()) {
+                    busy.remove(stream);
+                }
+            }
+        }
+    }
+
+    void failAll(EtcdException error) {
+        List.copyOf(streams).forEach(stream -> stream.fail(error));
+    }
+}

@@ -1,0 +1,68 @@
+package io.pbft.etcd.store;
+
+import io.pbft.crypto.Bytes;
+import java.nio.ByteBuffer;
+
+/**
+ * The layout of the state. Numbers have 64 bits and are big-endian.
+ *
+ * <pre>
+ *   a lease key        the key is attached to the lease
+ *   d deadline lease   the leases in the order of their expiry
+ *   h position         one change, with a small value and the position of the key's previous change
+ *   k key              the key's latest change, without its value
+ *   l lease            a lease
+ *   m                  the global counters ({@link Meta})
+ *   s speaker          a front end, stored by the session clock
+ *   u speaker part     a part of a large call that is being uploaded
+ *   v position part    a part of a large value
+ * </pre>
+ */
+final class Keys {
+    static final Bytes DEADLINES = Bytes.utf8("d");
+    static final Bytes CHANGES = Bytes.utf8("h");
+    static final Bytes HEADS = Bytes.utf8("k");
+    static final Bytes LEASES = Bytes.utf8("l");
+    static final Bytes META = Bytes.utf8("m");
+    static final Bytes SPEAKERS = Bytes.utf8("s");
+    static final Bytes UPLOADS = Bytes.utf8("u");
+
+    private Keys() {}
+
+    static Bytes attachments(long lease) {
+        return numbered('a', lease);
+    }
+
+    static Bytes deadline(long deadlineMillis, long lease) {
+        return numbered('d', deadlineMillis, lease);
+    }
+
+    static Bytes change(long position) {
+        return numbered('h', position);
+    }
+
+    static Bytes head(Bytes key) {
+        return HEADS.concat(key);
+    }
+
+    static Bytes lease(long lease) {
+        return numbered('l', lease);
+    }
+
+    static Bytes valuePart(long position, int part) {
+        return numbered('v', position, part);
+    }
+
+    /** Returns the number with the given index in a key. */
+    static long number(Bytes key, int index) {
+        return key.getLong(1 + index * Long.BYTES);
+    }
+
+    private static Bytes numbered(char kind, long... numbers) {
+        ByteBuffer key = ByteBuffer.allocate(1 + numbers.length * Long.BYTES).put((byte) kind);
+        for (long number : numbers) {
+            key.putLong(number);
+        }
+        return Bytes.wrap(key.array());
+    }
+}

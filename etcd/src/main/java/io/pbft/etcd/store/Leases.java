@@ -1,0 +1,209 @@
+package io.pbft.etcd.store;
+
+import io.pbft.checkpoint.State;
+import io.pbft.checkpoint.StateView;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.etcd.api.EtcdError;
+import io.pbft.etcd.api.EtcdException;
+import io.pbft.etcd.codec.Call;
+import io.pbft.etcd.codec.Item;
+import io.pbft.etcd.codec.Result;
+import io.pbft.protocol.wire.WireReader;
+import io.pbft.protocol.wire.WireWriter;
+import io.pbft.replica.frontend.SessionClock;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Grants, renews and expires leases. Deadlines refer to the {@link SessionClock}. That clock advances in steps, and its
+ * next step may include time from before a renewal. Each deadline therefore includes one maximal step, so that a lease
+ * may expire late but never early. Not thread-safe.
+ */
+final class Leases {
+    /** The bytes that a lease counts against the quota. */
+    static final int LEASE_BYTES = 96;
+
+    /** The range of a time to live in seconds, as in etcd with its default election timeout. */
+    private static final long TTL_MIN = 2;
+
+    private static final long TTL_MAX = 9_000_000_000L;
+
+    private static final int CHUNK = 256;
+
+    /** A stored lease and the number of its keys. */
+    record Lease(long id, long ttl, long deadlineMillis, int keys) {
+        static Lease decode(long id, Bytes encoded) {
+            WireReader in = new WireReader(encoded);
+            return new Lease(id, in.i64("ttl"), in.i64("deadline"), in.u32("keys", Integer.MAX_VALUE));
+        }
+
+        void writeTo(State state) {
+            WireWriter out = WireWriter.scratch();
+            out.i64(ttl);
+            out.i64(deadlineMillis);
+            out.u32(keys);
+            state.put(Keys.lease(id), out.toBytes());
+        }
+    }
+
+    private final StateView view;
+    private final Meta meta;
+    private final Budget budget;
+    private final History history;
+
+    Leases(StateView view, Meta meta, Budget budget, History history) {
+        this.view = view;
+        this.meta = meta;
+        this.budget = budget;
+        this.history = history;
+    }
+
+    @Nullable
+    Lease find(long id) {
+        budget.charge(0);
+        return view.get(Keys.lease(id)).map(stored -> Lease.decode(id, stored)).orElse(null);
+    }
+
+    /** Returns a lease, or fails with etcd's error. */
+    Lease require(long id) {
+        Lease lease = find(id);
+        if (lease == null) {
+            throw new EtcdException(EtcdError.LEASE_NOT_FOUND);
+        }
+        return lease;
+    }
+
+    Result grant(State state, Call.Grant grant, Digest seed) {
+        if (grant.ttl() > TTL_MAX) {
+            throw new EtcdException(EtcdError.LEASE_TTL_TOO_LARGE);
+        }
+        if (grant.id() != 0 && find(grant.id()) != null) {
+            throw new EtcdException(EtcdError.LEASE_EXISTS);
+        }
+        meta.bytes += LEASE_BYTES;
+        return start(state, grant.id() != 0 ? grant.id() : generateId(seed), Math.max(TTL_MIN, grant.ttl()), 0);
+    }
+
+    /** All operations of a batch have the same seed, so a counter distinguishes their IDs. */
+    private long generateId(Digest seed) {
+        long id;
+        do {
+            meta.generatedIds++;
+            id = (seed.toBytes().getLong(0) + meta.generatedIds) & Long.MAX_VALUE;
+        } while (id == 0 || find(id) != null);
+        return id;
+    }
+
+    Result keepAlive(State state, long id) {
+        Lease lease = find(id);
+        if (lease == null) {
+            return missing(id);
+        }
+        state.delete(Keys.deadline(lease.deadlineMillis(), id));
+        return start(state, id, lease.ttl(), lease.keys());
+    }
+
+    private Result start(State state, long id, long ttl, int keys) {
+        long deadlineMillis = meta.clock.millis() + ttl * 1_000 + SessionClock.STEP_MILLIS_MAX;
+        new Lease(id, ttl, deadlineMillis, keys).writeTo(state);
+        state.put(Keys.deadline(deadlineMillis, id), Bytes.EMPTY);
+        return new Result.LeaseState(meta.revision, id, ttl, ttl, List.of(), false);
+    }
+
+    private Result missing(long id) {
+        return new Result.LeaseState(meta.revision, id, -1, 0, List.of(), false);
+    }
+
+    /** Moves a key from one lease to another. The ID 0 means no lease. */
+    void move(State state, Bytes key, long from, long to) {
+        if (from != to && from != 0) {
+            state.delete(Keys.attachments(from).concat(key));
+            addKeys(state, from, -1);
+        }
+        if (from != to && to != 0) {
+            state.put(Keys.attachments(to).concat(key), Bytes.EMPTY);
+            addKeys(state, to, 1);
+        }
+    }
+
+    private void addKeys(State state, long id, int keys) {
+        Lease lease = Objects.requireNonNull(find(id));
+        new Lease(id, lease.ttl(), lease.deadlineMillis(), lease.keys() + keys).writeTo(state);
+    }
+
+    /** Deletes a lease, and all its keys in one revision. */
+    void revoke(State state, long id) {
+        Lease lease = require(id);
+        Revision revision = new Revision(state, meta, budget, this);
+        History.Sequence<Bytes> keys = keys(id, Bytes.EMPTY);
+        for (Bytes key = keys.next(); key != null; key = keys.next()) {
+            Item head = Objects.requireNonNull(history.live(key));
+            revision.delete(head);
+        }
+        revision.commit();
+        state.delete(Keys.deadline(lease.deadlineMillis(), id));
+        state.delete(Keys.lease(id));
+        meta.bytes -= LEASE_BYTES;
+    }
+
+    private History.Sequence<Bytes> keys(long id, Bytes from) {
+        Bytes prefix = Keys.attachments(id);
+        Cursor cursor = new Cursor(view, prefix, prefix.concat(from), CHUNK);
+        return () -> {
+            StateView.Entry entry = cursor.next();
+            budget.charge(0);
+            return entry == null
+                    ? null
+                    : entry.key().view(prefix.size(), entry.key().size());
+        };
+    }
+
+    /** Revokes expired leases, and returns whether the budget ended before all of them were revoked. */
+    boolean expire(State state) {
+        Cursor deadlines = new Cursor(view, Keys.DEADLINES, Keys.DEADLINES, CHUNK);
+        for (StateView.Entry next = deadlines.next(); next != null; next = deadlines.next()) {
+            if (Keys.number(next.key(), 0) > meta.clock.millis()) {
+                break;
+            }
+            if (budget.isExhausted()) {
+                return true;
+            }
+            revoke(state, Keys.number(next.key(), 1));
+        }
+        return false;
+    }
+
+    Result timeToLive(Call.TimeToLive call) {
+        Lease lease = find(call.id());
+        if (lease == null) {
+            return missing(call.id());
+        }
+        List<Bytes> page = new ArrayList<>();
+        History.Sequence<Bytes> keys = keys(lease.id(), call.from());
+        Bytes key = call.keys() ? keys.next() : null;
+        while (key != null && !budget.isExhausted() && budget.reserve(Integer.BYTES + key.size())) {
+            page.add(key);
+            key = keys.next();
+        }
+        // Some time has always passed since the renewal, so the remaining seconds round down, as in etcd.
+        long leftMillis = lease.deadlineMillis() - SessionClock.STEP_MILLIS_MAX - meta.clock.millis() - 1;
+        return new Result.LeaseState(
+                meta.revision, lease.id(), Math.max(0, leftMillis / 1_000), lease.ttl(), page, key != null);
+    }
+
+    Result list(long from) {
+        List<Result.LeaseDeadline> page = new ArrayList<>();
+        Cursor cursor = new Cursor(view, Keys.LEASES, Keys.lease(from), CHUNK);
+        StateView.Entry next = cursor.next();
+        while (next != null && !budget.isExhausted() && budget.reserve(2 * Long.BYTES)) {
+            Lease lease = Lease.decode(Keys.number(next.key(), 0), next.value());
+            page.add(new Result.LeaseDeadline(lease.id(), lease.deadlineMillis()));
+            budget.charge(0);
+            next = cursor.next();
+        }
+        return new Result.LeaseList(meta.revision, page, next != null);
+    }
+}

@@ -1,0 +1,68 @@
+package io.pbft.etcd.store;
+
+import io.pbft.checkpoint.StateView;
+import io.pbft.crypto.Bytes;
+import io.pbft.protocol.wire.WireReader;
+import io.pbft.protocol.wire.WireWriter;
+import io.pbft.replica.frontend.SessionClock;
+
+/** The store's global counters, which are stored in one state entry. Not thread-safe. */
+final class Meta {
+    /** Starts at 1 and increases once for each request that changes keys. */
+    long revision = 1;
+
+    /** The oldest revision that new requests may read. */
+    long compacted = -1;
+
+    /** The oldest revision whose history is still complete. It follows {@link #compacted}; see {@link Compactor}. */
+    long floor;
+
+    /** The next value of {@link #floor}, and the clock at which it takes effect. */
+    long nextFloor;
+
+    long nextFloorMillis;
+
+    /** The position up to which the history below the floor has been removed. */
+    long cleaned;
+
+    /** The bytes that count against the quota. */
+    long bytes;
+
+    /** The number of lease IDs that the store has generated. */
+    long generatedIds;
+
+    SessionClock.Counters clock = new SessionClock.Counters();
+
+    static Meta read(StateView state) {
+        return state.get(Keys.META).map(Meta::decode).orElseGet(Meta::new);
+    }
+
+    private static Meta decode(Bytes encoded) {
+        WireReader in = new WireReader(encoded);
+        Meta meta = new Meta();
+        meta.revision = in.i64("revision");
+        meta.compacted = in.anyI64("compacted");
+        meta.floor = in.i64("floor");
+        meta.nextFloor = in.i64("nextFloor");
+        meta.nextFloorMillis = in.i64("nextFloorMillis");
+        meta.cleaned = in.i64("cleaned");
+        meta.bytes = in.i64("bytes");
+        meta.generatedIds = in.i64("generatedIds");
+        meta.clock = SessionClock.Counters.read(in);
+        return meta;
+    }
+
+    Bytes encode() {
+        WireWriter out = new WireWriter();
+        out.i64(revision);
+        out.i64(compacted);
+        out.i64(floor);
+        out.i64(nextFloor);
+        out.i64(nextFloorMillis);
+        out.i64(cleaned);
+        out.i64(bytes);
+        out.i64(generatedIds);
+        clock.write(out);
+        return out.toBytes();
+    }
+}

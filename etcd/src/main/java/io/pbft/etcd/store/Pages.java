@@ -1,0 +1,149 @@
+package io.pbft.etcd.store;
+
+import io.pbft.crypto.Bytes;
+import io.pbft.etcd.codec.Call;
+import io.pbft.etcd.codec.EtcdLimits;
+import io.pbft.etcd.codec.Item;
+import io.pbft.etcd.codec.KeyRange;
+import io.pbft.etcd.codec.Position;
+import io.pbft.etcd.codec.Result;
+import io.pbft.etcd.codec.ResultCodec;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/** Reads ranges and changes in pages that fit into the budget of a command. Not thread-safe. */
+final class Pages {
+    /** The space that a page needs besides its items. */
+    static final int OVERHEAD_BYTES = ResultCodec.RESULT_OVERHEAD_BYTES + EtcdLimits.KEY_BYTES_MAX;
+
+    /**
+     * How many keys a page counts after it has all requested keys. The front end often knows the count already, so it
+     * requests the rest of a long count separately.
+     */
+    private static final int EXTRA_COUNT_MAX = 64;
+
+    /** The space charged for an omitted large value. It bounds the memory that the front end needs for one page. */
+    private static final int LARGE_VALUE_BYTES = 48 << 10;
+
+    private final History history;
+    private final Meta meta;
+    private final Budget budget;
+
+    Pages(History history, Meta meta, Budget budget) {
+        this.history = history;
+        this.meta = meta;
+        this.budget = budget;
+    }
+
+    /** Returns the first page of a range inside a transaction, or null if the budget is used up. */
+    Result.@Nullable Page first(KeyRange range, long view, int take, boolean values) {
+        if (budget.isExhausted() || !budget.reserve(OVERHEAD_BYTES)) {
+            return null;
+        }
+        Result.Page page = page(new Call.Scan(range, view, 0, take, values));
+        budget.release(EtcdLimits.KEY_BYTES_MAX - page.next().size());
+        return page;
+    }
+
+    /** Returns a page of a past view. The caller has reserved {@link #OVERHEAD_BYTES}. */
+    Result scan(Call.Scan scan) {
+        Result unavailable = unavailable(scan.view());
+        return unavailable != null ? unavailable : page(scan);
+    }
+
+    /** Returns a part of a large value. The caller has reserved the space. */
+    Result value(Call.Value value) {
+        Result unavailable = unavailable(value.view());
+        return unavailable != null
+                ? unavailable
+                : new Result.ValuePart(history.valuePart(value.position(), value.part()));
+    }
+
+    private @Nullable Result unavailable(long view) {
+        if (view > Position.after(meta.revision)) {
+            return new Result.NotYet();
+        }
+        return view < Position.after(meta.floor) ? new Result.Gone(meta.compacted) : null;
+    }
+
+    private Result.Page page(Call.Scan scan) {
+        List<Item> items = new ArrayList<>();
+        int count = 0;
+        int extra = 0;
+        History.Sequence<Item> heads = history.heads(scan.range());
+        for (Item head = heads.next(); head != null; head = heads.next()) {
+            boolean counting = items.size() == scan.take();
+            if (budget.isExhausted() || (counting && scan.take() > 0 && ++extra > EXTRA_COUNT_MAX)) {
+                return new Result.Page(items, count, head.key(), 0);
+            }
+            Item visible = head;
+            long position = scan.resume() != 0 && head.key().equals(scan.range().from()) ? scan.resume() : head.position();
+            // The budget may end in the middle of a key's versions, because a key can have any number of them.
+            while (visible != null && visible.position() >= scan.view()) {
+                if (position != 0 && budget.isExhausted()) {
+                    return new Result.Page(items, count, head.key(), position);
+                }
+                Version version = history.at(position);
+                visible = version == null ? null : version.item();
+                position = version == null ? 0 : version.previous();
+            }
+            if (visible == null || visible.isDelete()) {
+                continue;
+            }
+            if (!counting) {
+                if (!budget.reserve(space(visible, scan.values()))) {
+                    return new Result.Page(items, count, head.key(), 0);
+                }
+                items.add(scan.values() ? history.withInlineValue(visible) : visible.withValue(Bytes.EMPTY));
+            }
+            count++;
+        }
+        return new Result.Page(items, count, Bytes.EMPTY, 0);
+    }
+
+    private static int space(Item item, boolean values) {
+        int valueBytes = item.parts() > 0 ? LARGE_VALUE_BYTES : item.size();
+        return Item.OVERHEAD_BYTES + item.key().size() + (values ? valueBytes : 0);
+    }
+
+    /** Returns a page of changes. The caller has reserved the space for the result without its changes. */
+    Result log(Call.Log log) {
+        if (log.lastRevision() > meta.revision) {
+            return new Result.NotYet();
+        }
+        if (Position.revision(log.from()) < meta.floor) {
+            return new Result.Gone(meta.compacted);
+        }
+        long end = Position.after(log.lastRevision());
+        List<Result.Change> changes = new ArrayList<>();
+        History.Sequence<Version> versions = history.changes(log.from());
+        for (Version next = versions.next(); next != null && next.item().position() < end; next = versions.next()) {
+            Item item = next.item();
+            if (budget.isExhausted()) {
+                return new Result.Changes(changes, item.position());
+            }
+            if (log.range().contains(item.key())) {
+                Item previous = log.previous() ? previous(next) : null;
+                if (!budget.reserve(1 + space(item, true) + (previous == null ? 0 : space(previous, true)))) {
+                    return new Result.Changes(changes, item.position());
+                }
+                changes.add(new Result.Change(item, previous));
+            }
+        }
+        return new Result.Changes(changes, end);
+    }
+
+    /** Returns the key's value in the revision before a change, if that revision can still be read. */
+    private @Nullable Item previous(Version change) {
+        long revision = change.item().revision();
+        if (change.item().createRevision() == revision || revision <= meta.floor) {
+            return null;
+        }
+        Version before = history.at(change.previous());
+        while (before != null && before.item().revision() == revision) {
+            before = history.at(before.previous());
+        }
+        return before == null || before.item().isDelete() ? null : before.item();
+    }
+}

@@ -1,0 +1,71 @@
+package io.pbft.etcd.store;
+
+import io.pbft.checkpoint.State;
+import io.pbft.crypto.Bytes;
+import io.pbft.etcd.codec.EtcdLimits;
+import io.pbft.etcd.codec.Item;
+import io.pbft.etcd.codec.Position;
+import org.jspecify.annotations.Nullable;
+
+/** Writes the changes of the next revision. The caller has already checked all limits. Not thread-safe. */
+final class Revision {
+    /** The bytes that a change counts against the quota besides its key and value. */
+    private static final int CHANGE_BYTES = 96;
+
+    private final State state;
+    private final Meta meta;
+    private final Budget budget;
+    private final Leases leases;
+    private int changes;
+
+    Revision(State state, Meta meta, Budget budget, Leases leases) {
+        this.state = state;
+        this.meta = meta;
+        this.budget = budget;
+        this.leases = leases;
+    }
+
+    /** Returns the bytes that a change counts against the quota until a compaction removes it. */
+    static long cost(Bytes key, int valueBytes) {
+        return CHANGE_BYTES + 2L * key.size() + valueBytes;
+    }
+
+    /** Returns the position of the next change, which is also the view that contains all changes so far. */
+    long position() {
+        return Position.of(meta.revision + 1, changes);
+    }
+
+    /** Writes a value. {@code head} is the key's latest change, if it has one. */
+    void put(Bytes key, @Nullable Item head, Bytes value, long lease) {
+        long created = head == null || head.isDelete() ? meta.revision + 1 : head.createRevision();
+        long version = head == null ? 1 : head.version() + 1;
+        Bytes inline = value.size() <= EtcdLimits.INLINE_BYTES_MAX ? value : Bytes.EMPTY;
+        Item item = new Item(key, position(), created, version, lease, value.size(), inline);
+        for (int part = 0; part < item.parts(); part++) {
+            int from = part * EtcdLimits.VALUE_PART_BYTES;
+            int to = Math.min(value.size(), from + EtcdLimits.VALUE_PART_BYTES);
+            state.put(Keys.valuePart(item.position(), part), value.slice(from, to));
+        }
+        append(item, head);
+    }
+
+    void delete(Item head) {
+        append(Item.delete(head.key(), position()), head);
+    }
+
+    private void append(Item item, @Nullable Item head) {
+        state.put(Keys.change(item.position()), new Version(item, head == null ? 0 : head.position()).encode());
+        state.put(Keys.head(item.key()), Version.encodeHead(item));
+        leases.move(state, item.key(), head == null ? 0 : head.lease(), item.lease());
+        meta.bytes += cost(item.key(), item.size());
+        budget.charge(item.size());
+        changes++;
+    }
+
+    /** Advances the store's revision if a key has changed. */
+    void commit() {
+        if (changes > 0) {
+            meta.revision++;
+        }
+    }
+}
