@@ -91,7 +91,8 @@ final class Driver {
         this.loop = loop;
         this.core = new FrontEnd(settings, this::send);
         this.header = core.header();
-        this.client = PbftClient.connect(config.withCallbacks(Runnable::run).withWhenFull(ClientConfig.WhenFull.FAIL));
+        this.client =
+                PbftClient.connect(config.withCallbacks(Runnable::run).withWhenFull(ClientConfig.WhenFull.FAIL_FAST));
     }
 
     void start() {

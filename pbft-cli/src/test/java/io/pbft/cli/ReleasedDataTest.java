@@ -196,7 +196,11 @@ class ReleasedDataTest {
 
     private void start(Path dir, int... ids) {
         for (int id : ids) {
-            servers.add(ReplicaServer.fromDirectory(dir, id, BuiltInServices.of(ClusterConfig.read(dir.resolve("cluster.json"), new Ed25519())), ServerOptions.DEFAULT));
+            servers.add(ReplicaServer.fromDirectory(
+                    dir,
+                    id,
+                    BuiltInServices.of(ClusterConfig.read(dir.resolve("cluster.json"), new Ed25519())),
+                    ServerOptions.DEFAULT));
         }
     }
 

@@ -24,7 +24,8 @@ public final class Lease {
     public record LeaseTimeToLiveRequest(long id, boolean keys) {}
 
     /** The state of a lease. The remaining time to live is -1 if the lease does not exist. */
-    public record LeaseTimeToLiveResponse(ResponseHeader header, long id, long ttl, long grantedTtl, List<Bytes> keys) {}
+    public record LeaseTimeToLiveResponse(
+            ResponseHeader header, long id, long ttl, long grantedTtl, List<Bytes> keys) {}
 
     public record LeaseStatus(long id) {}
 

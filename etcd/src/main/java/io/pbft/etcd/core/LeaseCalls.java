@@ -58,7 +58,8 @@ public final class LeaseCalls {
         readKeys(request, new ArrayList<>(), callback);
     }
 
-    private void readKeys(LeaseTimeToLiveRequest request, List<Bytes> keys, Callback<LeaseTimeToLiveResponse> callback) {
+    private void readKeys(
+            LeaseTimeToLiveRequest request, List<Bytes> keys, Callback<LeaseTimeToLiveResponse> callback) {
         Bytes from = keys.isEmpty() ? Bytes.EMPTY : KeyRange.successor(keys.get(keys.size() - 1));
         dispatcher.call(new Call.TimeToLive(request.id(), request.keys(), from), callback.after(result -> {
             Result.LeaseState lease = (Result.LeaseState) result;

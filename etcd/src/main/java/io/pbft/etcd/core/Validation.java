@@ -40,7 +40,9 @@ final class Validation {
             Writes.of(txn.success());
             Writes.of(txn.failure());
         }
-        require(validation.bytes <= EtcdLimits.REQUEST_BYTES_MAX || Requests.isReadOnly(txn), EtcdError.REQUEST_TOO_LARGE);
+        require(
+                validation.bytes <= EtcdLimits.REQUEST_BYTES_MAX || Requests.isReadOnly(txn),
+                EtcdError.REQUEST_TOO_LARGE);
         require(!validation.longKey, EtcdError.KEY_TOO_LONG);
     }
 

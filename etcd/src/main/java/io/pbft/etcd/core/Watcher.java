@@ -65,7 +65,8 @@ final class Watcher {
 
     /** Returns the watched keys. An empty key stands for the smallest valid key. */
     static KeyRange range(WatchCreateRequest request) {
-        return KeyRange.of(request.key().isEmpty() ? KeyRange.successor(Bytes.EMPTY) : request.key(), request.rangeEnd());
+        return KeyRange.of(
+                request.key().isEmpty() ? KeyRange.successor(Bytes.EMPTY) : request.key(), request.rangeEnd());
     }
 
     /** Adds the events that this watcher has requested to {@code selected}. */

@@ -181,7 +181,8 @@ final class Execution {
 
     private Result.Step delete(DeleteRangeRequest delete, Revision revision) {
         KeyRange range = KeyRange.of(delete.key(), delete.rangeEnd());
-        Result.Page previous = delete.prevKv() ? pages.first(range, revision.position(), Integer.MAX_VALUE, true) : null;
+        Result.Page previous =
+                delete.prevKv() ? pages.first(range, revision.position(), Integer.MAX_VALUE, true) : null;
         int deleted = 0;
         History.Sequence<Item> heads = history.heads(range);
         for (Item head = heads.next(); head != null; head = heads.next()) {

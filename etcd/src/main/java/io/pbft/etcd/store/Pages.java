@@ -78,7 +78,8 @@ final class Pages {
                 return new Result.Page(items, count, head.key(), 0);
             }
             Item visible = head;
-            long position = scan.resume() != 0 && head.key().equals(scan.range().from()) ? scan.resume() : head.position();
+            long position =
+                    scan.resume() != 0 && head.key().equals(scan.range().from()) ? scan.resume() : head.position();
             // The budget may end in the middle of a key's versions, because a key can have any number of them.
             while (visible != null && visible.position() >= scan.view()) {
                 if (position != 0 && budget.isExhausted()) {

@@ -155,7 +155,8 @@ final class TxnPlan {
         require(current != null || !(put.ignoreValue() || put.ignoreLease()), EtcdError.KEY_NOT_FOUND);
         if (attaches) {
             int before = leases.require(put.lease()).keys();
-            int added = leaseKeys.merge(put.lease(), current != null && current.lease() == put.lease() ? 0 : 1, Integer::sum);
+            int added = leaseKeys.merge(
+                    put.lease(), current != null && current.lease() == put.lease() ? 0 : 1, Integer::sum);
             require(before + added <= EtcdLimits.KEYS_MAX, EtcdError.TOO_MANY_LEASE_KEYS);
         }
         int valueBytes = put.value().size();

@@ -194,11 +194,7 @@ public record ClusterFolder(Path path) {
             }
             Administrators administrators = new Administrators(1, List.of(newKey(admin(0), random)));
             ClusterConfig config = new ClusterConfig(
-                    ClusterIds.create(random),
-                    replicas,
-                    clients,
-                    ProtocolParameters.NEW_CLUSTER,
-                    administrators);
+                    ClusterIds.create(random), replicas, clients, ProtocolParameters.NEW_CLUSTER, administrators);
             for (ReplicaInfo replica : replicas) {
                 if (replicaKeys.isEmpty()) {
                     ReplicaFolder.of(path, replica.id()).markNew();

@@ -188,8 +188,8 @@ public final class ReplicaCommand implements Callable<Integer> {
         try {
             return EndSignal.during(
                     () -> {
-                        try (ReplicaServer server =
-                                ReplicaServer.start(cluster, id, folder.replica(id), BuiltInServices.of(cluster), chosen)) {
+                        try (ReplicaServer server = ReplicaServer.start(
+                                cluster, id, folder.replica(id), BuiltInServices.of(cluster), chosen)) {
                             LOG.debug("replica {} has its endpoint on port {}", id, server.adminPort());
                             return end.join();
                         }

@@ -332,6 +332,7 @@ public final class ClientNode implements SimNetwork.Endpoint {
         if (correct) {
             answer.ifPresent(a -> watch.returned(index, call, a, seq));
         }
+        application.ended(call, answer);
         // Like a real user, a rejected client submits further operations until one succeeds.
         boolean refused = hasAskedAll() && waiting.isEmpty() && !wasServedInTheEnd();
         if (blocked || refused) {

@@ -13,8 +13,18 @@ public interface Application {
      */
     StateMachine machine(String node, boolean correct);
 
-    /** Returns operation {@code number} of the run, which does not depend on the outcome of any other operation. */
+    /**
+     * Returns operation {@code number} of the run. It is called once, when client {@code number % clients} submits the
+     * operation.
+     */
     Call call(long number);
+
+    /**
+     * Receives the outcome of an operation, so that later operations can depend on it.
+     *
+     * @param answer the result, or empty if the operation was rejected or its outcome is unknown
+     */
+    default void ended(Call call, Optional<KeyModel.Answer> answer) {}
 
     /** Returns whether a read bypasses ordering. */
     boolean fast(long number);
