@@ -64,35 +64,7 @@ public final class ServerMetrics implements AutoCloseable {
 
     /** Registers the meters. This is slow, so the replica calls it after it has started serving. */
     public void register(Admission admission, Inbox inbox) {
-        gauge(
-                "pbft.view",
-                "Current view within the era, or the target view during a view change",
-                r -> Era.within(r.view()));
-        gauge("pbft.era", "Current era, which increases with every reconfiguration", r -> Era.of(r.view()));
-        gauge("pbft.primary", "1 if the replica is the primary of its view", r -> r.primary() ? 1 : 0);
-        gauge(
-                "pbft.last.executed",
-                "Last executed sequence number. The difference between replicas is their lag",
-                ReplicaReport::lastExecuted);
-        gauge(
-                "pbft.stable.checkpoint",
-                "Sequence number of the last stable checkpoint",
-                ReplicaReport::stableCheckpoint);
-        gauge(
-                "pbft.log.slots",
-                "Sequence numbers in use in the log. A value near the parameter window means that peers are lagging",
-                ReplicaReport::logSlots);
-        gauge("pbft.queued.requests", "Pending client requests", ReplicaReport::queued);
-        transfer(
-                "pbft.transfer.received.bytes",
-                "Bytes received by the current state transfer, or 0 if there is none",
-                TransferReport::bytesReceived);
-        transfer(
-                "pbft.transfer.missing.entries",
-                "Entries that the current state transfer still needs",
-                TransferReport::entriesMissing);
-        counter("pbft.executed.operations", "Operations executed", ReplicaReport::executedOperations);
-        counter("pbft.view.changes", "View changes, which replace the primary", ReplicaReport::viewChanges);
+        registerProgress();
         Gauge.builder("pbft.inbox.messages", inbox, Inbox::size)
                 .description("Messages queued for the core thread")
                 .register(registry);
@@ -142,6 +114,38 @@ public final class ServerMetrics implements AutoCloseable {
         stages.register(registry);
         new JvmMemoryMetrics().bindTo(registry);
         gc.bindTo(registry);
+    }
+
+    private void registerProgress() {
+        gauge(
+                "pbft.view",
+                "Current view within the era, or the target view during a view change",
+                r -> Era.within(r.view()));
+        gauge("pbft.era", "Current era, which increases with every reconfiguration", r -> Era.of(r.view()));
+        gauge("pbft.primary", "1 if the replica is the primary of its view", r -> r.primary() ? 1 : 0);
+        gauge(
+                "pbft.last.executed",
+                "Last executed sequence number. The difference between replicas is their lag",
+                ReplicaReport::lastExecuted);
+        gauge(
+                "pbft.stable.checkpoint",
+                "Sequence number of the last stable checkpoint",
+                ReplicaReport::stableCheckpoint);
+        gauge(
+                "pbft.log.slots",
+                "Sequence numbers in use in the log. A value near the parameter window means that peers are lagging",
+                ReplicaReport::logSlots);
+        gauge("pbft.queued.requests", "Pending client requests", ReplicaReport::queued);
+        transfer(
+                "pbft.transfer.received.bytes",
+                "Bytes received by the current state transfer, or 0 if there is none",
+                TransferReport::bytesReceived);
+        transfer(
+                "pbft.transfer.missing.entries",
+                "Entries that the current state transfer still needs",
+                TransferReport::entriesMissing);
+        counter("pbft.executed.operations", "Operations executed", ReplicaReport::executedOperations);
+        counter("pbft.view.changes", "View changes, which replace the primary", ReplicaReport::viewChanges);
     }
 
     /** Registers the cluster-level metrics from {@code watch}. */
