@@ -49,19 +49,20 @@ final class LocalGuest {
                 }
                 connections.removeIf(connection -> !connection.flush());
                 long idle = Math.min(guest.deadlineMillis(), endMillis) - System.currentTimeMillis();
+                // Unlike the selected-key set, this list preserves the order in which input arrived.
+                List<SelectionKey> ready = new ArrayList<>();
                 if (guest.runnable() || guest.exit() != null || idle <= 0) {
-                    selector.selectNow();
+                    selector.selectNow(ready::add);
                 } else {
-                    selector.select(idle);
+                    selector.select(ready::add, idle);
                 }
-                for (SelectionKey key : selector.selectedKeys()) {
+                for (SelectionKey key : ready) {
                     if (key.attachment() instanceof Connection connection) {
                         connection.read();
                     } else {
                         accept(server, selector, guestPort);
                     }
                 }
-                selector.selectedKeys().clear();
             }
         } finally {
             connections.forEach(Connection::close);

@@ -96,7 +96,7 @@ final class Descriptors {
 
     void release(OpenFile file) {
         kernel.charge(200);
-        List.copyOf(file.watchers).forEach(Epoll.Item::remove);
+        List.copyOf(file.watchers.values()).forEach(Epoll.Item::remove);
         files.remove(file.id);
         file.release();
     }

@@ -5,9 +5,7 @@ import static io.pbft.guest.linux.Errno.require;
 
 import java.nio.ByteBuffer;
 import java.util.List;
-import java.util.Objects;
 import java.util.TreeMap;
-import java.util.TreeSet;
 
 /** An epoll instance, with level-triggered, edge-triggered and one-shot registrations. Instances cannot be nested. */
 final class Epoll extends OpenFile {
@@ -28,6 +26,8 @@ final class Epoll extends OpenFile {
         private int interest;
 
         private long data;
+        /** The key in {@link #candidates}, or 0. */
+        private long ticket;
 
         private Item(int fd, OpenFile file) {
             this.fd = fd;
@@ -36,16 +36,31 @@ final class Epoll extends OpenFile {
 
         void notice(int events) {
             kernel.charge(20);
-            if ((interest & events) != 0 && candidates.add(fd)) {
+            if ((interest & events) != 0 && ticket == 0) {
+                enqueue();
                 changed(IN);
             }
         }
 
+        private void enqueue() {
+            ticket = ++lastTicket;
+            candidates.put(ticket, this);
+        }
+
+        private void dequeue() {
+            candidates.remove(ticket);
+            ticket = 0;
+        }
+
+        private long watcherKey() {
+            return id * Descriptors.MAX + fd;
+        }
+
         void remove() {
-            kernel.charge(50 + file.watchers.size());
-            file.watchers.remove(this);
+            kernel.charge(100);
+            file.watchers.remove(watcherKey());
             items.remove(fd);
-            candidates.remove(fd);
+            dequeue();
             kernel.descriptors.epollItems--;
         }
 
@@ -54,18 +69,22 @@ final class Epoll extends OpenFile {
             file = kernel.descriptors.code(coder, file);
             interest = coder.integer(interest);
             data = coder.number(data);
+            ticket = coder.number(ticket);
             if (coder.decoding) {
-                file.watchers.add(this);
+                file.watchers.put(watcherKey(), this);
+                if (ticket != 0) {
+                    candidates.put(ticket, this);
+                }
             }
             return this;
         }
     }
 
     private final TreeMap<Integer, Item> items = new TreeMap<>();
-    /** The descriptors that may be ready, so that a wait does not scan the idle ones. */
-    private final TreeSet<Integer> candidates = new TreeSet<>();
-    /** The descriptor that the next wait starts at, so that a small event array does not starve the others. */
-    private int cursor;
+    /** The registrations that may be ready, by ticket. As in Linux, a wait reports them in the order of their events. */
+    private final TreeMap<Long, Item> candidates = new TreeMap<>();
+
+    private long lastTicket;
 
     Epoll(Kernel kernel) {
         super(kernel, Kind.EPOLL);
@@ -87,7 +106,7 @@ final class Epoll extends OpenFile {
             require(kernel.descriptors.epollItems < ITEMS_MAX && file.watchers.size() < WATCHERS_MAX, Errno.ENOSPC);
             item = new Item(fd, file);
             items.put(fd, item);
-            file.watchers.add(item);
+            file.watchers.put(item.watcherKey(), item);
             kernel.descriptors.epollItems++;
         } else {
             require(operation != ADD, Errno.EEXIST);
@@ -107,19 +126,18 @@ final class Epoll extends OpenFile {
         int count = 0;
         for (int remaining = candidates.size(); remaining > 0 && count < max; remaining--) {
             kernel.charge(40);
-            Integer next = candidates.ceiling(cursor);
-            Item item = Objects.requireNonNull(items.get(next != null ? next : candidates.first()));
-            cursor = item.fd + 1;
+            Item item = candidates.firstEntry().getValue();
             int ready = item.file.events() & item.interest;
             if (ready != 0) {
                 kernel.space.writeLongs(events + (long) EVENT_BYTES * count++, ready, item.data);
                 item.interest = (item.interest & ONE_SHOT) != 0 ? 0 : item.interest;
             }
-            if (ready == 0 || item.interest == 0 || (item.interest & EDGE_TRIGGERED) != 0) {
-                candidates.remove(item.fd);
+            item.dequeue();
+            if (ready != 0 && item.interest != 0 && (item.interest & EDGE_TRIGGERED) == 0) {
+                item.enqueue();
             }
         }
-        cursor = count == max ? cursor : 0;
+
         return count > 0 || task.timesOut(kernel.now, timeout) ? count : task.block(Task.Wait.FILE, id, false);
     }
 
@@ -128,11 +146,11 @@ final class Epoll extends OpenFile {
         // Dropping stale candidates keeps repeated calls cheap.
         while (!candidates.isEmpty()) {
             kernel.charge(40);
-            Item item = Objects.requireNonNull(items.get(candidates.first()));
+            Item item = candidates.firstEntry().getValue();
             if ((item.file.events() & item.interest) != 0) {
                 return IN;
             }
-            candidates.remove(item.fd);
+            item.dequeue();
         }
         return 0;
     }
@@ -151,7 +169,6 @@ final class Epoll extends OpenFile {
                 coder::integer,
                 new Item(0, this),
                 item -> (coder.decoding ? new Item(0, this) : item).code(coder));
-        coder.collection(candidates, 0, coder::integer);
-        cursor = coder.integer(cursor);
+        lastTicket = coder.number(lastTicket);
     }
 }

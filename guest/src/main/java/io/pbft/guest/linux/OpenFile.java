@@ -3,8 +3,7 @@ package io.pbft.guest.linux;
 import static io.pbft.guest.linux.Errno.EINVAL;
 import static io.pbft.guest.linux.Errno.require;
 
-import java.util.ArrayList;
-import java.util.List;
+import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /** An open file description, which any number of descriptors can refer to. */
@@ -32,8 +31,8 @@ abstract class OpenFile {
 
     final Kernel kernel;
     final Kind kind;
-    /** The epoll registrations for this file. Their order has no effect, so a restore may change it. */
-    final List<Epoll.Item> watchers = new ArrayList<>();
+    /** The epoll registrations for this file, by epoll instance and descriptor. */
+    final TreeMap<Long, Epoll.Item> watchers = new TreeMap<>();
 
     long id;
     int flags = O_RDWR;
@@ -88,7 +87,7 @@ abstract class OpenFile {
     /** Notifies threads and epoll instances that the given events may have occurred. */
     final void changed(int events) {
         kernel.scheduler.wakeWaitersOf(this);
-        for (Epoll.Item item : watchers) {
+        for (Epoll.Item item : watchers.values()) {
             item.notice(events);
         }
     }

@@ -92,6 +92,22 @@ class NetworkTest {
     }
 
     @Test
+    void epollReportsInputInOrderOfArrival() {
+        long epoll = process.call(Call.EPOLL_CREATE, 0);
+        for (long id = 1; id <= 3; id++) {
+            process.call(Call.EPOLL_CTL, epoll, 1, accept(id), new long[] {1, id});
+        }
+        for (long id : new long[] {3, 1, 2}) {
+            process.guest.send(id, new byte[1]);
+        }
+        for (long expected : new long[] {3, 1, 2, 3}) {
+            process.snapshotAndRestore();
+            process.call(Call.EPOLL_WAIT, epoll, BUFFER, 1, 0);
+            assertThat(process.guest.memory().readLong(BUFFER + 8)).isEqualTo(expected);
+        }
+    }
+
+    @Test
     void outgoingConnectionsReachOnlyTheGuestItself() {
         long fd = process.call(Call.SOCKET, 2, 1, 0);
         assertThat(process.call(Call.CONNECT, fd, TestProcess.address(0xc0000201, PORT), 16))
