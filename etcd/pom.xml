@@ -12,6 +12,8 @@
 
   <properties>
     <module.name>io.pbft.etcd</module.name>
+    <!-- The futures of Netty's writes and closes can be ignored: a failed write closes the channel, which is handled. -->
+    <errorprone.module.checks>-Xep:FutureReturnValueIgnored:OFF</errorprone.module.checks>
   </properties>
 
   <dependencies>

@@ -29,7 +29,9 @@ class ModulesTest {
             "pbft-client",
             "simulator",
             "pbft-testing",
-            "zookeeper");
+            "zookeeper",
+            "etcd",
+            "guest");
 
     /** Further library modules, whose dependencies are not on this test's class path. */
     private static final List<String> INTEGRATIONS = List.of("pbft-micrometer", "pbft-spring-boot-starter");

@@ -1,0 +1,26 @@
+package io.pbft.etcd.rpc;
+
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Function;
+
+/**
+ * A remote method.
+ *
+ * @param start creates the handler for the requests of one call
+ */
+public record Method(Kind kind, Class<?> requestType, Function<Call, Handler> start) {
+    public enum Kind {
+        /** One request has one response. */
+        UNARY,
+        /** Each request has one response, in order. The call ends after the last request's response. */
+        PAIRED,
+        /** The handler sends responses through {@link Call#send}, even after the client has stopped sending. */
+        OPEN_ENDED
+    }
+
+    /** Handles the requests of one call. */
+    public interface Handler {
+        /** Returns the response to a request, or null in the future if there is none. A failure ends the call. */
+        CompletableFuture<?> handle(Object request);
+    }
+}

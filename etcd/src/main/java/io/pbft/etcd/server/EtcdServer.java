@@ -1,0 +1,126 @@
+package io.pbft.etcd.server;
+
+import io.netty.bootstrap.ServerBootstrap;
+import io.netty.channel.Channel;
+import io.netty.channel.ChannelFuture;
+import io.netty.channel.ChannelInitializer;
+import io.netty.channel.ChannelOption;
+import io.netty.channel.EventLoopGroup;
+import io.netty.channel.socket.nio.NioServerSocketChannel;
+import io.netty.util.concurrent.DefaultThreadFactory;
+import io.pbft.client.ClientConfig;
+import io.pbft.etcd.ClusterEtcd;
+import io.pbft.etcd.api.Etcd;
+import io.pbft.etcd.api.EtcdError;
+import io.pbft.etcd.api.EtcdException;
+import io.pbft.etcd.rpc.Methods;
+import io.pbft.protocol.wire.Addresses;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A server for etcd clients that is backed by a pbft cluster. It serves gRPC and the JSON gateway on one port.
+ *
+ * <p>The server accepts a result only if enough replicas agree on it. Its clients cannot verify this and must trust the
+ * server, so run it on their machine or in their process. This class is thread-safe.
+ */
+public final class EtcdServer implements AutoCloseable {
+    private static final int THREADS_MAX = 4;
+    private static final int SHUTDOWN_SECONDS_MAX = 5;
+
+    private final EventLoopGroup loops;
+    private final ClusterEtcd etcd;
+    private final InetSocketAddress address;
+
+    private EtcdServer(EventLoopGroup loops, ClusterEtcd etcd, InetSocketAddress address) {
+        this.loops = loops;
+        this.etcd = etcd;
+        this.address = address;
+    }
+
+    /**
+     * Starts a server. It accepts connections immediately, even if the cluster is unavailable.
+     *
+     * @param cluster the cluster and the identity to use in it; this client must have unrestricted permissions
+     * @throws IOException if the TLS files are invalid or the address cannot be bound
+     */
+    public static EtcdServer start(ClientConfig cluster, ClusterEtcd.Options options, ListenOptions listen)
+            throws IOException {
+        ServerTls tls = listen.tls() == null ? null : new ServerTls(listen.tls());
+        EventLoopGroup loops = eventLoops();
+        ClusterEtcd etcd = null;
+        try {
+            etcd = ClusterEtcd.start(cluster, loops.next(), options);
+            return new EtcdServer(loops, etcd, bind(loops, etcd, listen, tls));
+        } catch (IOException | RuntimeException e) {
+            stop(loops, etcd);
+            throw e;
+        }
+    }
+
+    private static InetSocketAddress bind(
+            EventLoopGroup loops, Etcd etcd, ListenOptions listen, @Nullable ServerTls tls) throws IOException {
+        Endpoint endpoint = new Endpoint(etcd, new Methods(etcd), listen, ConcurrentHashMap.newKeySet());
+        etcd.onLeaderLost(
+                () -> endpoint.leaderStreams().forEach(call -> call.fail(new EtcdException(EtcdError.NO_LEADER))));
+        ChannelFuture bound = new ServerBootstrap()
+                .group(loops)
+                .channel(NioServerSocketChannel.class)
+                .childOption(ChannelOption.SO_KEEPALIVE, true)
+                .childHandler(initializer(endpoint, tls))
+                .bind(listen.address())
+                .awaitUninterruptibly();
+        if (!bound.isSuccess()) {
+            throw new IOException(
+                    "Cannot listen on " + Addresses.format(listen.address()) + ": "
+                            + bound.cause().getMessage() + ". If the port is in use, choose a different one",
+                    bound.cause());
+        }
+        return (InetSocketAddress) bound.channel().localAddress();
+    }
+
+    @SuppressWarnings("deprecation") // Its replacement, MultiThreadIoEventLoopGroup, is missing from Netty 4.1.
+    private static EventLoopGroup eventLoops() {
+        int threads = Math.max(1, Math.min(THREADS_MAX, Runtime.getRuntime().availableProcessors() / 2));
+        return new io.netty.channel.nio.NioEventLoopGroup(threads, new DefaultThreadFactory("pbft-etcd-server", true));
+    }
+
+    private static ChannelInitializer<Channel> initializer(Endpoint endpoint, @Nullable ServerTls tls) {
+        return new ChannelInitializer<>() {
+            @Override
+            protected void initChannel(Channel channel) {
+                if (tls != null) {
+                    channel.pipeline().addLast(tls.newHandler(channel.alloc()));
+                }
+                channel.pipeline().addLast(new ProtocolDetector(endpoint), ConnectionErrors.INSTANCE);
+            }
+        };
+    }
+
+    /** Returns the address on which this server listens. */
+    public InetSocketAddress address() {
+        return address;
+    }
+
+    /** Returns a future that completes when the cluster first responds, and fails if the cluster rejects the server. */
+    public CompletableFuture<?> ready() {
+        return etcd.ready();
+    }
+
+    /** Closes all connections, which cancels their calls. */
+    @Override
+    public void close() {
+        stop(loops, etcd);
+    }
+
+    private static void stop(EventLoopGroup loops, @Nullable ClusterEtcd etcd) {
+        if (etcd != null) {
+            etcd.close();
+        }
+        loops.shutdownGracefully(0, SHUTDOWN_SECONDS_MAX, TimeUnit.SECONDS).awaitUninterruptibly();
+    }
+}

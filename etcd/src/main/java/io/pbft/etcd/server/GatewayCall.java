@@ -1,0 +1,140 @@
+package io.pbft.etcd.server;
+
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.netty.buffer.ByteBuf;
+import io.netty.buffer.ByteBufOutputStream;
+import io.netty.buffer.Unpooled;
+import io.netty.channel.Channel;
+import io.netty.channel.ChannelFuture;
+import io.netty.handler.codec.http.DefaultFullHttpResponse;
+import io.netty.handler.codec.http.DefaultHttpContent;
+import io.netty.handler.codec.http.DefaultHttpResponse;
+import io.netty.handler.codec.http.DefaultLastHttpContent;
+import io.netty.handler.codec.http.FullHttpResponse;
+import io.netty.handler.codec.http.HttpHeaderNames;
+import io.netty.handler.codec.http.HttpHeaderValues;
+import io.netty.handler.codec.http.HttpResponse;
+import io.netty.handler.codec.http.HttpResponseStatus;
+import io.netty.handler.codec.http.HttpUtil;
+import io.netty.handler.codec.http.HttpVersion;
+import io.netty.handler.codec.http.LastHttpContent;
+import io.pbft.etcd.rpc.Method;
+import io.pbft.etcd.rpc.RpcException;
+import io.pbft.etcd.wire.GatewayJson;
+import io.pbft.etcd.wire.Protobuf;
+import java.nio.charset.StandardCharsets;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A call through the JSON gateway. The request body contains all of the call's requests. A stream's response has one
+ * line per message, which is an object with the field {@code result} or {@code error}.
+ */
+final class GatewayCall extends ServerCall {
+    private final Channel channel;
+    private final GatewayJson.Reader requests;
+    private final Runnable done;
+    private boolean hadRequest;
+    private boolean streaming;
+
+    /** @param done runs when the response is completely written */
+    GatewayCall(Endpoint endpoint, Channel channel, Method method, byte[] body, Runnable done) {
+        super(endpoint, channel, method);
+        this.channel = channel;
+        this.requests = new GatewayJson.Reader(body);
+        this.done = done;
+    }
+
+    @Override
+    @Nullable
+    Object nextRequest(Class<?> type) {
+        Object request = requests.next(type);
+        if (request == null && !hadRequest) {
+            // As in etcd, an empty body is a request with default values.
+            request = Protobuf.decode(type, new byte[0], 0, 0);
+        }
+        hadRequest = true;
+        if (request != null && Protobuf.size(request) > MESSAGE_BYTES_MAX) {
+            throw tooLarge(Protobuf.size(request));
+        }
+        return request;
+    }
+
+    @Override
+    boolean requestsEnded() {
+        return true;
+    }
+
+    @Override
+    ChannelFuture write(Object response) {
+        ByteBuf line = json("{\"result\":", response, "}\n");
+        if (!streaming) {
+            streaming = true;
+            HttpResponse head = new DefaultHttpResponse(HttpVersion.HTTP_1_1, HttpResponseStatus.OK);
+            head.headers().set(HttpHeaderNames.CONTENT_TYPE, HttpHeaderValues.APPLICATION_JSON);
+            HttpUtil.setTransferEncodingChunked(head, true);
+            channel.write(head);
+        }
+        return channel.writeAndFlush(new DefaultHttpContent(line));
+    }
+
+    @Override
+    void writeOnly(Object response) {
+        writeLast(response(HttpResponseStatus.OK, json("", response, "")));
+    }
+
+    @Override
+    void writeStatus(@Nullable RpcException error) {
+        if (error == null) {
+            writeLast(streaming ? LastHttpContent.EMPTY_LAST_CONTENT : response(HttpResponseStatus.OK, utf8("")));
+        } else {
+            writeLast(streaming ? new DefaultLastHttpContent(streamError(error)) : errorResponse(error));
+        }
+    }
+
+    private void writeLast(LastHttpContent last) {
+        channel.writeAndFlush(last).addListener(written -> done.run());
+    }
+
+    /** etcd's builds differ in the fields of an error, and clients read either set, so both are present. */
+    static FullHttpResponse errorResponse(RpcException error) {
+        return response(
+                HttpResponseStatus.valueOf(error.code().httpStatus()),
+                utf8(status(error).put("error", error.text()).toString()));
+    }
+
+    private static ByteBuf streamError(RpcException error) {
+        int http = error.code().httpStatus();
+        ObjectNode status = status(error)
+                .put("grpc_code", error.code().number())
+                .put("http_code", http)
+                .put("http_status", HttpResponseStatus.valueOf(http).reasonPhrase());
+        return utf8("{\"error\":" + status + "}\n");
+    }
+
+    private static ObjectNode status(RpcException error) {
+        return JsonNodeFactory.instance
+                .objectNode()
+                .put("code", error.code().number())
+                .put("message", error.text());
+    }
+
+    static FullHttpResponse response(HttpResponseStatus status, ByteBuf json) {
+        FullHttpResponse response = new DefaultFullHttpResponse(HttpVersion.HTTP_1_1, status, json);
+        response.headers().set(HttpHeaderNames.CONTENT_TYPE, HttpHeaderValues.APPLICATION_JSON);
+        HttpUtil.setContentLength(response, json.readableBytes());
+        return response;
+    }
+
+    private static ByteBuf json(String before, Object message, String after) {
+        ByteBuf buffer = Unpooled.buffer();
+        buffer.writeCharSequence(before, StandardCharsets.US_ASCII);
+        GatewayJson.write(message, new ByteBufOutputStream(buffer));
+        buffer.writeCharSequence(after, StandardCharsets.US_ASCII);
+        return buffer;
+    }
+
+    private static ByteBuf utf8(String text) {
+        return Unpooled.wrappedBuffer(text.getBytes(StandardCharsets.UTF_8));
+    }
+}

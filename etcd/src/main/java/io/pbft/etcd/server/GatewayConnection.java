@@ -1,0 +1,199 @@
+package io.pbft.etcd.server;
+
+import io.netty.buffer.ByteBufUtil;
+import io.netty.buffer.Unpooled;
+import io.netty.channel.Channel;
+import io.netty.channel.ChannelHandler;
+import io.netty.channel.ChannelHandlerContext;
+import io.netty.channel.ChannelPipeline;
+import io.netty.channel.SimpleChannelInboundHandler;
+import io.netty.handler.codec.http.FullHttpRequest;
+import io.netty.handler.codec.http.FullHttpResponse;
+import io.netty.handler.codec.http.HttpHeaderNames;
+import io.netty.handler.codec.http.HttpHeaders;
+import io.netty.handler.codec.http.HttpMessage;
+import io.netty.handler.codec.http.HttpMethod;
+import io.netty.handler.codec.http.HttpObjectAggregator;
+import io.netty.handler.codec.http.HttpResponseStatus;
+import io.netty.handler.codec.http.HttpServerCodec;
+import io.netty.handler.codec.http.HttpServerKeepAliveHandler;
+import io.netty.handler.codec.http.HttpUtil;
+import io.netty.util.ReferenceCountUtil;
+import io.pbft.etcd.rpc.Administration;
+import io.pbft.etcd.rpc.Code;
+import io.pbft.etcd.rpc.Method;
+import io.pbft.etcd.rpc.RpcException;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayDeque;
+import java.util.List;
+import java.util.Queue;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+
+/** Serves the JSON gateway and the health routes on one HTTP/1.1 connection, one request at a time. */
+final class GatewayConnection extends SimpleChannelInboundHandler<FullHttpRequest> {
+    /** Enough for the largest message in base64. */
+    private static final int BODY_BYTES_MAX = 4 << 20;
+
+    /** The connection keeps reading during a call to notice when the client closes it, so the queue needs a limit. */
+    private static final int PIPELINED_MAX = 16;
+
+    private static final Pattern API_PATH = Pattern.compile("/v3(?:beta)?/(?<method>.*)");
+    private static final Pattern ADMINISTRATION = Pattern.compile("(auth|cluster|maintenance)/.*");
+
+    @SuppressWarnings("ArrayRecordComponent") // Requests are never compared.
+    private record Request(HttpMethod method, String path, HttpHeaders headers, byte[] body, boolean malformed) {}
+
+    private final Endpoint endpoint;
+    private final Queue<Request> waiting = new ArrayDeque<>();
+    private @Nullable GatewayCall call;
+    private boolean busy;
+
+    private GatewayConnection(Endpoint endpoint) {
+        this.endpoint = endpoint;
+    }
+
+    static List<ChannelHandler> newHandlers(Endpoint endpoint) {
+        return List.of(
+                new HttpServerCodec(),
+                new HttpServerKeepAliveHandler(),
+                new BodyLimit(),
+                new GatewayConnection(endpoint));
+    }
+
+    @Override
+    protected void channelRead0(ChannelHandlerContext context, FullHttpRequest request) {
+        if (waiting.size() == PIPELINED_MAX) {
+            context.close();
+            return;
+        }
+        waiting.add(new Request(
+                request.method(),
+                request.uri().split("\\?", 2)[0],
+                request.headers(),
+                ByteBufUtil.getBytes(request.content()),
+                request.decoderResult().isFailure()));
+        serveNext(context.channel());
+    }
+
+    @Override
+    public void channelInactive(ChannelHandlerContext context) {
+        waiting.clear();
+        if (call != null) {
+            call.release();
+        }
+        context.fireChannelInactive();
+    }
+
+    private void serveNext(Channel channel) {
+        if (busy || waiting.isEmpty()) {
+            return;
+        }
+        busy = true;
+        Runnable done = () -> {
+            busy = false;
+            call = null;
+            channel.eventLoop().execute(() -> serveNext(channel));
+        };
+        FullHttpResponse immediate;
+        try {
+            immediate = route(channel, waiting.remove(), done);
+        } catch (RuntimeException e) {
+            immediate = GatewayCall.errorResponse(RpcException.of(e));
+        }
+        if (immediate != null) {
+            channel.writeAndFlush(immediate).addListener(written -> done.run());
+        }
+    }
+
+    /** Returns the response, or null if a call has started that will write it. */
+    private @Nullable FullHttpResponse route(Channel channel, Request request, Runnable done) {
+        if (request.malformed()) {
+            return closing(new RpcException(Code.INVALID_ARGUMENT, "malformed HTTP request"));
+        }
+        if (request.headers().contains(HttpHeaderNames.ORIGIN)) {
+            // Otherwise any web page that a local browser opens could write to the loopback address.
+            throw new RpcException(Code.PERMISSION_DENIED, "pbft: requests from web pages are not allowed");
+        }
+        Matcher api = API_PATH.matcher(request.path());
+        if (!api.matches()) {
+            return status(request.path());
+        }
+        Method method = endpoint.methods().gateway(api.group("method"));
+        if (method == null) {
+            throw ADMINISTRATION.matcher(api.group("method")).matches()
+                    ? RpcException.unsupported(request.path())
+                    : new RpcException(Code.NOT_FOUND, "Not Found");
+        }
+        if (!request.method().equals(HttpMethod.POST)) {
+            throw new RpcException(Code.UNIMPLEMENTED, "Method Not Allowed");
+        }
+        GatewayCall started = new GatewayCall(endpoint, channel, method, request.body(), done);
+        call = started;
+        if (request.headers().contains("grpc-metadata-hasleader", "true", true)) {
+            started.requireLeader();
+        }
+        started.advance();
+        return null;
+    }
+
+    private FullHttpResponse status(String path) {
+        boolean ready = endpoint.etcd().hasLeader();
+        HttpResponseStatus readiness = ready ? HttpResponseStatus.OK : HttpResponseStatus.SERVICE_UNAVAILABLE;
+        return switch (path) {
+            case "/version" ->
+                text(
+                        HttpResponseStatus.OK,
+                        "{\"etcdserver\":\"" + Administration.VERSION + "\",\"etcdcluster\":\""
+                                + Administration.CLUSTER_VERSION + "\"}");
+            case "/health" ->
+                text(
+                        readiness,
+                        "{\"health\":\"" + ready + "\",\"reason\":\"" + (ready ? "" : "RAFT NO LEADER") + "\"}");
+            case "/livez" -> text(HttpResponseStatus.OK, "ok\n");
+            case "/readyz" -> text(readiness, ready ? "ok\n" : "the cluster is unavailable\n");
+            default -> text(HttpResponseStatus.NOT_FOUND, "404 page not found\n");
+        };
+    }
+
+    private static FullHttpResponse text(HttpResponseStatus status, String body) {
+        FullHttpResponse response = GatewayCall.response(status, Unpooled.copiedBuffer(body, StandardCharsets.UTF_8));
+        if (!body.startsWith("{")) {
+            response.headers().set(HttpHeaderNames.CONTENT_TYPE, "text/plain; charset=utf-8");
+        }
+        return response;
+    }
+
+    private static FullHttpResponse closing(RpcException error) {
+        FullHttpResponse response = GatewayCall.errorResponse(error);
+        HttpUtil.setKeepAlive(response, false);
+        return response;
+    }
+
+    /** Collects a request's body. An oversized body is discarded, and gets the status of an oversized gRPC message. */
+    private static final class BodyLimit extends HttpObjectAggregator {
+        BodyLimit() {
+            super(BODY_BYTES_MAX);
+        }
+
+        @Override
+        protected @Nullable Object newContinueResponse(HttpMessage start, int limit, ChannelPipeline pipeline) {
+            Object response = super.newContinueResponse(start, limit, pipeline);
+            if (response != null && HttpUtil.getContentLength(start, 0L) > limit) {
+                ReferenceCountUtil.release(response);
+                return closing(oversized(start));
+            }
+            return response;
+        }
+
+        @Override
+        protected void handleOversizedMessage(ChannelHandlerContext context, HttpMessage oversized) {
+            context.writeAndFlush(GatewayCall.errorResponse(oversized(oversized)));
+        }
+
+        private static RpcException oversized(HttpMessage request) {
+            return ServerCall.tooLarge(HttpUtil.getContentLength(request, (long) BODY_BYTES_MAX));
+        }
+    }
+}

@@ -1,0 +1,225 @@
+package io.pbft.etcd.server;
+
+import io.netty.channel.Channel;
+import io.netty.channel.ChannelFuture;
+import io.pbft.etcd.api.EtcdError;
+import io.pbft.etcd.api.EtcdException;
+import io.pbft.etcd.rpc.Call;
+import io.pbft.etcd.rpc.Code;
+import io.pbft.etcd.rpc.Method;
+import io.pbft.etcd.rpc.RpcException;
+import java.util.ArrayDeque;
+import java.util.Objects;
+import java.util.Queue;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Future;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The life cycle of one call, for both protocols. It passes requests to the method's handler and writes the responses in
+ * order. Only the methods of {@link Call} may be used outside the connection's event loop.
+ */
+abstract class ServerCall implements Call {
+    /** etcd's limit for a gRPC message. It leaves a margin above the 1.5 MiB that a write may have. */
+    static final int MESSAGE_BYTES_MAX = 2 << 20;
+
+    /** A call stops reading requests while it has this many responses that are pending or not yet written. */
+    private static final int BACKLOG_MAX = 1_024;
+
+    private final Endpoint endpoint;
+    private final Channel channel;
+    private final Method method;
+    private final Queue<CompletableFuture<?>> pending = new ArrayDeque<>(1);
+    private Method.@Nullable Handler handler;
+    private @Nullable Runnable endAction;
+    private @Nullable Future<?> deadline;
+    private int unwritten;
+    private boolean requiresLeader;
+    private boolean ended;
+
+    ServerCall(Endpoint endpoint, Channel channel, Method method) {
+        this.endpoint = endpoint;
+        this.channel = channel;
+        this.method = method;
+    }
+
+    /** Returns the next request, or null if no complete request is available. */
+    abstract @Nullable Object nextRequest(Class<?> type);
+
+    /** Returns whether the client has finished sending. It is called only after {@link #nextRequest} returned null. */
+    abstract boolean requestsEnded();
+
+    /** Writes a response on a stream. */
+    abstract ChannelFuture write(Object response);
+
+    /** Writes the only response of a unary call, and the status of success. */
+    abstract void writeOnly(Object response);
+
+    /** Ends the call with an error, or successfully if there is none. */
+    abstract void writeStatus(@Nullable RpcException error);
+
+    static RpcException tooLarge(long bytes) {
+        return new RpcException(
+                Code.RESOURCE_EXHAUSTED,
+                "grpc: received message larger than max (" + bytes + " vs. " + MESSAGE_BYTES_MAX + ")");
+    }
+
+    /** Fails this call whenever the cluster is unavailable, as clients request with the header {@code hasleader}. */
+    final void requireLeader() {
+        if (method.kind() != Method.Kind.UNARY) {
+            requiresLeader = true;
+            endpoint.leaderStreams().add(this);
+        }
+        // The check follows the registration so that a concurrent loss cannot be missed.
+        if (!endpoint.etcd().hasLeader()) {
+            finish(RpcException.of(new EtcdException(EtcdError.NO_LEADER)));
+        }
+    }
+
+    final void expireAfter(long nanos) {
+        deadline = channel.eventLoop()
+                .schedule(
+                        () -> finish(new RpcException(Code.DEADLINE_EXCEEDED, "context deadline exceeded")),
+                        nanos,
+                        TimeUnit.NANOSECONDS);
+    }
+
+    /** Makes all progress that is possible without waiting. */
+    final void advance() {
+        try {
+            boolean progressed = true;
+            while (progressed && !ended) {
+                progressed = writeCompleted() || readRequest();
+            }
+        } catch (RuntimeException e) {
+            finish(RpcException.of(e));
+        }
+    }
+
+    private boolean writeCompleted() {
+        CompletableFuture<?> oldest = pending.peek();
+        if (oldest == null || !oldest.isDone()) {
+            return false;
+        }
+        Object response = pending.remove().join();
+        if (method.kind() == Method.Kind.UNARY) {
+            writeOnly(Objects.requireNonNull(response));
+            release();
+        } else if (response != null) {
+            writeCounted(response, () -> {});
+        }
+        return true;
+    }
+
+    private boolean readRequest() {
+        boolean unary = method.kind() == Method.Kind.UNARY;
+        if ((unary && handler != null) || pending.size() + unwritten >= BACKLOG_MAX) {
+            return false;
+        }
+        Object request = nextRequest(method.requestType());
+        if (request == null) {
+            if (requestsEnded() && pending.isEmpty() && (handler == null || method.kind() == Method.Kind.PAIRED)) {
+                finish(unary ? new RpcException(Code.INTERNAL, "the call ended without a request") : null);
+            }
+            return false;
+        }
+        if (handler == null) {
+            handler = method.start().apply(this);
+        }
+        CompletableFuture<?> response = handler.handle(request);
+        pending.add(response);
+        if (!response.isDone()) {
+            response.handle((value, failure) -> execute(this::advance));
+        }
+        return true;
+    }
+
+    private void writeCounted(Object response, Runnable written) {
+        unwritten++;
+        write(response).addListener(result -> {
+            if (pending.size() + unwritten-- >= BACKLOG_MAX) {
+                execute(this::advance);
+            }
+            if (result.isSuccess()) {
+                written.run();
+            }
+        });
+    }
+
+    final void finish(@Nullable RpcException error) {
+        if (!ended) {
+            release();
+            writeStatus(error);
+        }
+    }
+
+    /** Ends the call without writing, for example because the client has cancelled it. */
+    final void release() {
+        if (ended) {
+            return;
+        }
+        ended = true;
+        if (deadline != null) {
+            deadline.cancel(false);
+        }
+        if (requiresLeader) {
+            endpoint.leaderStreams().remove(this);
+        }
+        if (endAction != null) {
+            endAction.run();
+        }
+    }
+
+    final boolean hasEnded() {
+        return ended;
+    }
+
+    @Override
+    public final void send(Object response, Runnable written) {
+        execute(() -> {
+            try {
+                if (!ended) {
+                    writeCounted(response, written);
+                }
+            } catch (RuntimeException e) {
+                finish(RpcException.of(e));
+            }
+        });
+    }
+
+    @Override
+    public final void fail(Throwable failure) {
+        execute(() -> finish(RpcException.of(failure)));
+    }
+
+    @Override
+    public final void onEnd(Runnable action) {
+        boolean accepted = execute(() -> {
+            if (ended) {
+                action.run();
+            } else {
+                endAction = action;
+            }
+        });
+        if (!accepted) {
+            action.run();
+        }
+    }
+
+    @Override
+    public final String clientUrl() {
+        return endpoint.clientUrl(channel);
+    }
+
+    /** Runs a task on the event loop. Returns false if the server has stopped, which has ended this call. */
+    private boolean execute(Runnable task) {
+        try {
+            channel.eventLoop().execute(task);
+            return true;
+        } catch (RejectedExecutionException e) {
+            return false;
+        }
+    }
+}

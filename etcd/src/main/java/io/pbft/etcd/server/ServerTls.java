@@ -1,0 +1,95 @@
+package io.pbft.etcd.server;
+
+import io.netty.buffer.ByteBufAllocator;
+import io.netty.channel.embedded.EmbeddedChannel;
+import io.netty.handler.codec.DecoderException;
+import io.netty.handler.ssl.ApplicationProtocolConfig;
+import io.netty.handler.ssl.ApplicationProtocolNames;
+import io.netty.handler.ssl.ClientAuth;
+import io.netty.handler.ssl.SslContext;
+import io.netty.handler.ssl.SslContextBuilder;
+import io.netty.handler.ssl.SslHandler;
+import io.netty.handler.ssl.SslProvider;
+import io.netty.handler.ssl.util.InsecureTrustManagerFactory;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+
+/** Creates the TLS layer of connections. */
+final class ServerTls {
+    /**
+     * gRPC clients offer only HTTP/2. Clients that offer both versions, such as curl, want the gateway, which uses
+     * HTTP/1.1, so that version comes first.
+     */
+    private static final ApplicationProtocolConfig ALPN = new ApplicationProtocolConfig(
+            ApplicationProtocolConfig.Protocol.ALPN,
+            ApplicationProtocolConfig.SelectorFailureBehavior.NO_ADVERTISE,
+            ApplicationProtocolConfig.SelectedListenerFailureBehavior.ACCEPT,
+            ApplicationProtocolNames.HTTP_1_1,
+            ApplicationProtocolNames.HTTP_2);
+
+    private final SslContext context;
+
+    ServerTls(ListenOptions.Tls files) throws IOException {
+        for (Path file : List.of(files.certificate(), files.key(), files.clientAuthorities())) {
+            if (!Files.isReadable(file)) {
+                throw new IOException("Cannot set up TLS because " + file + " does not exist or is not readable");
+            }
+        }
+        try {
+            context = SslContextBuilder.forServer(
+                            files.certificate().toFile(), files.key().toFile())
+                    .trustManager(files.clientAuthorities().toFile())
+                    .clientAuth(ClientAuth.REQUIRE)
+                    .sslProvider(SslProvider.JDK)
+                    .protocols("TLSv1.3", "TLSv1.2")
+                    .applicationProtocolConfig(ALPN)
+                    .build();
+            checkKeyMatchesCertificate(files);
+        } catch (IllegalArgumentException e) {
+            throw new IOException(
+                    "Cannot set up TLS. " + e.getMessage() + ". Use PEM files and an unencrypted private key", e);
+        }
+    }
+
+    /**
+     * Runs the first round of a handshake in memory, in which the server signs with its key. With the wrong key, the
+     * server would start normally and only its clients would see an error.
+     */
+    private void checkKeyMatchesCertificate(ListenOptions.Tls files) throws IOException {
+        SslContext trusting = SslContextBuilder.forClient()
+                .sslProvider(SslProvider.JDK)
+                .trustManager(InsecureTrustManagerFactory.INSTANCE)
+                .build();
+        EmbeddedChannel client = new EmbeddedChannel(trusting.newHandler(ByteBufAllocator.DEFAULT));
+        EmbeddedChannel server = new EmbeddedChannel(newHandler(ByteBufAllocator.DEFAULT));
+        try {
+            transfer(client, server);
+            transfer(server, client);
+        } catch (DecoderException e) {
+            throw new IOException(
+                    "Cannot set up TLS because the key in " + files.key() + " does not belong to the first"
+                            + " certificate in " + files.certificate() + ", or has an unsupported type",
+                    e);
+        } finally {
+            for (EmbeddedChannel channel : List.of(client, server)) {
+                // Closing an unfinished handshake would raise a further exception.
+                if (channel.pipeline().first() != null) {
+                    channel.pipeline().removeFirst();
+                }
+                channel.finishAndReleaseAll();
+            }
+        }
+    }
+
+    private static void transfer(EmbeddedChannel from, EmbeddedChannel to) {
+        for (Object bytes = from.readOutbound(); bytes != null; bytes = from.readOutbound()) {
+            to.writeInbound(bytes);
+        }
+    }
+
+    SslHandler newHandler(ByteBufAllocator allocator) {
+        return context.newHandler(allocator);
+    }
+}

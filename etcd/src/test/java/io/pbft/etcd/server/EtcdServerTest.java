@@ -1,0 +1,437 @@
+package io.pbft.etcd.server;
+
+import static io.pbft.etcd.server.GrpcTestClient.PATIENCE_SECONDS;
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import io.pbft.crypto.Bytes;
+import io.pbft.etcd.ClusterEtcd;
+import io.pbft.etcd.api.KeyValue;
+import io.pbft.etcd.api.Kv.PutRequest;
+import io.pbft.etcd.api.Kv.PutResponse;
+import io.pbft.etcd.api.Kv.RangeRequest;
+import io.pbft.etcd.api.Kv.RangeResponse;
+import io.pbft.etcd.api.Lease.LeaseGrantRequest;
+import io.pbft.etcd.api.Lease.LeaseGrantResponse;
+import io.pbft.etcd.api.Lease.LeaseKeepAliveRequest;
+import io.pbft.etcd.api.Lease.LeaseKeepAliveResponse;
+import io.pbft.etcd.api.Lease.LeaseRevokeRequest;
+import io.pbft.etcd.api.Lease.LeaseRevokeResponse;
+import io.pbft.etcd.api.ResponseHeader;
+import io.pbft.etcd.api.Watch.Event;
+import io.pbft.etcd.api.Watch.EventType;
+import io.pbft.etcd.api.Watch.WatchCreateRequest;
+import io.pbft.etcd.api.Watch.WatchResponse;
+import io.pbft.etcd.server.GrpcTestClient.Stream;
+import io.pbft.etcd.store.EtcdMachine;
+import io.pbft.replica.kv.KvStateMachine;
+import io.pbft.replica.service.Services;
+import io.pbft.testing.TestCluster;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.Socket;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Base64;
+import java.util.Iterator;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.MethodOrderer;
+import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestMethodOrder;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** Tests both protocols over real sockets, against a cluster in which one replica falsifies its responses. */
+@TestMethodOrder(MethodOrderer.OrderAnnotation.class)
+class EtcdServerTest {
+    private static final String PUT = "etcdserverpb.KV/Put";
+    private static final String RANGE = "etcdserverpb.KV/Range";
+    private static final String WATCH = "etcdserverpb.Watch/Watch";
+    private static final String LOCK = "v3lockpb.Lock/Lock";
+    private static final InetSocketAddress ANY_PORT = new InetSocketAddress(InetAddress.getLoopbackAddress(), 0);
+    private static final ObjectMapper JSON = new ObjectMapper();
+    private static final HttpClient HTTP = HttpClient.newHttpClient();
+
+    private static TestCluster cluster;
+    private static EtcdServer server;
+    private static GrpcTestClient grpc;
+
+    record Create(WatchCreateRequest createRequest) {}
+
+    record Contend(Bytes name, long lease, Bytes value) {}
+
+    record Locked(ResponseHeader header, Bytes key) {}
+
+    record Key(Bytes key) {}
+
+    record Leader(ResponseHeader header, KeyValue kv) {}
+
+    @BeforeAll
+    static void start() throws Exception {
+        cluster = TestCluster.of(() -> Services.of(new KvStateMachine()).with(EtcdMachine.SERVICE, new EtcdMachine()))
+                .withLiar(3, "lie-reply,lie-read,lie-events")
+                .start();
+        server = start(ListenOptions.loopback(ANY_PORT));
+        server.ready().get(PATIENCE_SECONDS, TimeUnit.SECONDS);
+        grpc = new GrpcTestClient(server.address());
+    }
+
+    private static EtcdServer start(ListenOptions listen) throws IOException {
+        return EtcdServer.start(cluster.clientConfig(0), ClusterEtcd.Options.DEFAULT, listen);
+    }
+
+    @AfterAll
+    static void stop() {
+        grpc.close();
+        server.close();
+        cluster.close();
+    }
+
+    @Test
+    void valueLargerThanTheFlowControlWindowIsReadThroughBothProtocols() throws Exception {
+        Bytes value = Bytes.utf8("0123456789".repeat(120_000));
+        put("large", value);
+
+        assertThat(grpc.call(RANGE, RangeRequest.of(Bytes.utf8("large")), RangeResponse.class)
+                        .kvs())
+                .extracting(KeyValue::value)
+                .containsExactly(value);
+        assertThat(post("kv/range", "{'key':'%s'}", base64("large"))
+                        .at("/kvs/0/value")
+                        .binaryValue())
+                .isEqualTo(value.toByteArray());
+    }
+
+    @Test
+    void invalidGrpcCallsFailWithoutClosingTheConnection() throws Exception {
+        assertThat(grpc.open(PUT).send(new Key(Bytes.EMPTY)).status()).isEqualTo("3 etcdserver: key is not provided");
+        assertThat(grpc.open(PUT).send(putOfSize(1_700_000)).status()).isEqualTo("3 etcdserver: request is too large");
+        assertThat(grpc.open(PUT).send(putOfSize(2_200_000)).status())
+                .isEqualTo("8 grpc: received message larger than max (2200008 vs. 2097152)");
+        assertThat(grpc.open(PUT).sendBytes(hex("00ffffffff")).status()).startsWith("8 grpc: received message larger");
+        assertThat(grpc.open(PUT).sendBytes(hex("00000000020a05")).status()).startsWith("13 grpc: error unmarshalling");
+        assertThat(grpc.open(PUT).sendBytes(hex("0000000009")).end().status()).isEqualTo("13 unexpected EOF");
+        assertThat(grpc.open(PUT).sendBytes(hex("0100000000")).status()).startsWith("12 pbft: compression");
+        assertThat(grpc.open(PUT).end().status()).isEqualTo("13 the call ended without a request");
+        assertThat(grpc.open(PUT, "grpc-timeout", "5%").status()).isEqualTo("13 malformed grpc-timeout: 5%25");
+        assertThat(grpc.open("etcdserverpb.Cluster/MemberAdd").status())
+                .isEqualTo("12 pbft: the method /etcdserverpb.Cluster/MemberAdd is not supported");
+        assertThat(grpc.ping(42)).isEqualTo(42);
+    }
+
+    @Test
+    void messageMayArriveOneByteAtATime() throws Exception {
+        Stream call = grpc.open(PUT);
+        for (byte b : GrpcTestClient.frame(new Key(Bytes.utf8("split")))) {
+            call.sendBytes(b);
+        }
+        assertThat(call.status()).isEqualTo("0");
+    }
+
+    @Test
+    void connectionSurvivesManyCancelledCalls() throws Exception {
+        for (int i = 0; i < 500; i++) {
+            grpc.open(WATCH).cancel();
+        }
+        assertThat(grpc.ping(7)).isEqualTo(7);
+    }
+
+    @Test
+    void keepAlivesBeyondTheBacklogAreAnsweredInOrder() throws Exception {
+        long lease = grant();
+        Stream stream = grpc.open("etcdserverpb.Lease/LeaseKeepAlive");
+        for (int i = 1; i <= 1_500; i++) {
+            stream.send(new LeaseKeepAliveRequest(i % 2 == 0 ? lease : i));
+        }
+        assertThat(stream.end().status()).isEqualTo("0");
+        for (int i = 1; i <= 1_500; i++) {
+            LeaseKeepAliveResponse response = stream.next(LeaseKeepAliveResponse.class);
+            assertThat(List.of(response.id(), response.ttl()))
+                    .isEqualTo(i % 2 == 0 ? List.of(lease, 600L) : List.of((long) i, 0L));
+        }
+    }
+
+    @Test
+    void stalledWatcherDelaysNoOtherStreamAndMissesNoEvent() throws Exception {
+        Stream stalled = watch("slow");
+        Stream reading = watch("slow");
+        stalled.setReading(false);
+        List<Long> revisions = new ArrayList<>();
+        for (int i = 0; i < 20; i++) {
+            revisions.add(put("slow", Bytes.wrap(new byte[100_000])));
+        }
+
+        assertThat(events(reading, 20)).extracting(e -> e.kv().modRevision()).isEqualTo(revisions);
+        stalled.setReading(true);
+        assertThat(events(stalled, 20)).extracting(e -> e.kv().modRevision()).isEqualTo(revisions);
+    }
+
+    @Test
+    void lockIsGrantedInOrderToCallersThatStillWait() throws Exception {
+        Stream queue = watch("mutex/");
+        Locked first = grpc.call(LOCK, contend("mutex", grant(), ""), Locked.class);
+        Stream cancelled = grpc.open(LOCK).send(contend("mutex", grant(), ""));
+        events(queue, 2);
+        long revokedLease = grant();
+        Stream revoked = grpc.open(LOCK).send(contend("mutex", revokedLease, ""));
+        events(queue, 1);
+        long lastLease = grant();
+        Stream last = grpc.open(LOCK).send(contend("mutex", lastLease, ""));
+        events(queue, 1);
+
+        assertThat(grpc.open(LOCK, "grpc-timeout", "200m")
+                        .send(contend("mutex", grant(), ""))
+                        .status())
+                .isEqualTo("4 context deadline exceeded");
+        grpc.call("etcdserverpb.Lease/LeaseRevoke", new LeaseRevokeRequest(revokedLease), LeaseRevokeResponse.class);
+        cancelled.cancel();
+        assertThat(revoked.status()).isEqualTo("2 mutex: session is expired");
+
+        long released = grpc.call("v3lockpb.Lock/Unlock", new Key(first.key()), Locked.class)
+                .header()
+                .revision();
+        Locked second = last.next(Locked.class);
+        assertThat(second.key().toUtf8()).isEqualTo("mutex/" + Long.toHexString(lastLease));
+        assertThat(second.header().revision()).isGreaterThanOrEqualTo(released);
+    }
+
+    @Test
+    void closingAGatewayConnectionLeavesTheLockQueue() throws Exception {
+        Stream queue = watch("door/");
+        post("lock/lock", "{'name':'%s'}", base64("door"));
+        try (Socket socket =
+                new Socket(server.address().getAddress(), server.address().getPort())) {
+            socket.getOutputStream().write(request("/v3/lock/lock", "", "{\"name\":\"" + base64("door") + "\"}"));
+            events(queue, 2);
+        }
+        assertThat(events(queue, 1)).extracting(Event::type).containsExactly(EventType.DELETE);
+    }
+
+    @Test
+    void observerSeesEachLeaderAndProclamation() throws Exception {
+        Stream observer = grpc.open("v3electionpb.Election/Observe")
+                .send(new Key(Bytes.utf8("vote")))
+                .end();
+        JsonNode leader = post("election/campaign", "{'name':'%s','value':'%s'}", base64("vote"), base64("one"))
+                .get("leader");
+        assertThat(observer.next(Leader.class).kv().value().toUtf8()).isEqualTo("one");
+        Stream rival = grpc.open("v3electionpb.Election/Campaign").send(contend("vote", grant(), "three"));
+
+        post("election/proclaim", "{'leader':%s,'value':'%s'}", leader, base64("two"));
+        assertThat(post("election/leader", "{'name':'%s'}", base64("vote"))
+                        .at("/kv/value")
+                        .asText())
+                .isEqualTo(base64("two"));
+        post("election/resign", "{'leader':%s}", leader);
+
+        assertThat(rival.status()).isEqualTo("0");
+        assertThat(observer.next(Leader.class).kv().value().toUtf8()).isEqualTo("two");
+        assertThat(observer.next(Leader.class).kv().value().toUtf8()).isEqualTo("three");
+        assertThat(send("/v3/election/proclaim", "{\"leader\":" + leader + "}").body())
+                .contains("election: not leader");
+    }
+
+    @Test
+    void gatewayStreamsOneResultPerLine() throws Exception {
+        long revision = put("lines", Bytes.utf8("1"));
+        String create = "{\"create_request\":{\"key\":\"%s\",\"start_revision\":%d}}";
+        HttpRequest request = http(url("/v3/watch"), create.formatted(base64("lines"), revision));
+        try (var body = HTTP.send(request, HttpResponse.BodyHandlers.ofLines()).body()) {
+            Iterator<String> lines = body.iterator();
+            assertThat(JSON.readTree(lines.next()).at("/result/created").asBoolean())
+                    .isTrue();
+            assertThat(JSON.readTree(lines.next())
+                            .at("/result/events/0/kv/mod_revision")
+                            .asLong())
+                    .isEqualTo(revision);
+        }
+        assertThat(send("/v3/lease/keepalive", "{\"ID\":1} {\"ID\":2}").body().lines())
+                .hasSize(2);
+    }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+            /version                  |                           | 200 | "etcdserver":"3.5.16"
+            /v3beta/auth/status       | {}                        | 200 | "authRevision":"1"
+            /v3/maintenance/status    | {}                        | 200 | "version":"3.5.16"
+            /v3/maintenance/alarm     | {}                        | 200 | "header"
+            /v3/kv/range              |                           | 400 | "error":"etcdserver: key is not provided"
+            /v3/kv/put                | {"key":"!"}               | 400 | invalid value for the field key
+            /v3/kv/put                | {"key":"YQ==","lease":5}  | 404 | "code":5
+            /v3/kv/txn                | {"success":[{}]}          | 400 | etcdserver: key not found
+            /v3/lock/lock             | {"name":"YQ==","lease":5} | 500 | etcdserver: requested lease not found
+            /v3/election/leader       | {"name":"YQ=="}           | 500 | election: no leader
+            /v3/auth/authenticate     | {}                        | 400 | etcdserver: authentication is not enabled
+            /v3/auth/enable           | {}                        | 501 | /v3/auth/enable is not supported
+            /v3/nothing               | {}                        | 404 | Not Found
+            /v2/keys                  |                           | 404 | 404 page not found
+            """)
+    void gatewayResponds(String path, String body, int status, String text) throws Exception {
+        HttpResponse<String> response = send(path, body == null ? "" : body);
+        assertThat(response.body()).contains(text);
+        assertThat(response.statusCode()).isEqualTo(status);
+    }
+
+    @Test
+    void gatewayRejectsOversizedBodies() throws Exception {
+        for (int size : new int[] {3_000_000, 5_000_000}) {
+            HttpResponse<String> response = send("/v3/kv/put", "{\"value\":\"" + "A".repeat(size) + "\"}");
+            assertThat(response.statusCode()).isEqualTo(429);
+            assertThat(response.body()).contains("grpc: received message larger than max");
+        }
+    }
+
+    @Test
+    void pipelinedRequestsAreAnsweredInOrderAndWebPagesAreRejected() throws Exception {
+        try (Socket socket =
+                new Socket(server.address().getAddress(), server.address().getPort())) {
+            socket.getOutputStream().write(request("/v3/maintenance/status", "", "{}"));
+            socket.getOutputStream()
+                    .write(request("/v3/kv/put", "Origin: http://localhost\r\nConnection: close\r\n", "{}"));
+            assertThat(new String(socket.getInputStream().readAllBytes(), UTF_8))
+                    .containsSubsequence("200 OK", "dbSize", "403 Forbidden", "web pages");
+        }
+    }
+
+    @Test
+    void memberListContainsOnlyThisFrontEndAsLeader() throws Exception {
+        JsonNode members = post("cluster/member/list", "{}").get("members");
+        assertThat(members).hasSize(1);
+        assertThat(members.at("/0/clientURLs").toString()).isEqualTo("[\"" + url("") + "\"]");
+        assertThat(members.at("/0/ID"))
+                .isEqualTo(post("maintenance/status", "{}").get("leader"));
+    }
+
+    @Test
+    void tlsAcceptsOnlyClientsWithATrustedCertificate(@TempDir Path directory) throws Exception {
+        TestCertificate own = new TestCertificate(directory, "server");
+        TestCertificate trusted = new TestCertificate(directory, "trusted");
+        TestCertificate untrusted = new TestCertificate(directory, "untrusted");
+        ListenOptions.Tls files = new ListenOptions.Tls(own.certificateFile, own.keyFile, trusted.certificateFile);
+        URI advertised = URI.create("https://localhost:1");
+        try (EtcdServer secure = start(new ListenOptions(ANY_PORT, files, false, advertised))) {
+            String address = "://127.0.0.1:" + secure.address().getPort() + "/v3/cluster/member/list";
+            HttpRequest request = http("https" + address, "{}");
+            HttpResponse.BodyHandler<String> text = HttpResponse.BodyHandlers.ofString();
+
+            assertThat(own.client(trusted).send(request, text).body()).contains(advertised.toString());
+            assertThatThrownBy(() -> own.client(untrusted).send(request, text)).isInstanceOf(IOException.class);
+            assertThatThrownBy(() -> own.client(null).send(request, text)).isInstanceOf(IOException.class);
+            assertThatThrownBy(() -> HTTP.send(http("http" + address, "{}"), text))
+                    .isInstanceOf(IOException.class);
+        }
+        ListenOptions.Tls noKey = new ListenOptions.Tls(own.certificateFile, own.certificateFile, own.certificateFile);
+        assertThatThrownBy(() -> start(new ListenOptions(ANY_PORT, noKey, false, null)))
+                .hasMessageContainingAll("Cannot set up TLS", "private key");
+        ListenOptions.Tls wrongKey = new ListenOptions.Tls(own.certificateFile, trusted.keyFile, own.certificateFile);
+        assertThatThrownBy(() -> start(new ListenOptions(ANY_PORT, wrongKey, false, null)))
+                .hasMessageContainingAll("Cannot set up TLS", "does not belong to");
+    }
+
+    @Test
+    void plaintextOutsideLoopbackNeedsConsent() {
+        InetSocketAddress wildcard = new InetSocketAddress(0);
+        assertThatThrownBy(() -> ListenOptions.loopback(wildcard)).hasMessageContaining("not a loopback address");
+        assertThat(new ListenOptions(wildcard, null, true, null).address()).isEqualTo(wildcard);
+    }
+
+    @Test
+    @Order(Integer.MAX_VALUE)
+    void streamsThatRequireALeaderEndWhenTheQuorumIsLost() throws Exception {
+        Stream strict = grpc.open(WATCH, "hasleader", "true").send(create("quorum"));
+        cluster.stop(0);
+        cluster.stop(1);
+
+        assertThat(strict.status()).isEqualTo("14 etcdserver: no leader");
+        assertThat(grpc.open(RANGE, "hasleader", "true").status()).isEqualTo("14 etcdserver: no leader");
+        assertThat(send("/health", "").statusCode()).isEqualTo(503);
+        assertThat(send("/livez", "").statusCode()).isEqualTo(200);
+    }
+
+    private static long put(String key, Bytes value) throws Exception {
+        return grpc.call(PUT, PutRequest.of(Bytes.utf8(key), value, 0), PutResponse.class)
+                .header()
+                .revision();
+    }
+
+    private static PutRequest putOfSize(int bytes) {
+        return PutRequest.of(Bytes.utf8("a"), Bytes.wrap(new byte[bytes]), 0);
+    }
+
+    private static long grant() throws Exception {
+        return grpc.call("etcdserverpb.Lease/LeaseGrant", new LeaseGrantRequest(600, 0), LeaseGrantResponse.class)
+                .id();
+    }
+
+    private static Contend contend(String name, long lease, String value) {
+        return new Contend(Bytes.utf8(name), lease, Bytes.utf8(value));
+    }
+
+    private static Create create(String prefix) {
+        return new Create(WatchCreateRequest.of(Bytes.utf8(prefix), Bytes.utf8(prefix + "~"), 0));
+    }
+
+    private static Stream watch(String prefix) throws Exception {
+        Stream stream = grpc.open(WATCH).send(create(prefix));
+        assertThat(stream.next(WatchResponse.class).created()).isTrue();
+        return stream;
+    }
+
+    private static List<Event> events(Stream watch, int count) throws Exception {
+        List<Event> events = new ArrayList<>();
+        while (events.size() < count) {
+            events.addAll(watch.next(WatchResponse.class).events());
+        }
+        return events;
+    }
+
+    private static byte[] hex(String digits) {
+        return Bytes.fromHex(digits).toByteArray();
+    }
+
+    private static String base64(String text) {
+        return Base64.getEncoder().encodeToString(text.getBytes(UTF_8));
+    }
+
+    private static String url(String path) {
+        return "http://127.0.0.1:" + server.address().getPort() + path;
+    }
+
+    private static byte[] request(String path, String headers, String body) {
+        return ("POST " + path + " HTTP/1.1\r\n" + headers + "Content-Length: " + body.length() + "\r\n\r\n" + body)
+                .getBytes(UTF_8);
+    }
+
+    private static HttpRequest http(String url, String body) {
+        return HttpRequest.newBuilder(URI.create(url))
+                .timeout(Duration.ofSeconds(PATIENCE_SECONDS))
+                .POST(HttpRequest.BodyPublishers.ofString(body))
+                .build();
+    }
+
+    private static HttpResponse<String> send(String path, String body) throws Exception {
+        return HTTP.send(http(url(path), body), HttpResponse.BodyHandlers.ofString());
+    }
+
+    /** Calls the gateway and expects success. Apostrophes in the template stand for quotation marks. */
+    private static JsonNode post(String method, String template, Object... arguments) throws Exception {
+        HttpResponse<String> response =
+                send("/v3/" + method, template.replace('\'', '"').formatted(arguments));
+        assertThat(response.statusCode()).as(response.body()).isEqualTo(200);
+        return JSON.readTree(response.body());
+    }
+}
