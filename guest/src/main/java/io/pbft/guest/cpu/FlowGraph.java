@@ -9,8 +9,6 @@ import java.util.function.LongPredicate;
 final class FlowGraph {
     /** Keeps the generated method below 8,000 bytes, above which HotSpot does not compile it. */
     private static final int BYTECODE_MAX = 7000;
-    /** The greatest distance of an instruction from the entry. */
-    private static final int REACH = 1 << 22;
 
     final long entry;
     final TreeMap<Long, Instruction> instructions = new TreeMap<>();
@@ -37,7 +35,7 @@ final class FlowGraph {
 
     private void addBlock(Memory memory, long start, TreeSet<Long> successors) {
         long pc = start;
-        while (bytecode < BYTECODE_MAX && Math.abs(pc - entry) < REACH && memory.isConstantCode(pc)) {
+        while (bytecode < BYTECODE_MAX && memory.isConstantCode(pc)) {
             if (instructions.containsKey(pc)) {
                 blocks.add(pc);
                 return;
@@ -45,7 +43,7 @@ final class FlowGraph {
             Instruction instruction = Decoder.decode(memory.fetch(pc));
             instructions.put(pc, instruction);
             Op op = instruction.op();
-            bytecode += isCall(instruction) ? 100 : op.endsBlock() ? 60 : 30;
+            bytecode += isCall(instruction) ? 80 : op.endsBlock() ? 60 : 30;
             long next = pc + instruction.length();
             if (op.isBranch() || (op == Op.JAL && !isCall(instruction))) {
                 successors.add(pc + instruction.immediate());

@@ -12,13 +12,13 @@ final class Interpreter extends Region {
         long pc = start;
         try {
             if (Preemption.startsPage(pc)) {
-                cpu.checkBudget(0);
+                cpu.checkBudget(memory, 0);
             }
             while (true) {
                 Instruction instruction = decode(memory.fetch(pc));
                 long next = pc + instruction.length();
                 if (!execute(cpu, x, memory, instruction, pc)) {
-                    return transfer(cpu, x, instruction, pc, next);
+                    return transfer(cpu, x, memory, instruction, pc, next);
                 }
                 cpu.budget--;
                 if (Preemption.startsPage(next)) {
@@ -27,7 +27,7 @@ final class Interpreter extends Region {
                 pc = next;
             }
         } catch (Fault fault) {
-            return cpu.stop(fault, pc, 0);
+            return cpu.stop(fault, pc);
         }
     }
 
@@ -91,9 +91,7 @@ final class Interpreter extends Region {
             case SH -> memory.writeShort(address, (short) value);
             case SW -> memory.writeInt(address, (int) value);
             case SD -> memory.writeLong(address, value);
-            case FLOAT -> cpu.executeFloat(instruction.bits());
-            case ATOMIC -> cpu.executeAtomic(instruction.bits());
-            case CSR -> cpu.executeCsr(instruction.bits());
+            case FLOAT, ATOMIC, CSR -> cpu.execute(instruction.bits(), memory, 0);
             default -> {
                 return false;
             }
@@ -101,9 +99,9 @@ final class Interpreter extends Region {
         return true;
     }
 
-    private static long transfer(Processor cpu, long[] x, Instruction instruction, long pc, long next) {
+    private static long transfer(Processor cpu, long[] x, Memory memory, Instruction instruction, long pc, long next) {
         if (Preemption.mayLeavePageOrLoop(instruction, pc)) {
-            cpu.checkBudget(0);
+            cpu.checkBudget(memory, 0);
         }
         long a = x[instruction.rs1()];
         long b = x[instruction.rs2()];

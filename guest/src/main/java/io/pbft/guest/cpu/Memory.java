@@ -63,6 +63,9 @@ public final class Memory {
     private final long[] codeTags = new long[CODE_TLB_SIZE];
     private final byte[][] codeTlb = new byte[CODE_TLB_SIZE][];
 
+    /** The {@link Site} in translated code that can have caused the last fault. */
+    long site;
+
     private long cacheLimit = Long.MAX_VALUE;
     private long charge;
     /** The value of {@link #charge} at which an access that would be charged preempts the hart. */
@@ -334,78 +337,81 @@ public final class Memory {
         }
     }
 
-    // A tag matches only if the address is also aligned, so the fast paths never cross a page boundary.
-
     public byte readByte(long address) {
-        return readable(address)[offset(address)];
+        return (byte) load(address, Byte.BYTES, 0);
     }
 
     public short readShort(long address) {
-        int slot = slot(address);
-        return readTags[slot] == (address & (-PAGE_SIZE | 1))
-                ? (short) SHORT.get(tlb[slot], offset(address))
-                : (short) readSlowly(address, Short.BYTES);
+        return (short) load(address, Short.BYTES, 0);
     }
 
     public int readInt(long address) {
-        int slot = slot(address);
-        return readTags[slot] == (address & (-PAGE_SIZE | 3))
-                ? (int) INT.get(tlb[slot], offset(address))
-                : (int) readSlowly(address, Integer.BYTES);
+        return (int) load(address, Integer.BYTES, 0);
     }
 
     public long readLong(long address) {
-        int slot = slot(address);
-        return readTags[slot] == (address & (-PAGE_SIZE | 7))
-                ? (long) LONG.get(tlb[slot], offset(address))
-                : readSlowly(address, Long.BYTES);
+        return load(address, Long.BYTES, 0);
     }
 
     public void writeByte(long address, byte value) {
-        writable(address)[offset(address)] = value;
+        store(address, value, Byte.BYTES, 0);
     }
 
     public void writeShort(long address, short value) {
-        int slot = slot(address);
-        if (writeTags[slot] == (address & (-PAGE_SIZE | 1))) {
-            SHORT.set(tlb[slot], offset(address), value);
-        } else {
-            writeSlowly(address, value, Short.BYTES);
-        }
+        store(address, value, Short.BYTES, 0);
     }
 
     public void writeInt(long address, int value) {
-        int slot = slot(address);
-        if (writeTags[slot] == (address & (-PAGE_SIZE | 3))) {
-            INT.set(tlb[slot], offset(address), value);
-        } else {
-            writeSlowly(address, value, Integer.BYTES);
-        }
+        store(address, value, Integer.BYTES, 0);
     }
 
     public void writeLong(long address, long value) {
-        int slot = slot(address);
-        if (writeTags[slot] == (address & (-PAGE_SIZE | 7))) {
-            LONG.set(tlb[slot], offset(address), value);
-        } else {
-            writeSlowly(address, value, Long.BYTES);
-        }
+        store(address, value, Long.BYTES, 0);
     }
 
-    private long readSlowly(long address, int size) {
+    // Translated code calls the next two methods. Both are deliberately longer than the 75 bytes that a replica's JIT
+    // compiler inlines, because inlining every access triples the time that it takes to compile a server.
+
+    /** Returns a value in the lowest {@code size} bytes. The other bytes are undefined. */
+    long load(long address, int size, long site) {
+        int slot = slot(address);
+        int start = offset(address);
+        if (readTags[slot] == address - start && start <= PAGE_SIZE - Long.BYTES) {
+            return (long) LONG.get(tlb[slot], start);
+        }
+        this.site = site;
         long value = 0;
         for (int i = 0; i < size; i++) {
-            value |= (readByte(address + i) & 0xffL) << (8 * i);
+            value |= (readable(address + i)[offset(address + i)] & 0xffL) << (8 * i);
         }
         return value;
     }
 
-    private void writeSlowly(long address, long value, int size) {
-        // Check both pages first, so that a store that faults writes nothing.
-        writable(address);
-        writable(address + size - 1);
+    void store(long address, long value, int size, long site) {
+        int slot = slot(address);
+        int start = offset(address);
+        if (writeTags[slot] != address - start || start + size > PAGE_SIZE) {
+            this.site = site;
+            storeSlowly(address, value, size);
+        } else if (size == Long.BYTES) {
+            LONG.set(tlb[slot], start, value);
+        } else if (size == Integer.BYTES) {
+            INT.set(tlb[slot], start, (int) value);
+        } else if (size == Short.BYTES) {
+            SHORT.set(tlb[slot], start, (short) value);
+        } else {
+            tlb[slot][start] = (byte) value;
+        }
+    }
+
+    private void storeSlowly(long address, long value, int size) {
+        // Obtain both pages first, so that a store that faults writes nothing.
+        byte[] first = writable(address);
+        int start = offset(address);
+        byte[] second = start + size > PAGE_SIZE ? writable(address - start + PAGE_SIZE) : first;
         for (int i = 0; i < size; i++) {
-            writeByte(address + i, (byte) (value >>> (8 * i)));
+            byte[] page = start + i < PAGE_SIZE ? first : second;
+            page[offset(address + i)] = (byte) (value >>> (8 * i));
         }
     }
 
@@ -476,6 +482,11 @@ public final class Memory {
 
     /** Returns the 16 or 32 bits of an instruction. */
     int fetch(long pc) {
+        int slot = slot(pc) & (CODE_TLB_SIZE - 1);
+        if (codeTags[slot] == (pc & -PAGE_SIZE) && offset(pc) <= PAGE_SIZE - Integer.BYTES) {
+            int bits = (int) INT.get(codeTlb[slot], offset(pc));
+            return Instruction.isCompressed(bits) ? bits & 0xffff : bits;
+        }
         int low = fetchHalf(pc);
         return Instruction.isCompressed(low) ? low : low | fetchHalf(pc + 2) << 16;
     }

@@ -2,7 +2,6 @@ package io.pbft.guest.cpu;
 
 import static io.pbft.guest.cpu.Decoder.field;
 
-import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -10,21 +9,23 @@ import org.jspecify.annotations.Nullable;
  * exists, also when the harts and the memory are restored from a snapshot.
  */
 public final class Processor {
+    /** The limit on guest calls that are nested on the Java stack. */
+    private static final int DEPTH_MAX = 48;
+
     private static final int FFLAGS = 1;
     private static final int FRM = 2;
     private static final int FCSR = 3;
     private static final int CYCLE = 0xc00;
     private static final int INSTRET = 0xc02;
 
-    final Regions regions;
     /** The number of instructions that are left in this run. It is negative if the run has exceeded its budget. */
     long budget;
 
+    private final Regions regions;
     private final FloatUnit floatUnit = new FloatUnit();
     private final Atomics atomics = new Atomics();
 
     private Hart hart = new Hart();
-    private @Nullable Memory memory;
     private long granted;
     private long startNanos;
     private @Nullable Trap trap;
@@ -53,7 +54,6 @@ public final class Processor {
      */
     public Trap run(Hart hart, Memory memory, long budget, long nanos) {
         this.hart = hart;
-        this.memory = memory;
         this.budget = budget;
         granted = budget;
         startNanos = nanos;
@@ -66,10 +66,13 @@ public final class Processor {
                 runUntil(hart.pc, Region.STOPPED, hart.registers, memory, 0);
             }
             return trap;
+        } catch (Fault fault) {
+            this.budget -= Site.uncounted(memory.site);
+            stop(fault, Site.pc(memory.site));
+            return fault.trap();
         } finally {
             memory.limitCharge(Long.MAX_VALUE);
             regions.earn(executed());
-            this.memory = null;
         }
     }
 
@@ -90,29 +93,29 @@ public final class Processor {
 
     // The interpreter and translated code call the remaining methods.
 
-    /** Continues a guest call from {@code pc} until it reaches its return address. Returns false if it stopped instead. */
-    boolean finishCall(long pc, long returnAddress, long[] x, Memory memory, int depth) {
-        return pc == returnAddress || runUntil(pc, returnAddress, x, memory, depth + 1);
-    }
-
-    private boolean runUntil(long start, long end, long[] x, Memory memory, int depth) {
+    /** Runs until the guest reaches {@code end}, the return address of a call. Returns false if it stopped instead. */
+    boolean runUntil(long start, long end, long[] x, Memory memory, int depth) {
+        if (depth > DEPTH_MAX) {
+            unwind(start);
+            return false;
+        }
         long pc = start;
         while (pc != end && pc != Region.STOPPED) {
-            pc = regions.find(pc, memory, depth).run(this, x, memory, pc, depth);
+            pc = regions.find(pc, memory).run(this, x, memory, pc, depth + 1);
         }
         return pc != Region.STOPPED;
     }
 
-    /** Preempts the hart if the budget is used up, including {@code uncounted} instructions that it has completed. */
-    void checkBudget(int uncounted) {
-        if (budget <= uncounted) {
+    /** Preempts the hart if its budget is used up. */
+    void checkBudget(Memory memory, long site) {
+        if (budget <= Site.uncounted(site)) {
+            memory.site = site;
             throw Fault.PREEMPTED;
         }
     }
 
     /** Ends the run before the instruction at {@code pc}. */
-    long stop(Fault fault, long pc, int uncounted) {
-        budget -= uncounted;
+    long stop(Fault fault, long pc) {
         trap = fault.trap();
         trapAddress = fault.hasAddress() ? fault.address() : pc;
         return unwind(pc);
@@ -125,26 +128,32 @@ public final class Processor {
     }
 
     /** Leaves all translated code. Unless there is a trap, the run continues at {@code pc} with an empty Java stack. */
-    long unwind(long pc) {
+    private long unwind(long pc) {
         hart.pc = pc;
         return Region.STOPPED;
     }
 
-    void executeFloat(int bits) {
-        floatUnit.execute(bits, hart);
+    /** Executes an instruction that is not worth translating. */
+    void execute(int bits, Memory memory, long site) {
+        try {
+            switch (bits & 0x7f) {
+                case 0x2f -> atomics.execute(bits, hart, memory);
+                case 0x73 -> executeCsr(bits, Site.uncounted(site));
+                default -> floatUnit.execute(bits, hart);
+            }
+        } finally {
+            // The accesses of an atomic instruction overwrite the site.
+            memory.site = site;
+        }
     }
 
-    void executeAtomic(int bits) {
-        atomics.execute(bits, hart, Objects.requireNonNull(memory));
-    }
-
-    void executeCsr(int bits) {
+    private void executeCsr(int bits, int uncounted) {
         int csr = bits >>> 20;
         int function = field(bits, 12, 2);
         int source = field(bits, 15, 5);
         boolean writes = function == 1 || source != 0;
         if (csr >= CYCLE && csr <= INSTRET && !writes) {
-            hart.set(field(bits, 7, 5), startNanos + executed());
+            hart.set(field(bits, 7, 5), startNanos + executed() + uncounted);
             return;
         } else if (csr < FFLAGS || csr > FCSR) {
             throw Fault.ILLEGAL;

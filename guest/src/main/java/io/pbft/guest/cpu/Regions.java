@@ -18,15 +18,7 @@ final class Regions {
     static final int BURST = 256;
 
     private static final int CLASS_SIZE = 32;
-    private static final int DEPTH_MAX = 48;
     private static final int SLOTS = 1 << 16;
-
-    private static final Region UNWIND = new Region() {
-        @Override
-        long run(Processor cpu, long[] x, Memory memory, long pc, int depth) {
-            return cpu.unwind(pc);
-        }
-    };
 
     private record Translation(FlowGraph graph, Region region) {}
 
@@ -64,16 +56,14 @@ final class Regions {
         credit = Math.min(credit + instructions, (long) BURST * PRICE);
     }
 
-    Region find(long pc, Memory memory, int depth) {
+    Region find(long pc, Memory memory) {
         Region region = active[slot(pc)];
-        return region.entry == pc && depth < DEPTH_MAX ? region : findSlowly(pc, memory, depth);
+        return region.entry == pc ? region : findSlowly(pc, memory);
     }
 
-    private Region findSlowly(long pc, Memory memory, int depth) {
+    private Region findSlowly(long pc, Memory memory) {
         int slot = slot(pc);
-        if (depth >= DEPTH_MAX) {
-            return UNWIND;
-        } else if (active[slot ^ 1].entry == pc) {
+        if (active[slot ^ 1].entry == pc) {
             return active[slot ^ 1];
         } else if (threshold == 0 || ++counts[slot] < threshold) {
             return interpreter;

@@ -3,7 +3,6 @@ package io.pbft.guest.cpu;
 import static org.objectweb.asm.Opcodes.ACC_FINAL;
 import static org.objectweb.asm.Opcodes.ACC_SUPER;
 import static org.objectweb.asm.Opcodes.ALOAD;
-import static org.objectweb.asm.Opcodes.ATHROW;
 import static org.objectweb.asm.Opcodes.BIPUSH;
 import static org.objectweb.asm.Opcodes.DUP;
 import static org.objectweb.asm.Opcodes.GETFIELD;
@@ -12,9 +11,6 @@ import static org.objectweb.asm.Opcodes.GOTO;
 import static org.objectweb.asm.Opcodes.I2B;
 import static org.objectweb.asm.Opcodes.I2L;
 import static org.objectweb.asm.Opcodes.I2S;
-import static org.objectweb.asm.Opcodes.IADD;
-import static org.objectweb.asm.Opcodes.IAND;
-import static org.objectweb.asm.Opcodes.ICONST_1;
 import static org.objectweb.asm.Opcodes.IFEQ;
 import static org.objectweb.asm.Opcodes.IFGE;
 import static org.objectweb.asm.Opcodes.IFLT;
@@ -25,7 +21,6 @@ import static org.objectweb.asm.Opcodes.INVOKESTATIC;
 import static org.objectweb.asm.Opcodes.INVOKEVIRTUAL;
 import static org.objectweb.asm.Opcodes.ISHL;
 import static org.objectweb.asm.Opcodes.ISHR;
-import static org.objectweb.asm.Opcodes.ISTORE;
 import static org.objectweb.asm.Opcodes.IUSHR;
 import static org.objectweb.asm.Opcodes.L2I;
 import static org.objectweb.asm.Opcodes.LADD;
@@ -47,7 +42,6 @@ import static org.objectweb.asm.Opcodes.POP2;
 import static org.objectweb.asm.Opcodes.PUTFIELD;
 import static org.objectweb.asm.Opcodes.RETURN;
 import static org.objectweb.asm.Opcodes.SIPUSH;
-import static org.objectweb.asm.Opcodes.SWAP;
 import static org.objectweb.asm.Opcodes.V17;
 
 import java.lang.invoke.MethodHandles;
@@ -63,11 +57,10 @@ import org.objectweb.asm.Type;
  * Translates a {@link FlowGraph} to a hidden subclass of {@link Region}, which the JVM unloads when it is unreachable.
  *
  * <p>Registers stay in their array, so they are correct wherever a fault occurs. The budget is updated once per block. A
- * guest call becomes a Java call, which gives the JIT compiler a call site with its own type profile.
+ * guest call becomes a Java call, so that the caller can continue in the same region.
  */
 final class Translator {
     private static final String REGION = Type.getInternalName(Region.class);
-    private static final String REGIONS = Type.getInternalName(Regions.class);
     private static final String PROCESSOR = Type.getInternalName(Processor.class);
     private static final String MEMORY = Type.getInternalName(Memory.class);
     private static final String FAULT = Type.getInternalName(Fault.class);
@@ -80,8 +73,6 @@ final class Translator {
     private static final int MEM = 3;
     private static final int PC = 4;
     private static final int DEPTH = 6;
-    /** For the fault handler: the current instruction's distance from the entry, above 8 bits of {@link #uncounted}. */
-    private static final int SITE = 7;
 
     private final FlowGraph graph;
     private final MethodVisitor code;
@@ -120,35 +111,16 @@ final class Translator {
     }
 
     private void method() {
-        Label start = new Label();
-        Label handler = new Label();
-        code.visitTryCatchBlock(start, handler, handler, FAULT);
         for (long block : graph.blocks) {
             if (graph.instructions.containsKey(block)) {
                 labels.put(block, new Label());
             }
         }
-        site(graph.entry);
         // One access to the last register lets the JIT compiler remove all other bounds checks.
-        register(Hart.DISCARD);
-        code.visitInsn(POP2);
-        code.visitLabel(start);
+        element(Hart.DISCARD);
+        emit(LALOAD, POP2);
         jump(graph.entry);
         labels.forEach(this::block);
-
-        code.visitLabel(handler);
-        code.visitVarInsn(ALOAD, CPU);
-        code.visitInsn(SWAP);
-        code.visitVarInsn(ILOAD, SITE);
-        integer(8);
-        emit(ISHR, I2L);
-        constant(graph.entry);
-        code.visitInsn(LADD);
-        code.visitVarInsn(ILOAD, SITE);
-        integer(0xff);
-        code.visitInsn(IAND);
-        invoke(PROCESSOR, "stop", "(L" + FAULT + ";JI)J");
-        code.visitInsn(LRETURN);
         code.visitMaxs(0, 0);
     }
 
@@ -161,10 +133,9 @@ final class Translator {
                 break;
             }
             if (Preemption.startsPage(pc) || Preemption.mayLeavePageOrLoop(instruction, pc)) {
-                site(pc);
                 code.visitVarInsn(ALOAD, CPU);
-                integer(uncounted);
-                invoke(PROCESSOR, "checkBudget", "(I)V");
+                site(pc);
+                invoke(PROCESSOR, "checkBudget", "(L" + MEMORY + ";J)V");
             }
             if (instruction.op().endsBlock()) {
                 transfer(instruction, pc, pc + instruction.length());
@@ -180,17 +151,22 @@ final class Translator {
 
     private void instruction(Instruction instruction, long pc) {
         switch (instruction.op()) {
-            case LB, LBU, LH, LHU, LW, LWU, LD, FLW -> load(instruction, pc);
-            case SB -> store(instruction, pc, "writeByte", "(JB)V", L2I, I2B);
-            case SH -> store(instruction, pc, "writeShort", "(JS)V", L2I, I2S);
-            case SW -> store(instruction, pc, "writeInt", "(JI)V", L2I);
-            case SD -> store(instruction, pc, "writeLong", "(JJ)V");
-            case FLOAT -> delegate(instruction, pc, "executeFloat");
-            case ATOMIC -> delegate(instruction, pc, "executeAtomic");
-            case CSR -> {
-                // The counter registers depend on the budget.
-                count();
-                delegate(instruction, pc, "executeCsr");
+            case LB -> load(instruction, pc, Byte.BYTES, L2I, I2B, I2L);
+            case LH -> load(instruction, pc, Short.BYTES, L2I, I2S, I2L);
+            case LW -> load(instruction, pc, Integer.BYTES, L2I, I2L);
+            case LD -> load(instruction, pc, Long.BYTES);
+            case LBU -> load(instruction, pc, Byte.BYTES);
+            case LHU -> load(instruction, pc, Short.BYTES);
+            case LWU, FLW -> load(instruction, pc, Integer.BYTES);
+            case SB -> store(instruction, pc, Byte.BYTES);
+            case SH -> store(instruction, pc, Short.BYTES);
+            case SW -> store(instruction, pc, Integer.BYTES);
+            case SD -> store(instruction, pc, Long.BYTES);
+            case FLOAT, ATOMIC, CSR -> {
+                code.visitVarInsn(ALOAD, CPU);
+                integer(instruction.bits());
+                site(pc);
+                invoke(PROCESSOR, "execute", "(IL" + MEMORY + ";J)V");
             }
             case AUIPC -> assign(instruction.rd(), pc + instruction.immediate());
             default -> {
@@ -232,23 +208,17 @@ final class Translator {
         }
     }
 
-    private void load(Instruction instruction, long pc) {
+    private void load(Instruction instruction, long pc, int size, int... signExtension) {
         Op op = instruction.op();
-        site(pc);
         element(instruction.rd());
         code.visitVarInsn(ALOAD, MEM);
         address(instruction);
-        switch (op) {
-            case LB, LBU -> invoke(MEMORY, "readByte", "(J)B");
-            case LH, LHU -> invoke(MEMORY, "readShort", "(J)S");
-            case LD -> invoke(MEMORY, "readLong", "(J)J");
-            default -> invoke(MEMORY, "readInt", "(J)I");
-        }
-        if (op != Op.LD) {
-            code.visitInsn(I2L);
-        }
+        integer(size);
+        constant(Site.of(pc, uncounted));
+        invoke(MEMORY, "load", "(JIJ)J");
+        emit(signExtension);
         if (op == Op.LBU || op == Op.LHU || op == Op.LWU) {
-            constant(op == Op.LBU ? 0xff : op == Op.LHU ? 0xffff : 0xffff_ffffL);
+            constant((1L << (8 * size)) - 1);
             code.visitInsn(LAND);
         } else if (op == Op.FLW) {
             constant(FloatUnit.BOX);
@@ -257,29 +227,24 @@ final class Translator {
         code.visitInsn(LASTORE);
     }
 
-    private void store(Instruction instruction, long pc, String method, String descriptor, int... narrowing) {
-        site(pc);
+    private void store(Instruction instruction, long pc, int size) {
         code.visitVarInsn(ALOAD, MEM);
         address(instruction);
         register(instruction.rs2());
-        emit(narrowing);
-        invoke(MEMORY, method, descriptor);
-    }
-
-    private void delegate(Instruction instruction, long pc, String method) {
-        site(pc);
-        code.visitVarInsn(ALOAD, CPU);
-        integer(instruction.bits());
-        invoke(PROCESSOR, method, "(I)V");
+        integer(size);
+        constant(Site.of(pc, uncounted));
+        invoke(MEMORY, "store", "(JJIJ)V");
     }
 
     private void transfer(Instruction instruction, long pc, long next) {
         Op op = instruction.op();
         if (op == Op.EBREAK || op == Op.ILLEGAL) {
             count();
-            site(pc);
+            code.visitVarInsn(ALOAD, CPU);
             code.visitFieldInsn(GETSTATIC, FAULT, op == Op.EBREAK ? "BREAKPOINT" : "ILLEGAL", "L" + FAULT + ";");
-            code.visitInsn(ATHROW);
+            constant(pc);
+            invoke(PROCESSOR, "stop", "(L" + FAULT + ";J)J");
+            code.visitInsn(LRETURN);
             return;
         }
         uncounted++;
@@ -334,24 +299,12 @@ final class Translator {
     private void call(long next) {
         code.visitVarInsn(LSTORE, PC);
         code.visitVarInsn(ALOAD, CPU);
-        code.visitInsn(DUP);
-        code.visitFieldInsn(GETFIELD, PROCESSOR, "regions", "L" + REGIONS + ";");
         code.visitVarInsn(LLOAD, PC);
-        code.visitVarInsn(ALOAD, MEM);
-        code.visitVarInsn(ILOAD, DEPTH);
-        invoke(REGIONS, "find", "(JL" + MEMORY + ";I)L" + REGION + ";");
-        code.visitVarInsn(ALOAD, CPU);
-        code.visitVarInsn(ALOAD, X);
-        code.visitVarInsn(ALOAD, MEM);
-        code.visitVarInsn(LLOAD, PC);
-        code.visitVarInsn(ILOAD, DEPTH);
-        emit(ICONST_1, IADD);
-        invoke(REGION, "run", RUN);
         constant(next);
         code.visitVarInsn(ALOAD, X);
         code.visitVarInsn(ALOAD, MEM);
         code.visitVarInsn(ILOAD, DEPTH);
-        invoke(PROCESSOR, "finishCall", "(JJ[JL" + MEMORY + ";I)Z");
+        invoke(PROCESSOR, "runUntil", "(JJ[JL" + MEMORY + ";I)Z");
         Label stopped = new Label();
         code.visitJumpInsn(IFEQ, stopped);
         jump(next);
@@ -381,8 +334,8 @@ final class Translator {
     }
 
     private void site(long pc) {
-        integer((int) (pc - graph.entry) << 8 | uncounted);
-        code.visitVarInsn(ISTORE, SITE);
+        code.visitVarInsn(ALOAD, MEM);
+        constant(Site.of(pc, uncounted));
     }
 
     private void address(Instruction instruction) {
