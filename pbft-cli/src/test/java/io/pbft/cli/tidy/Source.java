@@ -36,6 +36,12 @@ record Source(String path, String text, String code, String prose) {
         return !isTest() && (packageName() + ".").contains(".core.");
     }
 
+    /** Returns whether this file is part of the core or of the machine that runs guests on every replica. */
+    boolean isDeterministic() {
+        boolean guest = isIn("io.pbft.guest.cpu") || isIn("io.pbft.guest.linux") || isIn("io.pbft.guest.machine");
+        return isCore() || (guest && !isTest() && !isIn("io.pbft.guest.cpu.assembler"));
+    }
+
     /** Returns whether this file is in the package {@code name} or one of its subpackages. */
     boolean isIn(String name) {
         return packageName().equals(name) || packageName().startsWith(name + ".");

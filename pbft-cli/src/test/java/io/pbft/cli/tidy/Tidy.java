@@ -110,7 +110,8 @@ final class Tidy {
                             + "|\\b(Set|Map)\\s*\\.\\s*(<[^>]*>\\s*)?(of|ofEntries|copyOf)\\s*\\("
                             + "|\\bto(Unmodifiable)?Set\\s*\\(|\\btoUnmodifiableMap\\s*\\("),
             new Rule("core-collector", "without a supplier these collect into a hash table", Tidy::collectors),
-            core(
+            scoped(
+                    Source::isCore,
                     "core-alone",
                     "the core must not depend on the transport or its driver",
                     "\\bio\\.pbft\\.transport\\b[\\w.]*|\\bio\\.pbft\\.(replica|client)\\.[A-Z]\\w*"),
@@ -184,9 +185,13 @@ final class Tidy {
     }
 
     private static Rule core(String name, String because, String regex) {
+        return scoped(Source::isDeterministic, name, because, regex);
+    }
+
+    private static Rule scoped(Predicate<Source> scope, String name, String because, String regex) {
         Pattern pattern = Pattern.compile(regex);
         return new Rule(name, because, (source, report) -> {
-            if (source.isCore()) {
+            if (scope.test(source)) {
                 matches(source, source.code(), pattern, report);
             }
         });
@@ -233,7 +238,7 @@ final class Tidy {
 
     private static void collectors(Source source, Report report) {
         Matcher matcher = COLLECTOR.matcher(source.code());
-        while (source.isCore() && matcher.find()) {
+        while (source.isDeterministic() && matcher.find()) {
             int needed = matcher.group("name").equals("toMap") ? 4 : 3;
             if (Calls.arguments(source.code(), matcher.end() - 1) < needed) {
                 report.found(source.lineAt(matcher.start()), matcher.group("name") + " without a map supplier");

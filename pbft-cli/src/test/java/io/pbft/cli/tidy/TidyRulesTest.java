@@ -18,6 +18,7 @@ class TidyRulesTest {
     private static final String CRYPTO = "crypto/src/main/java/io/pbft/crypto/Planted.java";
     private static final String TRANSPORT = "transport/src/main/java/io/pbft/transport/Planted.java";
     private static final String CHECKPOINT = "checkpoint/src/main/java/io/pbft/checkpoint/Planted.java";
+    private static final String GUEST = "guest/src/main/java/io/pbft/guest/";
     private static final String CLI = "pbft-cli/src/main/java/io/pbft/cli/Planted.java";
 
     /** A snippet, its file path and the only rule that it violates. {@code rule} is empty for valid code. */
@@ -75,6 +76,9 @@ class TidyRulesTest {
                 caught("core-order", CORE, "x.collect(Collectors.toSet())"),
                 caught("core-collector", CORE, "x.collect(Collectors.toMap(a -> f(a, 1), b -> b))"),
                 caught("core-collector", CORE, "x.collect(groupingBy(a -> a, toList()))"),
+                caught("core-order", GUEST + "cpu/Planted.java", "new HashMap<>()"),
+                caught("core-io", GUEST + "linux/Planted.java", "import java.nio.file.Files;"),
+                caught("core-clock", GUEST + "machine/Planted.java", "System.nanoTime()"),
                 caught("core-alone", CORE, "import io.pbft.transport.Connection;"),
                 caught("core-alone", CORE, "import io.pbft.replica.Driver;"));
     }
@@ -123,6 +127,8 @@ class TidyRulesTest {
                 fine(CORE, "x.collect(Collectors.toMap(a -> a, b -> b, (p, q) -> p, TreeMap::new))"),
                 fine(CORE, "x.collect(groupingBy(a -> a, TreeMap::new, toList()))"),
                 fine(CORE, "import java.nio.ByteBuffer; import io.pbft.replica.core.Config; threads.append(1);"),
+                fine(GUEST + "machine/Planted.java", "import io.pbft.replica.StateMachine;"),
+                fine(GUEST + "cpu/assembler/Planted.java", "new Random(1)"),
                 fine(REPLICA, "long t = System.nanoTime(); new HashMap<>(); Thread.sleep(1);"),
                 fine(REPLICA_TEST, "String s = \"TODO\";"),
                 fine(REPLICA_TEST, "String s = \"e.printStackTrace() System.out @Disabled\";"),
