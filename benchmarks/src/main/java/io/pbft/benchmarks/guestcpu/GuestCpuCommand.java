@@ -27,7 +27,7 @@ import picocli.CommandLine.Option;
 public final class GuestCpuCommand implements Callable<Integer> {
     private static final int LENGTH = 2000;
     private static final int ROUNDS = 200;
-    /** QEMU's default CPU has more extensions, and with an older specification it follows an obsolete definition of {@code fmin}. */
+    /** Exactly RV64GC. With a specification before 1.11, QEMU follows an obsolete definition of {@code fmin}. */
     private static final String CPU =
             "rv64i,priv_spec=v1.12.0,m=true,a=true,f=true,d=true,c=true,zicsr=true,zifencei=true";
 
