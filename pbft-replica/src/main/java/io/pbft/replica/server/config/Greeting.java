@@ -15,6 +15,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
 
 /**
@@ -30,6 +31,7 @@ import java.util.TreeMap;
  *                                defines them; sent only in era 0, because later members do not know them
  * prepared=5f0c...               the same digest for a version 1 cluster that is prepared for activation
  * service=bank 1 2               the service and the versions in this build; see {@link KeptService}
+ * jars=bank 5f0c... 1 2          the services that were loaded from jars; see {@link ServiceBuild}
  * clients=3                      the number of known clients
  * clients.digests=5f0c...,...    digests of the first 3 clients, the first 2, and so on, up to {@value #DIGESTS_MAX}
  * </pre>
@@ -42,6 +44,7 @@ public final class Greeting {
     private static final String PREPARED = "prepared";
     private static final String ERA = "era";
     private static final String SERVICE = "service";
+    private static final String JARS = "jars";
 
     /** The prefix that distinguishes a service difference from a configuration difference. */
     private static final String RUNS = "it runs ";
@@ -98,6 +101,20 @@ public final class Greeting {
             more.put(SERVICE, service.text());
         }
         return new Greeting(more, digests);
+    }
+
+    /** Returns a copy that also names the service jars. */
+    Greeting withJars(List<ServiceBuild> builds) {
+        Map<String, String> more = new TreeMap<>(values);
+        if (!builds.isEmpty()) {
+            more.put(JARS, ServiceBuild.format(builds));
+        }
+        return new Greeting(more, digests);
+    }
+
+    /** Returns the service jars, or empty if their list is malformed. */
+    Optional<List<ServiceBuild>> jars() {
+        return ServiceBuild.parse(values.getOrDefault(JARS, ""));
     }
 
     private static String digest(GenesisRegistry founders) {
@@ -281,13 +298,17 @@ public final class Greeting {
                     && !name.equals(TERMS)
                     && !name.equals(FOUNDERS)
                     && !name.equals(PREPARED)
+                    && !name.equals(JARS)
                     && !name.equals(SERVICE);
             if (isLeft && there != null && !there.equals(here)) {
                 differences.add(name + " is " + printable(there) + " there, " + here + " here");
             }
         });
         conflict(own).ifPresent(differences::add);
-        if (!service().equals(own.service()) && !service().isOtherThan(own.service())) {
+        if (!jars().map(Set::copyOf).equals(own.jars().map(Set::copyOf))) {
+            differences.add(RUNS + "with " + printable(ServiceBuild.describe(jars().orElse(List.of())))
+                    + ", this replica with " + ServiceBuild.describe(own.jars().orElse(List.of())));
+        } else if (!service().equals(own.service()) && !service().isOtherThan(own.service())) {
             differences.add(RUNS + service() + ", this replica " + own.service());
         }
         if (!namesClients() || !own.namesClients()) {

@@ -51,10 +51,18 @@ public final class PeerConfigTracker {
 
     /** Creates a tracker that reads monotonic nanoseconds from {@code nanoTime}. */
     public PeerConfigTracker(int self, ClusterConfig cluster, KeptConfiguration kept, LongSupplier nanoTime) {
+        this(self, cluster, kept, List.of(), nanoTime);
+    }
+
+    /** Creates the tracker of a replica that has loaded services from jars. */
+    public PeerConfigTracker(
+            int self, ClusterConfig cluster, KeptConfiguration kept, List<ServiceBuild> jars, LongSupplier nanoTime) {
         this.self = self;
         this.cluster = cluster;
         this.kept = kept;
-        this.own = Greeting.of(cluster, now(kept.terms()), kept.founders()).with(kept.service());
+        this.own = Greeting.of(cluster, now(kept.terms()), kept.founders())
+                .with(kept.service())
+                .withJars(jars);
         this.nanoTime = nanoTime;
         this.startedNanos = nanoTime.getAsLong();
         this.allKnown = cluster.administrators().exist() || cluster.clients().equals(kept.clientsBefore());

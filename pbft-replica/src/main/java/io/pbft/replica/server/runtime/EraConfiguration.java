@@ -1,5 +1,6 @@
 package io.pbft.replica.server.runtime;
 
+import io.pbft.checkpoint.State;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.PublicKey;
@@ -7,16 +8,20 @@ import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Verifier;
 import io.pbft.protocol.VerifierContext;
+import io.pbft.replica.StateMachine;
 import io.pbft.replica.core.Config;
 import io.pbft.replica.core.GenesisRegistry;
 import io.pbft.replica.server.KeptEras;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.server.config.FormerMembers;
+import io.pbft.replica.server.config.JarServices;
 import io.pbft.replica.server.config.KeptConfiguration;
 import io.pbft.replica.server.config.PeerConfigTracker;
+import io.pbft.replica.server.config.PeerJars;
 import java.util.List;
 import java.util.Map;
+import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -33,21 +38,32 @@ final class EraConfiguration {
 
     private final int id;
     private final ClusterConfig cluster;
+    private final ReplicaFolder folder;
+    private final JarServices services;
     private final KeptConfiguration kept;
     private final PeerConfigTracker peers;
 
     /** @param followsEra whether this era follows an earlier one in the same process */
-    EraConfiguration(int id, ClusterConfig cluster, ReplicaFolder folder, boolean followsEra) {
+    EraConfiguration(int id, ClusterConfig cluster, ReplicaFolder folder, StateMachine machine, boolean followsEra) {
+        this.services = JarServices.of(machine);
+        services.requireCompatibleWithLastStart(folder);
         this.id = id;
         this.cluster = cluster;
+        this.folder = folder;
         this.kept = new KeptConfiguration(folder, cluster, followsEra);
         kept.ignored().ifPresent(what -> LOG.warn("replica {}: cluster.json: {}", id, what));
-        this.peers = new PeerConfigTracker(id, cluster, kept, System::nanoTime);
+        this.peers = new PeerConfigTracker(id, cluster, kept, services.builds(), System::nanoTime);
     }
 
     /** Returns the tracker that compares this configuration with those of the peers. */
     PeerConfigTracker peers() {
         return peers;
+    }
+
+    /** Checks the service jars against the recovered state, and returns their comparison with those of the peers. */
+    PeerJars adoptJars(State state, BooleanSupplier emptyState) {
+        services.adopt(folder, state);
+        return new PeerJars(id, cluster.quorum().faulty(), services.builds(), emptyState);
     }
 
     Config coreConfig(KeptEras eras) {

@@ -46,6 +46,7 @@ import io.pbft.replica.server.admin.AdminEndpoint;
 import io.pbft.replica.server.admin.RecentEvents;
 import io.pbft.replica.server.admin.ServerMetrics;
 import io.pbft.replica.server.config.PeerConfigTracker;
+import io.pbft.replica.server.config.PeerJars;
 import io.pbft.replica.server.disk.CertifiedCheckpoint;
 import io.pbft.replica.server.disk.EvidenceFolder;
 import io.pbft.replica.server.disk.OwnVotes;
@@ -115,6 +116,7 @@ public final class EraServer implements AutoCloseable {
     private final ConcurrentSkipListSet<Integer> connected = new ConcurrentSkipListSet<>();
     private final OwnStatus ownStatus;
     private final PeerConfigTracker neighbours;
+    private final PeerJars peerJars;
     private final EvidenceFolder evidence;
     private final Journal journal;
     private final EraStorage eraStorage;
@@ -175,8 +177,7 @@ public final class EraServer implements AutoCloseable {
             Bytes privateKey = ReplicaIdentity.privateKey(cluster, id, folder);
             Ed25519 scheme = Ed25519.accelerated();
             this.signatures = scheme.accelerator().orElse("Bouncy Castle");
-            NodeId self = NodeId.replica(id);
-            EraConfiguration configuration = new EraConfiguration(id, cluster, folder, before != null);
+            EraConfiguration configuration = new EraConfiguration(id, cluster, folder, stateMachine, before != null);
             this.neighbours = configuration.peers();
             Verifier verifier = configuration.verifier(scheme, () -> served);
             Config config = configuration.coreConfig(eras);
@@ -186,17 +187,18 @@ public final class EraServer implements AutoCloseable {
             }
             Recovered recovered = opened(eraStorage).recover(config, verifier, storage, options);
             Storage.Opened disk = eraStorage.disk();
+            this.peerJars = configuration.adoptJars(disk.store().state(), () -> isEmpty(recovered));
             this.journal = disk.journal();
             this.replies = opened(new ReplyThread(name + "-replies", this::failed));
             this.verifiers = opened(verifierPool(verifier));
             this.transport = connections(
                     before,
-                    ReplicaIdentity.transport(cluster, self, folder, privateKey, options)
+                    ReplicaIdentity.transport(cluster, NodeId.replica(id), folder, privateKey, options)
                             .withGreeting(neighbours.greeting()));
             transport.tellFormer(configuration.removalProofs(config));
             OwnVotes ownVotes = remember(recovered);
             this.outbox = new TransportOutbox(id, cluster.era().members(), TransportOutbox.Sender.of(transport));
-            Sealer sealer = new Sealer(cluster.clusterId(), self, scheme.signer(privateKey)).in(cluster.era());
+            Sealer sealer = sealer(scheme, privateKey);
             Corruption.Parts parts = parts(config, sealer, recovered, ownVotes);
             this.driver = driver(config, parts, recovered, seams(sealer, disk, stateMachine, parts.outbox()));
             this.loop = coreLoop(ownVotes, cluster.parameters().tickMillis());
@@ -219,6 +221,15 @@ public final class EraServer implements AutoCloseable {
             closeOpened();
             throw e;
         }
+    }
+
+    private Sealer sealer(Ed25519 scheme, Bytes privateKey) {
+        return new Sealer(cluster.clusterId(), NodeId.replica(id), scheme.signer(privateKey)).in(cluster.era());
+    }
+
+    /** Returns whether the replica has neither recovered nor reached a checkpoint. */
+    private boolean isEmpty(Recovered recovered) {
+        return recovered.stateSeq() == 0 && stable.seq() == 0;
     }
 
     private void startWatching() {
@@ -520,7 +531,8 @@ public final class EraServer implements AutoCloseable {
     private final class Frames implements FrameHandler {
         @Override
         public void onFrame(Inbound from, Bytes frame) {
-            if (watch.take(from, frame)) {
+            if (watch.take(from, frame)
+                    || (from.peer().isReplica() && peerJars.ignores(from.peer().index()))) {
                 return;
             }
             if (ownStatus.isRemoved() && frame.get(0) == MessageType.LINK.code()) {
@@ -549,6 +561,10 @@ public final class EraServer implements AutoCloseable {
 
         @Override
         public void onGreeting(NodeId peer, Bytes greeting) {
+            if (isMember(peer)) {
+                peerJars.heard(peer.index(), greeting)
+                        .ifPresent(why -> failed(new ConfigException("--service", "", why)));
+            }
             // A learner gets its initial parameters from the replicated state, so its greeting is not comparable.
             if (!learns && isMember(peer)) {
                 neighbours.heard(peer.index(), greeting);

@@ -1,0 +1,131 @@
+package io.pbft.replica.server.config;
+
+import io.pbft.checkpoint.State;
+import io.pbft.checkpoint.StateView;
+import io.pbft.checkpoint.StorageFailure;
+import io.pbft.crypto.Bytes;
+import io.pbft.protocol.ConfigException;
+import io.pbft.protocol.service.Service;
+import io.pbft.replica.Operation;
+import io.pbft.replica.StateMachine;
+import io.pbft.replica.VersionedService;
+import io.pbft.replica.server.DurableFile;
+import io.pbft.replica.server.ReplicaFolder;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * A state machine together with the identity of the jars that it was loaded from. The replica records the jars in the
+ * file {@code service-jars} and checks them at each start, before it replays its journal with their code.
+ *
+ * @param changeAllowed whether the operator has confirmed that all replicas switch to these jars together
+ */
+public record JarServices(StateMachine machine, List<ServiceBuild> builds, boolean changeAllowed)
+        implements StateMachine {
+    public JarServices {
+        builds = List.copyOf(builds);
+    }
+
+    /** Returns {@code machine} with its jars, of which an embedded state machine has none. */
+    public static JarServices of(StateMachine machine) {
+        return machine instanceof JarServices jars ? jars : new JarServices(machine, List.of(), false);
+    }
+
+    /**
+     * Compares the jars with those of the previous start. Call it before this start writes any configuration.
+     *
+     * @throws ConfigException if a jar is missing, added or replaced without a change of versions
+     */
+    public void requireCompatibleWithLastStart(ReplicaFolder folder) {
+        // Every start writes the execution parameters, so a directory with them but no record ran without jars.
+        Optional<List<ServiceBuild>> before =
+                recorded(folder).or(() -> Files.exists(folder.terms()) ? Optional.of(List.of()) : Optional.empty());
+        if (!changeAllowed && before.isPresent() && !ServiceBuild.areCompatible(builds, before.get())) {
+            throw new ConfigException(
+                    folder.path().toString(),
+                    "",
+                    "this replica last ran with " + ServiceBuild.describe(before.get()) + ", but now has "
+                            + ServiceBuild.describe(builds) + ". Pass the previous jars with --service, or a jar"
+                            + " that adds a version. To correct a mistake, or to change the jars while all"
+                            + " replicas are stopped, start once with --allow-service-change");
+        }
+    }
+
+    /**
+     * Checks that each jar contains the version that is active in the recovered state, and then records the jars.
+     *
+     * @throws ConfigException if a jar lacks the active version
+     */
+    public void adopt(ReplicaFolder folder, State state) {
+        List<ServiceBuild> before = recorded(folder).orElse(List.of());
+        builds.forEach(build -> requireActiveVersion(build, before, state));
+        if (builds.isEmpty()) {
+            DurableFile.delete(file(folder));
+        } else if (!builds.equals(before)) {
+            DurableFile.write(file(folder), (ServiceBuild.format(builds) + "\n").getBytes(StandardCharsets.UTF_8));
+        }
+    }
+
+    private void requireActiveVersion(ServiceBuild build, List<ServiceBuild> before, State state) {
+        int active = VersionedService.find(machine, build.name()).activeVersion(state);
+        Bytes prefix = Service.prefix(build.name());
+        if (state.scan(prefix, prefix, 1).isEmpty()) {
+            // An empty service starts at the earliest version, and the journal may contain operations for that version.
+            if (changeAllowed) {
+                return;
+            }
+            active = before.stream()
+                    .filter(old -> old.name().equals(build.name()))
+                    .findFirst()
+                    .orElse(build)
+                    .versions()
+                    .get(0);
+        }
+        if (!build.versions().contains(active)) {
+            throw new ConfigException(
+                    "--service",
+                    "",
+                    "version " + active + " of the service \"" + build.name() + "\" is active in this replica's last"
+                            + " checkpoint, but the jar has only " + build.versions()
+                            + ". Use a jar that also contains version " + active);
+        }
+    }
+
+    private static Optional<List<ServiceBuild>> recorded(ReplicaFolder folder) {
+        if (!Files.exists(file(folder))) {
+            return Optional.empty();
+        }
+        try {
+            return Optional.of(ServiceBuild.parse(Files.readString(file(folder)).strip())
+                    .orElseThrow(() -> new IOException("its content is malformed")));
+        } catch (IOException e) {
+            throw new StorageFailure(
+                    "cannot read " + file(folder) + ": " + e.getMessage()
+                            + ". Delete it, and start once with the cluster's jars and --allow-service-change",
+                    e);
+        }
+    }
+
+    private static Path file(ReplicaFolder folder) {
+        return folder.path().resolve("service-jars");
+    }
+
+    @Override
+    public Bytes apply(Operation operation, State state) {
+        return machine.apply(operation, state);
+    }
+
+    @Override
+    public Bytes query(Operation operation, StateView state) {
+        return machine.query(operation, state);
+    }
+
+    @Override
+    public List<VersionedService> versionedServices() {
+        return machine.versionedServices();
+    }
+}

@@ -1,0 +1,94 @@
+package io.pbft.replica.server.config;
+
+import io.pbft.crypto.Bytes;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.function.BooleanSupplier;
+import java.util.stream.Collectors;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Compares this replica's service jars with those in the greetings of its peers. The replica ignores a peer with
+ * incompatible jars, as if that peer were offline. A replica that is alone with its jars therefore receives no proposal
+ * to vote on and no operation to execute. A faulty peer that lies about its jars only silences itself.
+ *
+ * <p>Thread-safe.
+ */
+public final class PeerJars {
+    private static final Logger LOG = LoggerFactory.getLogger(PeerJars.class);
+
+    private final int self;
+    private final int faulty;
+    private final List<ServiceBuild> own;
+    private final BooleanSupplier emptyState;
+
+    /** The peers whose jars may conflict. Replaced as a whole, because every frame reads it. */
+    private volatile Map<Integer, Conflict> conflicts = Map.of();
+
+    /** A description of a peer's jars, which conflict either always or only while the state is empty. */
+    private record Conflict(String jars, boolean always) {}
+
+    /**
+     * Creates the comparison for one era.
+     *
+     * @param faulty the number of faulty replicas that the cluster tolerates
+     * @param emptyState returns whether this replica has no checkpoint yet. The earliest version in a jar then
+     *     becomes the active one, so it must be the same on all replicas
+     */
+    public PeerJars(int self, int faulty, List<ServiceBuild> own, BooleanSupplier emptyState) {
+        this.self = self;
+        this.faulty = faulty;
+        this.own = List.copyOf(own);
+        this.emptyState = emptyState;
+    }
+
+    /**
+     * Records the greeting of a member.
+     *
+     * @return the reason to halt if more than f peers are incompatible, because at least one of them is correct
+     */
+    public synchronized Optional<String> heard(int peer, Bytes greeting) {
+        Optional<List<ServiceBuild>> theirs = Greeting.decode(greeting).jars();
+        Map<Integer, Conflict> next = new TreeMap<>(conflicts);
+        Conflict before = next.remove(peer);
+        boolean compatible = theirs.isPresent() && ServiceBuild.areCompatible(own, theirs.get());
+        String jars = theirs.map(ServiceBuild::describe).orElse("a malformed list of jars");
+        if (!compatible || !starts(own).equals(starts(theirs.orElseThrow()))) {
+            next.put(peer, new Conflict(jars, !compatible));
+        }
+        conflicts = next;
+        if (ignores(peer) && !Objects.equals(before, next.get(peer))) {
+            LOG.warn(
+                    "replica {}: ignoring replica {}, which runs with {}, while this replica has {}",
+                    self,
+                    peer,
+                    jars,
+                    ServiceBuild.describe(own));
+        }
+        List<String> ignored = next.entrySet().stream()
+                .filter(entry -> ignores(entry.getKey()))
+                .map(entry ->
+                        "replica " + entry.getKey() + " has " + entry.getValue().jars())
+                .toList();
+        if (ignored.size() <= faulty) {
+            return Optional.empty();
+        }
+        return Optional.of("this replica has " + ServiceBuild.describe(own) + ", but " + String.join(", and ", ignored)
+                + ". Copy the jars from a peer, and start once with --service FILE.jar --allow-service-change");
+    }
+
+    private static Set<String> starts(List<ServiceBuild> builds) {
+        return builds.stream().map(ServiceBuild::start).collect(Collectors.toSet());
+    }
+
+    /** Returns whether the frames of this replica must be dropped. */
+    public boolean ignores(int peer) {
+        Conflict conflict = conflicts.get(peer);
+        return conflict != null && (conflict.always() || emptyState.getAsBoolean());
+    }
+}

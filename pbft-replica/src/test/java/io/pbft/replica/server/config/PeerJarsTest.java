@@ -1,0 +1,73 @@
+package io.pbft.replica.server.config;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.pbft.crypto.Bytes;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicBoolean;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+class PeerJarsTest {
+    private static final String SAME = "a".repeat(64);
+    private static final List<ServiceBuild> OWN = List.of(new ServiceBuild("bank", SAME, List.of(1, 2)));
+
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = '|',
+            value = {
+                "jars=bank SAME 1 2              | false | false",
+                "jars=bank OTHER 1               | false | false",
+                "jars=bank OTHER 2 3             | false | true",
+                "jars=bank OTHER 1 2             | true  | true",
+                "jars=bank OTHER 3               | true  | true",
+                "jars=shop SAME 1 2              | true  | true",
+                "jars=bank SAME 1 2,shop SAME 1  | true  | true",
+                "jars=bank SAME 99999999999      | true  | true",
+                "jars=bank                       | true  | true",
+                "era=1                           | true  | true"
+            })
+    void peerIsIgnoredUnlessItsJarsAreCompatible(String greeting, boolean withState, boolean onEmptyState) {
+        assertThat(ignores(greeting, false)).isEqualTo(withState);
+        assertThat(ignores(greeting, true)).isEqualTo(onEmptyState);
+    }
+
+    @Test
+    void replicaHaltsOnlyWhileMoreThanFPeersAreIncompatible() {
+        PeerJars peers = new PeerJars(0, 1, OWN, () -> false);
+        assertThat(peers.heard(1, Bytes.EMPTY)).isEmpty();
+        assertThat(peers.heard(1, Bytes.EMPTY)).isEmpty();
+        assertThat(peers.heard(1, greeting("jars=bank SAME 1 2"))).isEmpty();
+        assertThat(peers.ignores(1)).isFalse();
+        assertThat(peers.heard(2, Bytes.EMPTY)).isEmpty();
+        assertThat(peers.heard(3, Bytes.EMPTY).orElseThrow()).contains("replica 2 has no service jar", "replica 3");
+    }
+
+    @Test
+    void replicaWithoutJarsAcceptsAPeerOfAnEarlierRelease() {
+        PeerJars peers = new PeerJars(0, 1, List.of(), () -> true);
+        assertThat(peers.heard(1, Bytes.EMPTY)).isEmpty();
+        assertThat(peers.ignores(1)).isFalse();
+    }
+
+    @Test
+    void peerWithoutTheFirstVersionIsAcceptedAfterTheFirstCheckpoint() {
+        AtomicBoolean emptyState = new AtomicBoolean(true);
+        PeerJars peers = new PeerJars(0, 1, OWN, emptyState::get);
+        assertThat(peers.heard(1, greeting("jars=bank OTHER 2"))).isEmpty();
+        assertThat(peers.ignores(1)).isTrue();
+        emptyState.set(false);
+        assertThat(peers.ignores(1)).isFalse();
+    }
+
+    private static boolean ignores(String greeting, boolean emptyState) {
+        PeerJars peers = new PeerJars(0, 1, OWN, () -> emptyState);
+        assertThat(peers.heard(1, greeting(greeting))).isEmpty();
+        return peers.ignores(1);
+    }
+
+    private static Bytes greeting(String text) {
+        return Bytes.utf8(text.replace("SAME", SAME).replace("OTHER", "b".repeat(64)));
+    }
+}
