@@ -24,6 +24,7 @@ public final class Campaign {
 
     private final CampaignOptions options;
     private final Function<SimOptions, SimResult> runner;
+    private final Runner application;
     private final PrintStream progress;
     private final CampaignResult result = new CampaignResult();
     private final AtomicLong next = new AtomicLong();
@@ -31,7 +32,9 @@ public final class Campaign {
     private final long startedNanos = System.nanoTime();
     private long lastProgressNanos = startedNanos;
 
-    private Campaign(CampaignOptions options, Function<SimOptions, SimResult> runner, PrintStream progress) {
+    private Campaign(
+            CampaignOptions options, Runner application, Function<SimOptions, SimResult> runner, PrintStream progress) {
+        this.application = application;
         this.options = options;
         this.runner = runner;
         this.progress = progress;
@@ -41,13 +44,19 @@ public final class Campaign {
      * Runs all seeds of the shard. Prints progress, and the command that reproduces each failure, to {@code progress}.
      */
     public static CampaignResult run(CampaignOptions options, PrintStream progress) throws InterruptedException {
-        return run(options, run -> Simulation.run(run, false), progress);
+        return run(options, progress, Runner.BUILT_IN);
+    }
+
+    /** Runs all seeds of the shard with the given application. */
+    public static CampaignResult run(CampaignOptions options, PrintStream progress, Runner application)
+            throws InterruptedException {
+        return new Campaign(options, application, run -> application.run(run, false), progress).run();
     }
 
     /** Runs all seeds of the shard with {@code runner} instead of {@link Simulation}. */
     static CampaignResult run(CampaignOptions options, Function<SimOptions, SimResult> runner, PrintStream progress)
             throws InterruptedException {
-        return new Campaign(options, runner, progress).run();
+        return new Campaign(options, Runner.BUILT_IN, runner, progress).run();
     }
 
     private CampaignResult run() throws InterruptedException {
@@ -102,7 +111,7 @@ public final class Campaign {
             repeats = runner.apply(run).traceHash() == found.traceHash();
         }
         boolean stuck = found.verdict() == SimResult.Verdict.LIVENESS
-                && Simulation.runPatiently(run, PATIENCE).verdict() != SimResult.Verdict.OK;
+                && application.runPatiently(run, PATIENCE).verdict() != SimResult.Verdict.OK;
         synchronized (lock) {
             add(seed, found, repeats, stuck);
         }
@@ -141,7 +150,7 @@ public final class Campaign {
             texts.add(violation.check().label() + ": " + violation.text());
             result.count("check " + violation.check().label(), 1);
         }
-        failure.put("command", found.command());
+        failure.put("command", application.command(found));
         result.failure(seed, failure);
         if (result.count(verdict) <= CampaignResult.FAILURES_MAX) {
             String first = found.violations().isEmpty()
@@ -149,7 +158,7 @@ public final class Campaign {
                     : found.violations().get(0).check().label() + ": "
                             + found.violations().get(0).text();
             progress.println("seed " + seed + " " + verdict + " " + first);
-            progress.println("  " + found.command());
+            progress.println("  " + application.command(found));
         }
     }
 

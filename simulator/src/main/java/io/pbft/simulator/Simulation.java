@@ -95,6 +95,10 @@ public final class Simulation {
         return new Simulation(options, new World(options, false), patience).run();
     }
 
+    static SimResult runPatiently(SimOptions options, int patience, Function<Keyed, Application> application) {
+        return new Simulation(options, new World(options, false, application), patience).run();
+    }
+
     private ReplicaNode disk(int replica) {
         return replicas.get(replica);
     }

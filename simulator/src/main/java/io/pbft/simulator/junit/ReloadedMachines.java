@@ -27,7 +27,7 @@ import org.slf4j.LoggerFactory;
  */
 final class ReloadedMachines {
     /** All copies iterate over two keys in the same order with a probability below 1%. */
-    private static final int COPIES = 12;
+    static final int COPIES = 12;
 
     private static final Logger LOG = LoggerFactory.getLogger(SimulatedCluster.class);
 

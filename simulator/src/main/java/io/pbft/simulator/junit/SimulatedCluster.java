@@ -5,6 +5,7 @@ import io.pbft.replica.StateMachine;
 import io.pbft.replica.VersionedService;
 import io.pbft.simulator.CampaignOptions;
 import io.pbft.simulator.NodeFault;
+import io.pbft.simulator.Runner;
 import io.pbft.simulator.SimOptions;
 import io.pbft.simulator.SimResult;
 import io.pbft.simulator.Simulation;
@@ -16,6 +17,7 @@ import java.io.Serializable;
 import java.util.List;
 import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -230,6 +232,19 @@ public final class SimulatedCluster {
         if (result.verdict() != SimResult.Verdict.OK) {
             throw new AssertionError(describe(result));
         }
+    }
+
+    /**
+     * Internal: returns a runner for {@code pbft sim}.
+     *
+     * @param reloaded creates the state machine in a new class loader on each call
+     * @param arguments the command-line options that select this state machine
+     */
+    @SuppressWarnings("exports")
+    public Runner runner(Supplier<StateMachine> reloaded, String arguments) {
+        reloadedMachines =
+                Stream.generate(reloaded).limit(ReloadedMachines.COPIES).toList();
+        return Runner.of(keyed -> new UserApplication(this, keyed), arguments);
     }
 
     private void requireOperations() {

@@ -1,0 +1,47 @@
+package io.pbft.simulator;
+
+import io.pbft.simulator.workload.Application;
+import io.pbft.simulator.world.Keyed;
+import java.util.Optional;
+import java.util.function.Function;
+
+/** Runs simulations of one application, which is either a built-in workload or the user's service. */
+public final class Runner {
+    /** Runs the workload that the options select. */
+    public static final Runner BUILT_IN = new Runner(Optional.empty(), "");
+
+    private final Optional<Function<Keyed, Application>> application;
+    private final String arguments;
+
+    private Runner(Optional<Function<Keyed, Application>> application, String arguments) {
+        this.application = application;
+        this.arguments = arguments;
+    }
+
+    /**
+     * Returns a runner for a custom application.
+     *
+     * @param arguments the command-line options that select the application, with a leading space
+     */
+    @SuppressWarnings("exports")
+    public static Runner of(Function<Keyed, Application> application, String arguments) {
+        return new Runner(Optional.of(application), arguments);
+    }
+
+    public SimResult run(SimOptions options, boolean keepTrace) {
+        return application
+                .map(custom -> Simulation.run(options, keepTrace, custom))
+                .orElseGet(() -> Simulation.run(options, keepTrace));
+    }
+
+    SimResult runPatiently(SimOptions options, int patience) {
+        return application
+                .map(custom -> Simulation.runPatiently(options, patience, custom))
+                .orElseGet(() -> Simulation.runPatiently(options, patience));
+    }
+
+    /** Returns the command that repeats a run. */
+    public String command(SimResult result) {
+        return result.command() + arguments;
+    }
+}
