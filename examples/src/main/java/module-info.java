@@ -5,4 +5,7 @@ module io.pbft.examples {
 
     // Exported so that the JSON format can access the operation records.
     exports io.pbft.examples.bank;
+
+    provides io.pbft.replica.service.ServiceProvider with
+            io.pbft.examples.bank.BankProvider;
 }

@@ -1,6 +1,7 @@
 package io.pbft.cli;
 
 import io.pbft.cli.cluster.PackCommand;
+import io.pbft.cli.cluster.ProvisionCommand;
 import io.pbft.cli.diagnose.DoctorCommand;
 import io.pbft.cli.support.Environment;
 import io.pbft.cli.support.Exit;
@@ -66,6 +67,7 @@ public final class Main {
         CommandLine command = new CommandLine(new PbftCommand());
         command.addSubcommand(new DoctorCommand());
         command.addSubcommand(new PackCommand());
+        command.addSubcommand(new ProvisionCommand());
         command.setDefaultValueProvider(new Environment(System::getenv));
         // The simulator parses its own options.
         Objects.requireNonNull(command.getSubcommands().get("sim")).setUnmatchedArgumentsAllowed(true);

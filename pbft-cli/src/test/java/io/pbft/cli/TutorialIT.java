@@ -21,10 +21,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Runs the shell blocks of the first tutorial with the real jar, and compares the output that the page shows. */
+/** Runs the shell blocks of the tutorials with the real jar, and compares the output that the pages show. */
 @Tag("slow")
 class TutorialIT {
-    private static final Path PAGE = Path.of("..", "docs", "tutorial", "first-cluster.md");
+    private static final Path PAGES = Path.of("..", "docs", "tutorial");
     private static final ObjectMapper JSON = new ObjectMapper();
 
     /** Matches a shell block and, if one follows directly, the text block with its expected output. */
@@ -51,8 +51,37 @@ class TutorialIT {
         // "pbft up" reuses an existing cluster, which lets the test choose free ports.
         new ClusterFolder(dir).create(new ClusterFolder.Plan("127.0.0.1", FreePorts.on("127.0.0.1", 4), 1));
 
+        assertThat(follow("first-cluster.md", dir)).isEqualTo(4);
+        assertThat(servers).hasSize(2);
+
+        JsonNode replicas = replicaStatus(dir);
+        while (!haveCaughtUp(replicas)) {
+            replicas = replicaStatus(dir);
+        }
+        assertThat(replicas.get(0).get("view").asLong()).isPositive();
+    }
+
+    @Test
+    @Timeout(600)
+    void firstServiceTutorialWorksAsWritten(@TempDir Path temp) throws Exception {
+        Path dir = temp.resolve("cluster");
+        new ClusterFolder(dir).create(new ClusterFolder.Plan("127.0.0.1", FreePorts.on("127.0.0.1", 4), 1));
+        for (String module : List.of("examples", "pbft-cli")) {
+            Files.createSymbolicLink(temp.resolve(module), Path.of("..", module).toRealPath());
+        }
+        try {
+            assertThat(follow("first-service.md", dir)).isEqualTo(1);
+            assertThat(servers).hasSize(1);
+        } finally {
+            Files.delete(temp.resolve("examples"));
+            Files.delete(temp.resolve("pbft-cli"));
+        }
+    }
+
+    /** Runs the shell blocks of a page, and returns the number of outputs that it compared. */
+    private int follow(String page, Path dir) throws Exception {
         int outputsCompared = 0;
-        Matcher step = STEP.matcher(Files.readString(PAGE));
+        Matcher step = STEP.matcher(Files.readString(PAGES.resolve(page)));
         while (step.find()) {
             String commands = step.group(1);
             if (commands.startsWith("./pbft up ")) {
@@ -67,14 +96,7 @@ class TutorialIT {
                 }
             }
         }
-        assertThat(outputsCompared).isEqualTo(4);
-        assertThat(servers).hasSize(2);
-
-        JsonNode replicas = replicaStatus(dir);
-        while (!haveCaughtUp(replicas)) {
-            replicas = replicaStatus(dir);
-        }
-        assertThat(replicas.get(0).get("view").asLong()).isPositive();
+        return outputsCompared;
     }
 
     private void startServer(String command, Path dir, String readyMessage) throws Exception {
@@ -91,10 +113,15 @@ class TutorialIT {
         }
     }
 
-    /** Starts a shell whose arguments are the command line of the jar, so that they can replace the launcher. */
+    /**
+     * Starts a shell in the parent of {@code dir}. Its arguments are the command line of the jar, so that they can
+     * replace the launcher.
+     */
     private static PbftProcess shell(String commands, Path dir) throws IOException {
-        String script = commands.replace("./pbft", "\"$@\"").replace("my-cluster", "'" + dir + "'");
-        return PbftProcess.startAfter("set -e\n" + script + "exit");
+        String script = commands.replace("./pbft", "\"$@\"").replaceAll("my-(cluster|bank)", "cluster");
+        String setUp =
+                "set -e\ncd '" + dir.getParent() + "'\nPATH='" + System.getProperty("java.home") + "/bin':$PATH\n";
+        return PbftProcess.startAfter(setUp + script + "exit");
     }
 
     private static JsonNode replicaStatus(Path dir) throws Exception {

@@ -17,7 +17,7 @@ public final class BankClient {
 
     public static void main(String[] args) {
         try (PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(Path.of(args[0]), 0))) {
-            ServiceClient<BankOperation, Long> bank = new ServiceClient<>(client, BankOperation.BANK);
+            ServiceClient<BankOperation, Long> bank = new ServiceClient<>(client, BankOperation.BANK.named("bank"));
             long amount = switch (args[1]) {
                 case "open" -> bank.call(new Open(args[2], Long.parseLong(args[3])));
                 case "transfer" -> bank.call(new Transfer(args[2], args[3], Long.parseLong(args[4])));

@@ -1,6 +1,8 @@
 package io.pbft.examples.bank;
 
+import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.server.ReplicaServer;
+import io.pbft.replica.service.Services;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.file.Path;
@@ -8,8 +10,8 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Runs replicas of the bank until standard input is closed. Usage: {@code BankReplica DIRECTORY ID...}, with a cluster
- * directory created by {@code pbft init}.
+ * Embeds replicas of the bank, as an alternative to {@code pbft up --service}. They run until standard input is
+ * closed. Usage: {@code BankReplica DIRECTORY ID...}, with a cluster directory created by {@code pbft init}.
  */
 public final class BankReplica {
     private BankReplica() {}
@@ -19,7 +21,8 @@ public final class BankReplica {
         List<ReplicaServer> replicas = new ArrayList<>();
         try {
             for (String id : List.of(args).subList(1, args.length)) {
-                replicas.add(ReplicaServer.fromDirectory(directory, Integer.parseInt(id), new BankLedger()));
+                Services services = Services.of(new KvStateMachine()).with("bank", new BankProvider().create());
+                replicas.add(ReplicaServer.fromDirectory(directory, Integer.parseInt(id), services));
             }
             System.in.transferTo(OutputStream.nullOutputStream());
         } finally {

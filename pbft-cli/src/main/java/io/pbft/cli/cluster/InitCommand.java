@@ -1,6 +1,8 @@
 package io.pbft.cli.cluster;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.pbft.cli.container.ContainerOptions;
+import io.pbft.cli.container.Deployment;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Failures;
@@ -9,6 +11,7 @@ import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Quorum;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -24,6 +27,8 @@ import picocli.CommandLine.Spec;
             "Examples:",
             "  pbft init --dir my-cluster",
             "  pbft init --dir my-cluster --replicas 7 --clients 3 --base-port 9000",
+            "  pbft init --dir my-cluster --compose --image pbft:1",
+            "  pbft init --dir my-cluster --kubernetes bank --image example.com/pbft:1",
             "",
             "  pbft init --dir my-cluster \\",
             "      --replica a.example:7000 --replica b.example:7000 \\",
@@ -51,6 +56,9 @@ public final class InitCommand implements Callable<Integer> {
                     + " it. Repeat it for each replica, in order. By default, the private keys are generated in D.")
     private List<PublicKey> replicaKeys = List.of();
 
+    @Mixin
+    private ContainerOptions containers;
+
     @Option(names = "--json", description = "Print one JSON document.")
     private boolean json;
 
@@ -58,8 +66,12 @@ public final class InitCommand implements Callable<Integer> {
     public Integer call() {
         ClusterFolder folder = dir.folder();
         ClusterFolder.Plan planned = plan.plan();
-        requireOneKeyPerReplica(planned.replicas().size());
-        ClusterConfig config = folder.create(planned, replicaKeys, created -> {});
+        Optional<Deployment> deployment = containers.deployment();
+        int replicas = planned.replicas().size();
+        requireOneKeyPerReplica(replicas);
+        ClusterConfig config = deployment
+                .map(target -> DeploymentFiles.create(folder, target, replicas, planned.clients()))
+                .orElseGet(() -> folder.create(planned, replicaKeys, created -> {}));
         Quorum quorum = config.quorum();
         if (json) {
             ObjectNode document = Json.object();
@@ -70,10 +82,13 @@ public final class InitCommand implements Callable<Integer> {
             document.put("clients", config.clients().size());
             Json.print(spec.commandLine().getOut(), document);
         } else {
+            String next = deployment
+                    .map(target -> ". Start it with:\n\n"
+                            + target.firstStart(folder.path().resolve(target.directory()), replicas))
+                    .orElseGet(() -> next(config, folder));
             spec.commandLine()
                     .getOut()
-                    .println(
-                            "Created a cluster of " + describe(quorum) + " in " + folder.path() + next(config, folder));
+                    .println("Created a cluster of " + describe(quorum) + " in " + folder.path() + next);
         }
         return Exit.OK;
     }

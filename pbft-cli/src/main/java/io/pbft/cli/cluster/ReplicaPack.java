@@ -4,11 +4,13 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.cli.support.CliException;
+import io.pbft.cli.support.Failures;
 import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.KeyFiles;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.wire.Addresses;
 import io.pbft.replica.server.ReplicaFolder;
+import io.pbft.replica.server.disk.RejoinMark;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.ByteBuffer;
@@ -21,6 +23,7 @@ import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.Set;
+import java.util.function.Consumer;
 
 /**
  * A file with everything that a host needs to run a replica: {@code cluster.json}, the replica ID and the private key.
@@ -42,8 +45,23 @@ public final class ReplicaPack {
                     + ", which contains its journal. A pack is only for a new replica. Stop the replica and"
                     + " move its whole directory instead");
         }
+        try {
+            save(file, content(own, cluster, id).put("neverStarted", true), StandardOpenOption.CREATE_NEW);
+        } catch (FileAlreadyExistsException e) {
+            throw CliException.usage(file + " exists and is not overwritten; move it away first", e);
+        } catch (IOException e) {
+            throw CliException.usage("cannot write " + file + ": " + e, e);
+        }
+    }
+
+    /** Returns a pack that is already marked as used, and therefore safe to mount read-only at every start. */
+    static String reusable(ClusterFolder folder, ClusterConfig cluster, int id) {
+        return content(ReplicaFolder.of(folder.path(), id), cluster, id).toString();
+    }
+
+    private static ObjectNode content(ReplicaFolder own, ClusterConfig cluster, int id) {
         ObjectNode pack = JSON.createObjectNode();
-        pack.put("replica", id).put("neverStarted", true);
+        pack.put("replica", id).put("neverStarted", false);
         pack.put("privateKey", KeyFiles.privatePem(KeyFiles.readPrivate(own.key())));
         pack.put("cluster", cluster.toJson());
         own.joinsAt().ifPresent(joins -> pack.put("joins", address(joins)));
@@ -52,13 +70,7 @@ public final class ReplicaPack {
                     "firstCluster",
                     ClusterConfig.read(own.firstCluster(), new Ed25519()).toJson());
         }
-        try {
-            save(file, pack, StandardOpenOption.CREATE_NEW);
-        } catch (FileAlreadyExistsException e) {
-            throw CliException.usage(file + " exists and is not overwritten; move it away first", e);
-        } catch (IOException e) {
-            throw CliException.usage("cannot write " + file + ": " + e, e);
-        }
+        return pack;
     }
 
     static String address(InetSocketAddress joins) {
@@ -73,13 +85,7 @@ public final class ReplicaPack {
                     + " pack here");
         }
         try {
-            JsonNode pack = JSON.readTree(Files.readAllBytes(file));
-            if (!pack.path("replica").isInt()
-                    || !(pack.path("privateKey").isTextual() || PublicPack.isPublic(pack))
-                    || !pack.path("cluster").isTextual()) {
-                throw CliException.usage(
-                        "--pack: " + file + " is not a pack. Create one with: pbft pack --dir D --id I");
-            }
+            JsonNode pack = read(file);
             int id = pack.get("replica").intValue();
             if (folder.hasConfig() && Files.exists(folder.replica(id))) {
                 return id;
@@ -92,7 +98,7 @@ public final class ReplicaPack {
             ClusterConfig first = pack.has("firstCluster") ? cluster(file, pack, "firstCluster") : cluster;
             if (PublicPack.isPublic(pack)) {
                 PublicPack.requireGeneratedHere(file, pack, folder);
-                lay(folder, cluster, id, pack, true, first);
+                lay(folder, cluster, id, pack, ReplicaFolder::markNew, first);
                 return id;
             }
             boolean fresh = pack.path("neverStarted").asBoolean();
@@ -101,7 +107,7 @@ public final class ReplicaPack {
                 save(next, ((ObjectNode) pack).put("neverStarted", false), StandardOpenOption.CREATE);
                 Files.move(next, file, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
             }
-            lay(folder, cluster, id, pack, fresh, first);
+            lay(folder, cluster, id, pack, fresh ? ReplicaFolder::markNew : own -> {}, first);
             return id;
         } catch (IOException e) {
             throw CliException.usage(
@@ -110,6 +116,48 @@ public final class ReplicaPack {
                             + " as used",
                     e);
         }
+    }
+
+    /**
+     * Unpacks a {@linkplain #reusable reusable} pack into a directory without a cluster, and returns the replica's ID.
+     *
+     * @param firstStart whether the replica has never run. Otherwise it rejoins
+     */
+    static int provision(Path file, ClusterFolder folder, boolean firstStart) {
+        try {
+            JsonNode pack = read(file);
+            int id = pack.get("replica").intValue();
+            if (PublicPack.isPublic(pack) || pack.path("neverStarted").asBoolean()) {
+                throw CliException.usage("--pack: " + file + " needs no provisioning. Pass it to: pbft replica --pack");
+            }
+            if (folder.hasConfig() || Files.exists(folder.replica(id))) {
+                throw CliException.usage("cannot provision replica " + id + " because " + folder.path()
+                        + " already contains data. Nothing was changed. If the data is unusable, replace the volume"
+                        + " and run: pbft provision --rejoin");
+            }
+            ClusterConfig cluster = cluster(file, pack, "cluster");
+            ClusterConfig first = pack.has("firstCluster") ? cluster(file, pack, "firstCluster") : cluster;
+            lay(
+                    folder,
+                    cluster,
+                    id,
+                    pack,
+                    firstStart ? ReplicaFolder::markNew : own -> new RejoinMark(own).set(),
+                    first);
+            return id;
+        } catch (IOException e) {
+            throw CliException.usage("cannot unpack " + file + " into " + folder.path() + ": " + Failures.reason(e), e);
+        }
+    }
+
+    private static JsonNode read(Path file) throws IOException {
+        JsonNode pack = JSON.readTree(Files.readAllBytes(file));
+        if (!pack.path("replica").isInt()
+                || !(pack.path("privateKey").isTextual() || PublicPack.isPublic(pack))
+                || !pack.path("cluster").isTextual()) {
+            throw CliException.usage("--pack: " + file + " is not a pack. Create one with: pbft pack --dir D --id I");
+        }
+        return pack;
     }
 
     /** Replicas in one directory share its {@code cluster.json}, which a later pack must not replace. */
@@ -133,7 +181,12 @@ public final class ReplicaPack {
     }
 
     private static void lay(
-            ClusterFolder folder, ClusterConfig cluster, int id, JsonNode pack, boolean fresh, ClusterConfig first)
+            ClusterFolder folder,
+            ClusterConfig cluster,
+            int id,
+            JsonNode pack,
+            Consumer<ReplicaFolder> mark,
+            ClusterConfig first)
             throws IOException {
         Files.createDirectories(folder.path());
         Files.createDirectory(
@@ -144,7 +197,8 @@ public final class ReplicaPack {
             Path keyFile = folder.replica(id).resolve("key.pem");
             Files.createFile(
                     keyFile, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")));
-            Files.writeString(keyFile, pack.get("privateKey").textValue());
+            Files.writeString(
+                    keyFile, pack.get("privateKey").textValue(), StandardOpenOption.WRITE, StandardOpenOption.SYNC);
         }
         if (pack.has("joins")) {
             ReplicaFolder.of(folder.path(), id).markJoining(pack.get("joins").asText());
@@ -152,9 +206,7 @@ public final class ReplicaPack {
         if (first.administrators().exist()) {
             ReplicaFolder.of(folder.path(), id).keepFirstCluster(first);
         }
-        if (fresh) {
-            ReplicaFolder.of(folder.path(), id).markNew();
-        }
+        mark.accept(ReplicaFolder.of(folder.path(), id));
         if (!folder.hasConfig()) {
             // A service manager may start several replicas of this directory at the same time.
             Path temporary = folder.path().resolve("cluster.json.new-" + id);

@@ -3,6 +3,7 @@ package io.pbft.cli.run;
 import io.pbft.cli.cluster.ClusterDirOption;
 import io.pbft.cli.cluster.ClusterFolder;
 import io.pbft.cli.cluster.ReplicaPack;
+import io.pbft.cli.service.ServiceOptions;
 import io.pbft.cli.sim.SimCommand;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.EndSignal;
@@ -12,6 +13,7 @@ import io.pbft.cli.support.Log;
 import io.pbft.crypto.NativeProvider;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ConfigException;
+import io.pbft.replica.StateMachine;
 import io.pbft.replica.server.Corruption;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.ReplicaServer;
@@ -51,6 +53,7 @@ import picocli.CommandLine.Spec;
             "Examples:",
             "  pbft replica --dir my-cluster --id 2",
             "  pbft replica --dir my-cluster --id 2 --rejoin     after its disk was lost",
+            "  pbft replica --dir my-bank --id 2 --service bank.jar",
             "  pbft replica --dir /var/lib/pbft --pack replica-2.pack \\",
             "      --listen 0.0.0.0 --admin 0.0.0.0:9700",
             "",
@@ -75,6 +78,14 @@ public final class ReplicaCommand implements Callable<Integer> {
             paramLabel = "FILE",
             description = "A file from 'pbft pack', which is unpacked into D on the first start.")
     private Optional<Path> pack = Optional.empty();
+
+    @Option(
+            names = "--await-provisioning",
+            description = "If D contains no cluster, wait for 'pbft provision' instead of unpacking the pack.")
+    private boolean awaitProvisioning;
+
+    @Mixin
+    private ServiceOptions jars;
 
     @Option(
             names = "--listen",
@@ -143,6 +154,10 @@ public final class ReplicaCommand implements Callable<Integer> {
         NativeProvider.register();
         HeapKeeper.start();
         ClusterFolder folder = dir.folder();
+        return awaitProvisioning && !Provisioning.await(folder) ? Exit.OK : serve(folder);
+    }
+
+    private int serve(ClusterFolder folder) throws Exception {
         // The pack may have been deleted after it was unpacked.
         Integer packed = pack.filter(file -> Files.exists(file) || !folder.hasConfig())
                 .map(file -> ReplicaPack.take(file, folder))
@@ -161,6 +176,7 @@ public final class ReplicaCommand implements Callable<Integer> {
                 .or(() -> ReplicaFolder.of(folder.path(), id).joinsAt().map(InetSocketAddress::getPort))
                 .orElseThrow(() -> CliException.usage("--id: there is no replica " + id + " in " + folder.configFile()
                         + "; expected " + ClusterFolder.numbers(cluster)));
+        StateMachine machine = jars.load(BuiltInServices.of(cluster));
         Optional<Corruption> corruption = trace.isPresent() ? Optional.of(recording(trace.get())) : corruption();
         CompletableFuture<Integer> end = new CompletableFuture<>();
         CompletableFuture<Void> closed = new CompletableFuture<>();
@@ -188,8 +204,8 @@ public final class ReplicaCommand implements Callable<Integer> {
         try {
             return EndSignal.during(
                     () -> {
-                        try (ReplicaServer server = ReplicaServer.start(
-                                cluster, id, folder.replica(id), BuiltInServices.of(cluster), chosen)) {
+                        try (ReplicaServer server =
+                                ReplicaServer.start(cluster, id, folder.replica(id), machine, chosen)) {
                             LOG.debug("replica {} has its endpoint on port {}", id, server.adminPort());
                             return end.join();
                         }

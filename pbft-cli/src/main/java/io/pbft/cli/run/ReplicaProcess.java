@@ -7,6 +7,7 @@ import java.io.InputStreamReader;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
@@ -28,17 +29,30 @@ public final class ReplicaProcess {
         this.process = process;
     }
 
+    /** Starts a replica with the default options. */
+    public static ReplicaProcess start(
+            Path dir, int id, List<String> jvmOptions, Consumer<String> lines, Consumer<ReplicaProcess> atEnd) {
+        return start(dir, id, jvmOptions, List.of(), lines, atEnd);
+    }
+
     /**
      * Starts a replica.
      *
      * @param jvmOptions JVM options in addition to those inherited from this process
+     * @param options additional options of {@code pbft replica}
      * @param lines receives each line of output on a dedicated thread
      * @param atEnd called on the same thread after the process has exited
      */
     public static ReplicaProcess start(
-            Path dir, int id, List<String> jvmOptions, Consumer<String> lines, Consumer<ReplicaProcess> atEnd) {
-        List<String> arguments =
-                List.of("replica", "--dir", dir.toString(), "--id", Integer.toString(id), "--end-with-input");
+            Path dir,
+            int id,
+            List<String> jvmOptions,
+            List<String> options,
+            Consumer<String> lines,
+            Consumer<ReplicaProcess> atEnd) {
+        List<String> arguments = new ArrayList<>(
+                List.of("replica", "--dir", dir.toString(), "--id", Integer.toString(id), "--end-with-input"));
+        arguments.addAll(options);
         try {
             Process process = new ProcessBuilder(JavaCommand.of(jvmOptions, arguments))
                     .redirectErrorStream(true)

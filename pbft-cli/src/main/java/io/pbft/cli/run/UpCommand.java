@@ -4,6 +4,7 @@ import io.pbft.cli.cluster.ClusterDirOption;
 import io.pbft.cli.cluster.ClusterFolder;
 import io.pbft.cli.cluster.InitCommand;
 import io.pbft.cli.cluster.ReplicaRow;
+import io.pbft.cli.service.ServiceOptions;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.EndSignal;
 import io.pbft.cli.support.Exit;
@@ -44,6 +45,7 @@ import picocli.CommandLine.Spec;
             "Examples:",
             "  pbft up --dir my-cluster",
             "  pbft up --dir my-cluster --replicas 7 --clients 2 --base-port 9000",
+            "  pbft up --dir my-bank --service bank.jar",
             "",
             "In another terminal:",
             "  pbft put --dir my-cluster greeting hello",
@@ -75,6 +77,9 @@ public final class UpCommand implements Callable<Integer> {
             description = "The port of replica 0 in a new cluster (default: 7000).")
     private @Nullable Integer basePort;
 
+    @Mixin
+    private ServiceOptions services;
+
     /** An event for the command's thread: a replica that exited, or null for a shutdown request. */
     private record News(@Nullable ReplicaProcess ended) {}
 
@@ -82,6 +87,8 @@ public final class UpCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws Exception {
+        // Report a broken jar once, and before a cluster is created.
+        services.requireLoadable();
         ClusterFolder folder = dir.folder();
         ClusterConfig cluster = cluster(folder);
         List<ReplicaProcess> running = new ArrayList<>();
@@ -135,6 +142,7 @@ public final class UpCommand implements Callable<Integer> {
                 folder.path(),
                 id,
                 List.of(),
+                services.arguments(),
                 line -> say("replica " + id + " | " + line),
                 ended -> news.add(new News(ended)));
     }
@@ -206,7 +214,7 @@ public final class UpCommand implements Callable<Integer> {
         if (alive < quorum.quorum()) {
             throw CliException.unreachable(report + ". Stopping the replicas that this command started.");
         }
-        say(report + ". Start it again with: pbft replica --dir " + folder.path() + " --id " + id);
+        say(report + ". Start it again with: pbft replica --dir " + folder.path() + " --id " + id + services.asTyped());
     }
 
     private boolean isReady(ClusterFolder folder, ClusterConfig cluster, List<ReplicaProcess> running) {

@@ -1,5 +1,6 @@
 package io.pbft.cli.sim;
 
+import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Json;
 import io.pbft.simulator.Campaign;
@@ -7,8 +8,11 @@ import io.pbft.simulator.CampaignOptions;
 import io.pbft.simulator.CampaignResult;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Spec;
 
@@ -36,11 +40,22 @@ final class SimCampaignCommand implements Callable<Integer> {
     @Spec
     private CommandSpec spec;
 
+    @Mixin
+    private SimulatedService service;
+
     @Override
     public Integer call() throws InterruptedException {
-        CampaignOptions options =
-                SimCommand.options(CampaignOptions::parse, spec.commandLine().getUnmatchedArguments());
-        CampaignResult result = Campaign.run(options, new PrintStream(System.err, true, StandardCharsets.UTF_8));
+        List<String> words = new ArrayList<>(spec.commandLine().getUnmatchedArguments());
+        if (service.isPresent()) {
+            // The determinism checks change the default locale and time zone of the whole process.
+            if (words.contains("--threads")) {
+                throw CliException.usage("--threads cannot be combined with --service. Run several --shard instead");
+            }
+            words.addAll(0, List.of("--threads", "1"));
+        }
+        CampaignOptions options = SimCommand.options(CampaignOptions::parse, words);
+        CampaignResult result =
+                Campaign.run(options, new PrintStream(System.err, true, StandardCharsets.UTF_8), service.runner());
         if (options.base().output().json()) {
             Json.print(spec.commandLine().getOut(), result.toJson());
         } else {

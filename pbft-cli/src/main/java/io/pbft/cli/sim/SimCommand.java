@@ -5,9 +5,9 @@ import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Json;
 import io.pbft.simulator.OptionError;
+import io.pbft.simulator.Runner;
 import io.pbft.simulator.SimOptions;
 import io.pbft.simulator.SimResult;
-import io.pbft.simulator.Simulation;
 import io.pbft.simulator.check.Findings;
 import io.pbft.simulator.minimize.Minimized;
 import io.pbft.simulator.minimize.Minimizer;
@@ -23,6 +23,7 @@ import java.util.Optional;
 import java.util.concurrent.Callable;
 import java.util.function.Function;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Spec;
 
@@ -101,32 +102,43 @@ import picocli.CommandLine.Spec;
             "Examples:",
             "  pbft sim --seed 7",
             "  pbft sim --seed 7 --byzantine 0=equivocate --drop 0.05 --crash 1@500",
+            "  pbft sim --service bank.jar --byzantine 0=equivocate",
             "  pbft sim --byzantine 0=twin --byzantine 1=twin   more than f: may break"
         })
 public final class SimCommand implements Callable<Integer> {
     @Spec
     private CommandSpec spec;
 
+    @Mixin
+    private SimulatedService service;
+
+    private Runner runner = Runner.BUILT_IN;
+
     @Override
     public Integer call() {
         SimOptions options = options(SimOptions::parse, spec.commandLine().getUnmatchedArguments());
-        SimResult result = Simulation.run(options);
+        runner = service.runner();
+        SimResult result = run(
+                options,
+                options.output().trace().isPresent()
+                        || options.output().report().isPresent());
         options.output().trace().ifPresent(file -> write("--trace", file, result.trace()));
         boolean failed = result.verdict() != SimResult.Verdict.OK;
         boolean smaller =
                 options.output().minimize() || options.output().report().isPresent();
         // A report of a failure shows the minimized run first, because thousands of messages would be unreadable.
-        Optional<Minimized> smallest =
-                failed && smaller ? Optional.of(Minimizer.minimize(result, this::tell)) : Optional.empty();
+        Optional<Minimized> smallest = failed && smaller
+                ? Optional.of(Minimizer.minimize(result, Minimizer.RUNS_MAX, next -> run(next, false), this::tell))
+                : Optional.empty();
         options.output().report().ifPresent(file -> write("--report", file, page(result, smallest)));
         PrintWriter out = spec.commandLine().getOut();
         if (options.output().json()) {
-            ObjectNode json = result.toJson();
+            ObjectNode json = json(result);
             smallest.ifPresent(found -> {
                 ObjectNode minimized = json.putObject("minimized");
                 minimized.put("runs", found.runs());
                 minimized.put("exhausted", found.exhausted());
-                minimized.set("result", found.result().toJson());
+                minimized.set("result", json(found.result()));
             });
             Json.print(out, json);
         } else {
@@ -142,8 +154,27 @@ public final class SimCommand implements Callable<Integer> {
         return result.verdict() == SimResult.Verdict.OK ? Exit.OK : Exit.DOES_NOT_HOLD;
     }
 
-    private static String page(SimResult result, Optional<Minimized> smallest) {
-        return smallest.map(found -> HtmlReport.render(result, Simulation.run(found.options(), true)))
+    private SimResult run(SimOptions options, boolean keepTrace) {
+        try {
+            return runner.run(options, keepTrace);
+        } catch (CliException e) {
+            throw e;
+        } catch (RuntimeException | Error e) {
+            if (!service.isPresent()) {
+                throw e;
+            }
+            CliException failure = CliException.failed("the simulation of the service ended with " + e);
+            failure.addSuppressed(e);
+            throw failure;
+        }
+    }
+
+    private ObjectNode json(SimResult result) {
+        return result.toJson().put("command", runner.command(result));
+    }
+
+    private String page(SimResult result, Optional<Minimized> smallest) {
+        return smallest.map(found -> HtmlReport.render(result, run(found.options(), true)))
                 .orElseGet(() -> HtmlReport.render(result));
     }
 
@@ -176,7 +207,7 @@ public final class SimCommand implements Callable<Integer> {
         }
     }
 
-    private static void print(SimResult result, PrintWriter out) {
+    private void print(SimResult result, PrintWriter out) {
         if (result.tooManyFaulty()) {
             out.println("More than f = " + result.options().quorum().faulty()
                     + " replicas are faulty, so safety and liveness are not guaranteed.");
@@ -199,6 +230,6 @@ public final class SimCommand implements Callable<Integer> {
                     violation.atMicros() / 1e3,
                     violation.text()));
         }
-        out.println("Again with: " + result.command());
+        out.println("Again with: " + runner.command(result));
     }
 }

@@ -27,6 +27,12 @@ public final class Environment implements IDefaultValueProvider {
 
     @Override
     public @Nullable String defaultValue(ArgSpec argument) {
+        // Only a replica takes a list of files. For other commands, --service has a different meaning.
+        if (argument instanceof OptionSpec service && service.longestName().equals("--service")) {
+            boolean jars =
+                    service.isMultiValue() && List.of(service.auxiliaryTypes()).contains(Path.class);
+            return jars ? variable("PBFT_SERVICE") : null;
+        }
         if (!(argument instanceof OptionSpec option) || !NAMES.contains(option.longestName())) {
             return null;
         }

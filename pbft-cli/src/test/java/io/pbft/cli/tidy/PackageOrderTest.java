@@ -15,7 +15,9 @@ class PackageOrderTest {
             "io.pbft.checkpoint", "io journal tree store lmdb durable",
             "io.pbft.replica.core", "replicated state execution checkpoint monitor ordering viewchange engine",
             "io.pbft.replica.server", "config net disk status doctor admin runtime",
-            "io.pbft.cli", "text support probe load cluster kv diagnose admin recover backup sim run bench demo");
+            "io.pbft.cli",
+                    "text support probe load service container cluster kv diagnose admin recover backup sim run"
+                            + " bench demo");
 
     private static final List<Source> MAIN = Repository.open().sources().stream()
             .filter(source -> source.path().contains("/src/main/"))

@@ -1,0 +1,84 @@
+package io.pbft.cli.cluster;
+
+import io.pbft.cli.container.Deployment;
+import io.pbft.cli.support.CliException;
+import io.pbft.cli.support.Failures;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.replica.server.DurableFile;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+
+/** Creates a cluster whose replicas run in containers. */
+final class DeploymentFiles {
+    private DeploymentFiles() {}
+
+    /** Creates the cluster and its deployment files, which then contain the only copy of each replica's key. */
+    static ClusterConfig create(ClusterFolder folder, Deployment deployment, int replicas, int clients) {
+        Path directory = folder.path().resolve(deployment.directory());
+        if (Files.exists(directory)) {
+            throw CliException.usage(directory + " exists and is not overwritten. Choose a different --dir");
+        }
+        List<InetSocketAddress> addresses = IntStream.range(0, replicas)
+                .mapToObj(id -> InetSocketAddress.createUnresolved(deployment.host(id), Deployment.PORT))
+                .toList();
+        return folder.create(ClusterFolder.Plan.of(addresses, clients), cluster -> {
+            try {
+                write(directory, deployment.files(content(folder, cluster)));
+                for (int id = 0; id < replicas; id++) {
+                    delete(folder.replica(id));
+                }
+            } catch (IOException e) {
+                throw CliException.usage(
+                        "cannot write " + directory + ": " + Failures.reason(e)
+                                + ". Delete the incomplete cluster and retry",
+                        e);
+            }
+        });
+    }
+
+    private static Deployment.Content content(ClusterFolder folder, ClusterConfig cluster) throws IOException {
+        return new Deployment.Content(
+                cluster.clusterId().toHex(),
+                cluster.toJson(),
+                cluster.quorum().faulty(),
+                cluster.replicas().stream()
+                        .map(replica -> ReplicaPack.reusable(folder, cluster, replica.id()))
+                        .toList(),
+                Files.readString(folder.client(0).resolve("key.pem")));
+    }
+
+    /**
+     * Only the directory protects the secrets. Compose mounts each file with its mode and owner, so the file itself
+     * must be readable by the container's user.
+     */
+    private static void write(Path directory, Map<String, String> files) throws IOException {
+        Files.createDirectory(
+                directory, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
+        Files.createDirectory(
+                directory.resolve("secrets"),
+                PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
+        for (Map.Entry<String, String> entry : files.entrySet()) {
+            Path file = directory.resolve(entry.getKey());
+            DurableFile.write(file, entry.getValue().getBytes(StandardCharsets.UTF_8));
+            Files.setPosixFilePermissions(file, PosixFilePermissions.fromString("rw-r--r--"));
+        }
+    }
+
+    /** Deletes a new data directory, because it would allow a second first start with the same key. */
+    private static void delete(Path replica) throws IOException {
+        try (Stream<Path> files = Files.list(replica)) {
+            for (Path file : files.toList()) {
+                Files.delete(file);
+            }
+        }
+        Files.delete(replica);
+    }
+}

@@ -1,0 +1,2 @@
+/** Loads the user's services from jars. */
+package io.pbft.cli.service;

@@ -1,0 +1,159 @@
+package io.pbft.cli.service;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.pbft.cli.CommandRun;
+import io.pbft.client.ClientConfig;
+import io.pbft.client.PbftClient;
+import io.pbft.client.admin.AdminClient;
+import io.pbft.protocol.ConfigException;
+import io.pbft.replica.StateMachine;
+import io.pbft.replica.kv.KvStateMachine;
+import io.pbft.replica.server.NewCluster;
+import io.pbft.replica.server.ReplicaServer;
+import io.pbft.replica.server.ServerOptions;
+import io.pbft.replica.service.Services;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+import picocli.CommandLine;
+
+/** Starts real replicas with service jars that do and do not match. */
+@Timeout(120)
+class JarMismatchTest {
+    private static final String ALLOW = "--allow-service-change";
+
+    private final Map<Integer, ReplicaServer> running = new TreeMap<>();
+
+    @TempDir
+    private Path dir;
+
+    /** Completes when the replica that was started last halts. */
+    private CompletableFuture<Throwable> halted;
+
+    private String first;
+    private String patched;
+    private String both;
+    private String second;
+
+    @BeforeEach
+    void createClusterAndJars() throws IOException {
+        NewCluster.local(4).in(dir);
+        first = "--service=" + TestJars.of(dir, TestJars.First.class);
+        patched = "--service=" + TestJars.of(dir, TestJars.Patched.class);
+        both = "--service=" + TestJars.of(dir, TestJars.Both.class);
+        second = "--service=" + TestJars.of(dir, TestJars.Second.class);
+    }
+
+    @AfterEach
+    void stopReplicas() {
+        running.values().forEach(ReplicaServer::close);
+    }
+
+    @Test
+    void restartWithMissingReplacedOrAddedJarIsRejected() {
+        start(0, first);
+        assertThatThrownBy(() -> start(0)).hasMessageContainingAll("last ran with echo [1]", "now has no service jar");
+        assertThatThrownBy(() -> start(0, patched)).hasMessageContainingAll("last ran with echo [1]", ALLOW);
+        start(0, first);
+        start(0, patched, ALLOW);
+        start(0, patched);
+
+        start(1);
+        assertThatThrownBy(() -> start(1, first)).hasMessageContaining("last ran with no service jar");
+    }
+
+    @Test
+    void jarWithoutTheActiveVersionIsRejectedAtStartup() {
+        start(0, both);
+        assertThatThrownBy(() -> start(0, second)).hasMessageContainingAll("version 1", "has only [2]");
+        start(0, first);
+    }
+
+    @Test
+    void replicaThatDisagreesWithItsPeersHaltsWithoutExecuting() {
+        for (int id = 0; id < 3; id++) {
+            start(id, both);
+        }
+        assertThat(call()).isEqualTo("one");
+
+        assertHalts(List.of(), "this replica has no service jar");
+        // On an empty state, this jar would start at version 2 while the peers run version 1.
+        assertHalts(List.of(second, ALLOW), "this replica has echo [2]");
+        start(3, both, ALLOW);
+        running.remove(2).close();
+        assertThat(call()).isEqualTo("one");
+    }
+
+    @Test
+    void replicaWithADifferentJarOfTheSameVersionHaltsAtItsFirstStart() {
+        start(0, first);
+        start(1, first);
+        start(2, patched);
+        assertThat(halted.join()).hasMessageContainingAll("this replica has echo [1]", "replica 0 has echo [1]");
+        assertThat(running.get(0).status().halted()).isNull();
+        start(2, first, ALLOW);
+        assertThat(call()).isEqualTo("one");
+    }
+
+    @Test
+    @Tag("slow")
+    void rollingUpgradeSwitchesAtActivationAndThenRejectsTheOldJar() {
+        for (int id = 0; id < 4; id++) {
+            start(id, first);
+        }
+        for (int id = 3; id >= 0; id--) {
+            start(id, both);
+            assertThat(call()).isEqualTo("one");
+        }
+        try (AdminClient admin = AdminClient.fromDirectory(dir)) {
+            admin.activateService("echo", 2);
+        }
+        assertThat(call()).isEqualTo("two");
+        // A backup makes the replicas take a checkpoint.
+        CommandRun backup = CommandRun.of("backup", "--dir", dir, "--id", 1, dir.resolve("backup"));
+        assertThat(backup.exit()).as(backup.err()).isZero();
+
+        assertThatThrownBy(() -> start(1, first, ALLOW)).hasMessageContainingAll("version 2", "has only [1]");
+        start(1, second);
+        running.remove(2).close();
+        assertThat(call()).isEqualTo("two");
+    }
+
+    private void assertHalts(List<String> options, String reason) {
+        start(3, options.toArray(String[]::new));
+        assertThat(halted.join())
+                .isInstanceOf(ConfigException.class)
+                .hasMessageContainingAll(reason, "has echo [1, 2]");
+        assertThat(running.get(3).status().lastExecuted()).isZero();
+    }
+
+    /** Starts or restarts a replica. */
+    private void start(int id, String... options) {
+        ReplicaServer before = running.remove(id);
+        if (before != null) {
+            before.close();
+        }
+        StateMachine machine =
+                CommandLine.populateCommand(new ServiceOptions(), options).load(Services.of(new KvStateMachine()));
+        halted = new CompletableFuture<>();
+        running.put(
+                id, ReplicaServer.fromDirectory(dir, id, machine, ServerOptions.DEFAULT.withOnHalt(halted::complete)));
+    }
+
+    private String call() {
+        try (PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(dir, 0))) {
+            return client.submit(TestJars.CALL).join().result().toUtf8();
+        }
+    }
+}

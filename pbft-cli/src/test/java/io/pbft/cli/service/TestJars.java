@@ -1,0 +1,144 @@
+package io.pbft.cli.service;
+
+import io.pbft.checkpoint.State;
+import io.pbft.checkpoint.StateView;
+import io.pbft.crypto.Bytes;
+import io.pbft.protocol.service.Service;
+import io.pbft.replica.Operation;
+import io.pbft.replica.Releases;
+import io.pbft.replica.StateMachine;
+import io.pbft.replica.service.ServiceProvider;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.Supplier;
+import java.util.random.RandomGenerator;
+import java.util.zip.ZipEntry;
+import java.util.zip.ZipOutputStream;
+
+/** Providers for tests, and jars that declare them. The providers' classes are on the test's class path. */
+public final class TestJars {
+    static final String PROVIDERS = "META-INF/services/" + ServiceProvider.class.getName();
+    static final Bytes CALL = Service.prefix("echo").concat(Bytes.utf8("call"));
+
+    private TestJars() {}
+
+    static Path of(Path directory, Class<?> provider) throws IOException {
+        return write(directory.resolve(provider.getSimpleName() + ".jar"), Map.of(PROVIDERS, provider.getName()));
+    }
+
+    static Path write(Path file, Map<String, String> entries) throws IOException {
+        try (ZipOutputStream out = new ZipOutputStream(Files.newOutputStream(file))) {
+            for (Map.Entry<String, String> entry : entries.entrySet()) {
+                out.putNextEntry(new ZipEntry(entry.getKey()));
+                out.write(entry.getValue().getBytes(StandardCharsets.UTF_8));
+            }
+        }
+        return file;
+    }
+
+    /** Stores and returns a text. */
+    private record Echo(Supplier<String> text) implements StateMachine {
+        @Override
+        public Bytes apply(Operation operation, State state) {
+            Bytes value = Bytes.utf8(text.get());
+            state.put(Bytes.utf8("last"), value);
+            return value;
+        }
+
+        @Override
+        public Bytes query(Operation operation, StateView state) {
+            return Bytes.utf8(text.get());
+        }
+    }
+
+    public static class First implements ServiceProvider {
+        @Override
+        public String name() {
+            return "echo";
+        }
+
+        @Override
+        public StateMachine create() {
+            return new Echo(() -> "one");
+        }
+
+        @Override
+        public Optional<Bytes> sampleOperation(long number, RandomGenerator random) {
+            return Optional.of(CALL);
+        }
+    }
+
+    /** Behaves differently from {@link First} under the same version. */
+    public static final class Patched extends First {
+        @Override
+        public StateMachine create() {
+            return new Echo(() -> "patched");
+        }
+    }
+
+    public static final class Both extends First {
+        @Override
+        public StateMachine create() {
+            return Releases.of("echo", 1, new Echo(() -> "one")).with(2, new Echo(() -> "two"), state -> {});
+        }
+    }
+
+    public static final class Second extends First {
+        @Override
+        public StateMachine create() {
+            return Releases.of("echo", 2, new Echo(() -> "two"));
+        }
+    }
+
+    public static final class ReadsTheClock extends First {
+        @Override
+        public StateMachine create() {
+            return new Echo(() -> Long.toString(System.nanoTime()));
+        }
+    }
+
+    public static final class Throws extends First {
+        @Override
+        public StateMachine create() {
+            throw new IllegalStateException("no licence file");
+        }
+    }
+
+    public static final class LacksADependency extends First {
+        public LacksADependency() {
+            throw new NoClassDefFoundError("com/example/Library");
+        }
+    }
+
+    public static final class MisnamedReleases extends First {
+        @Override
+        public StateMachine create() {
+            return Releases.of("other", 1, super.create());
+        }
+    }
+
+    public static final class InvalidName extends First {
+        @Override
+        public String name() {
+            return "My Echo";
+        }
+    }
+
+    public static final class NoWorkload extends First {
+        @Override
+        public Optional<Bytes> sampleOperation(long number, RandomGenerator random) {
+            return Optional.empty();
+        }
+    }
+
+    public static final class UnaddressedWorkload extends First {
+        @Override
+        public Optional<Bytes> sampleOperation(long number, RandomGenerator random) {
+            return Optional.of(Bytes.utf8("call"));
+        }
+    }
+}
