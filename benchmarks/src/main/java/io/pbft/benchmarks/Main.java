@@ -8,6 +8,7 @@ import io.pbft.benchmarks.compare.LoadCommand;
 import io.pbft.benchmarks.compare.RecoveryCommand;
 import io.pbft.benchmarks.compare.ServeCommand;
 import io.pbft.benchmarks.compare.SessionsCommand;
+import io.pbft.benchmarks.containers.ContainersCommand;
 import io.pbft.benchmarks.kafka.KafkaCommand;
 import io.pbft.benchmarks.micro.MicroCommand;
 import io.pbft.benchmarks.proactive.ProactiveCommand;
@@ -39,6 +40,7 @@ import picocli.CommandLine.Command;
             ZookeeperCommand.class,
             SuiteCommand.class,
             WatchesCommand.class,
+            ContainersCommand.class,
             KafkaCommand.class
         })
 public final class Main {
