@@ -10,6 +10,8 @@ import io.pbft.benchmarks.compare.ServeCommand;
 import io.pbft.benchmarks.compare.SessionsCommand;
 import io.pbft.benchmarks.containers.ContainersCommand;
 import io.pbft.benchmarks.kafka.KafkaCommand;
+import io.pbft.benchmarks.kernel.LocalGuestCommand;
+import io.pbft.benchmarks.kernel.SystemCallsCommand;
 import io.pbft.benchmarks.micro.MicroCommand;
 import io.pbft.benchmarks.proactive.ProactiveCommand;
 import io.pbft.benchmarks.profile.ProfileCommand;
@@ -40,6 +42,8 @@ import picocli.CommandLine.Command;
             ZookeeperCommand.class,
             SuiteCommand.class,
             WatchesCommand.class,
+            LocalGuestCommand.class,
+            SystemCallsCommand.class,
             ContainersCommand.class,
             KafkaCommand.class
         })

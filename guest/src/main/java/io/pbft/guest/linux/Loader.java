@@ -83,7 +83,7 @@ final class Loader {
             throw failure(
                     e.number == Errno.ENOMEM
                             ? "its segments are too large to map"
-                            : "the image has no such file. Use an absolute path, and include the program's dependencies");
+                            : "the image has no such file. Use an absolute path, and include all dependencies");
         } catch (Fault e) {
             throw failure(
                     e.trap() == Trap.OUT_OF_MEMORY ? "the memory limit is too low" : "its arguments are too long");
