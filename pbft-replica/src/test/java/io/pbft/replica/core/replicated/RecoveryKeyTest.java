@@ -35,76 +35,126 @@ import org.junit.jupiter.api.Test;
 
 /** Tests the limits of a recovery key that the simulator's thief does not probe. */
 class RecoveryKeyTest {
-private static final long NOW = 1_000_000;
-private static final int AGENT = RecoveryAgents.client(3);
+    private static final long NOW = 1_000_000;
+    private static final int AGENT = RecoveryAgents.client(3);
 
-private final Signer administrator = signer("administrator");
-private final Signer agent = signer("agent");
-private final ClusterConfig first = new ClusterConfig(Digest.of(Bytes.utf8("cluster")), IntStream.range(0, 4).mapToObj(RecoveryKeyTest::replica).toList(),
-List.of(new ClusterConfig.ClientInfo(0, signer("client").publicKey())), ProtocolParameters.DEFAULT, new Administrators(1, List.of(administrator.publicKey())));
-private final Plan enabling = new Plan(1, first.replicas(), first.parameters(), 0, NOW, new RecoveryPolicy(60, 0, List.of(new RecoveryPolicy.Agent(3, agent.publicKey(), 0))));
+    private final Signer administrator = signer("administrator");
+    private final Signer agent = signer("agent");
+    private final ClusterConfig first = new ClusterConfig(
+            Digest.of(Bytes.utf8("cluster")),
+            IntStream.range(0, 4).mapToObj(RecoveryKeyTest::replica).toList(),
+            List.of(new ClusterConfig.ClientInfo(0, signer("client").publicKey())),
+            ProtocolParameters.DEFAULT,
+            new Administrators(1, List.of(administrator.publicKey())));
+    private final Plan enabling = new Plan(
+            1,
+            first.replicas(),
+            first.parameters(),
+            0,
+            NOW,
+            new RecoveryPolicy(60, 0, List.of(new RecoveryPolicy.Agent(3, agent.publicKey(), 0))));
 
-private static Signer signer(String name) { return new Ed25519().signer(Digest.of(Bytes.utf8(name)).toBytes()); }
+    private static Signer signer(String name) {
+        return new Ed25519().signer(Digest.of(Bytes.utf8(name)).toBytes());
+    }
 
-private static ClusterConfig.ReplicaInfo replica(int id) { return new ClusterConfig.ReplicaInfo(id, "127.0.0.1", 7_000 + id, signer("replica " + id).publicKey()); }
+    private static ClusterConfig.ReplicaInfo replica(int id) {
+        return new ClusterConfig.ReplicaInfo(
+                id, "127.0.0.1", 7_000 + id, signer("replica " + id).publicKey());
+    }
 
-private Registry registry(Era era) {
-return new Registry(new Config(0, first.quorum(), 1, first.parameters(), List.of(ExecutionParameters.of(0, 0, first.parameters())), GenesisRegistry.of(first), era, List.of()));
-}
+    private Registry registry(Era era) {
+        return new Registry(new Config(
+                0,
+                first.quorum(),
+                1,
+                first.parameters(),
+                List.of(ExecutionParameters.of(0, 0, first.parameters())),
+                GenesisRegistry.of(first),
+                era,
+                List.of()));
+    }
 
-/** Returns the registry at the start of the era in which recovery is enabled. */
-private Registry enabled() {
-Registry before = registry(first.era());
-assertThat(execute(before, Administrators.FIRST_ID, adopt(enabling, administrator))).isEqualTo(Verdict.DONE);
-Map<Bytes, Optional<Bytes>> changes = new TreeMap<>();
-before.drain(320, changes);
-Registry after = registry(first.era().next(enabling, new CheckpointCertificate(320, Digest.ZERO, List.of())));
-after.load(changes.entrySet().stream().map(entry -> new StateView.Entry(entry.getKey(), entry.getValue().orElseThrow())).toList());
-return after;
-}
+    /** Returns the registry at the start of the era in which recovery is enabled. */
+    private Registry enabled() {
+        Registry before = registry(first.era());
+        assertThat(execute(before, Administrators.FIRST_ID, adopt(enabling, administrator)))
+                .isEqualTo(Verdict.DONE);
+        Map<Bytes, Optional<Bytes>> changes = new TreeMap<>();
+        before.drain(320, changes);
+        Registry after = registry(first.era().next(enabling, new CheckpointCertificate(320, Digest.ZERO, List.of())));
+        after.load(changes.entrySet().stream()
+                .map(entry ->
+                        new StateView.Entry(entry.getKey(), entry.getValue().orElseThrow()))
+                .toList());
+        return after;
+    }
 
-private AdminOperation adopt(Plan plan, Signer signer) { return new AdminOperation.Adopt(plan.approve(first.clusterId(), List.of(signer))); }
+    private AdminOperation adopt(Plan plan, Signer signer) {
+        return new AdminOperation.Adopt(plan.approve(first.clusterId(), List.of(signer)));
+    }
 
-private AdminOperation renewal(String key, int leader, long timeMillis) { return adopt(Renewal.plan(enabling, 3, signer(key).publicKey(), leader, timeMillis), agent); }
+    private AdminOperation renewal(String key, int leader, long timeMillis) {
+        return adopt(Renewal.plan(enabling, 3, signer(key).publicKey(), leader, timeMillis), agent);
+    }
 
-private static Verdict execute(Registry registry, int client, AdminOperation operation) {
-return ((AdminResult.Made) AdminResult.decode(registry.execute(330, client, operation.encode(), NOW, 0).result())).verdict();
-}
+    private static Verdict execute(Registry registry, int client, AdminOperation operation) {
+        return ((AdminResult.Made) AdminResult.decode(registry.execute(330, client, operation.encode(), NOW, 0)
+                        .result()))
+                .verdict();
+    }
 
-@Test
-void renewalCannotCancelAPendingMembershipChange() {
-Registry registry = enabled();
-Plan adding = new Plan(2, IntStream.range(0, 5).mapToObj(RecoveryKeyTest::replica).toList(), first.parameters(), 0, NOW, enabling.recovery());
-assertThat(execute(registry, Administrators.FIRST_ID, new AdminOperation.Await(adding.approveWaiting(first.clusterId(), List.of(administrator))))).isEqualTo(Verdict.DONE);
+    @Test
+    void renewalCannotCancelAPendingMembershipChange() {
+        Registry registry = enabled();
+        Plan adding = new Plan(
+                2,
+                IntStream.range(0, 5).mapToObj(RecoveryKeyTest::replica).toList(),
+                first.parameters(),
+                0,
+                NOW,
+                enabling.recovery());
+        assertThat(execute(
+                        registry,
+                        Administrators.FIRST_ID,
+                        new AdminOperation.Await(adding.approveWaiting(first.clusterId(), List.of(administrator)))))
+                .isEqualTo(Verdict.DONE);
 
-assertThat(execute(registry, AGENT, renewal("next", 0, NOW))).isEqualTo(Verdict.BORDER_AHEAD);
-assertThat(registry.learners()).hasSize(1);
-}
+        assertThat(execute(registry, AGENT, renewal("next", 0, NOW))).isEqualTo(Verdict.BORDER_AHEAD);
+        assertThat(registry.learners()).hasSize(1);
+    }
 
-@Test
-void renewalNeedsAnUnusedKeyADifferentLeaderAndARecentTime() {
-Registry registry = enabled();
+    @Test
+    void renewalNeedsAnUnusedKeyADifferentLeaderAndARecentTime() {
+        Registry registry = enabled();
 
-assertThat(execute(registry, AGENT, renewal("client", 0, NOW))).isEqualTo(Verdict.KEY_IN_USE);
-assertThat(execute(registry, AGENT, renewal("administrator", 0, NOW))).isEqualTo(Verdict.KEY_IN_USE);
-assertThat(execute(registry, AGENT, renewal("next", 3, NOW))).isEqualTo(Verdict.NOT_APPROVED);
-assertThat(execute(registry, AGENT, renewal("next", 0, NOW / 2))).isEqualTo(Verdict.TOO_LATE);
-assertThat(execute(registry, Administrators.FIRST_ID, renewal("next", 0, NOW))).isEqualTo(Verdict.NOT_APPROVED);
-assertThat(execute(registry, AGENT, renewal("next", 0, NOW))).isEqualTo(Verdict.DONE);
-}
+        assertThat(execute(registry, AGENT, renewal("client", 0, NOW))).isEqualTo(Verdict.KEY_IN_USE);
+        assertThat(execute(registry, AGENT, renewal("administrator", 0, NOW))).isEqualTo(Verdict.KEY_IN_USE);
+        assertThat(execute(registry, AGENT, renewal("next", 3, NOW))).isEqualTo(Verdict.NOT_APPROVED);
+        assertThat(execute(registry, AGENT, renewal("next", 0, NOW / 2))).isEqualTo(Verdict.TOO_LATE);
+        assertThat(execute(registry, Administrators.FIRST_ID, renewal("next", 0, NOW)))
+                .isEqualTo(Verdict.NOT_APPROVED);
+        assertThat(execute(registry, AGENT, renewal("next", 0, NOW))).isEqualTo(Verdict.DONE);
+    }
 
-@Test
-void verifierRejectsEveryOtherOperationOfAnAgent() {
-assertThat(isAccepted(renewal("next", 0, NOW))).isTrue();
-assertThat(isAccepted(new AdminOperation.ListTimers(Bytes.EMPTY))).isFalse();
-assertThat(isAccepted(new AdminOperation.Registered(0))).isFalse();
-assertThat(isAccepted(new AdminOperation.Begin())).isFalse();
-}
+    @Test
+    void verifierRejectsEveryOtherOperationOfAnAgent() {
+        assertThat(isAccepted(renewal("next", 0, NOW))).isTrue();
+        assertThat(isAccepted(new AdminOperation.ListTimers(Bytes.EMPTY))).isFalse();
+        assertThat(isAccepted(new AdminOperation.Registered(0))).isFalse();
+        assertThat(isAccepted(new AdminOperation.Begin())).isFalse();
+    }
 
-private boolean isAccepted(AdminOperation operation) {
-NodeId sender = NodeId.client(AGENT);
-Request request = new Request(AGENT, 1, 1, 1, -1, List.of(operation.encode()));
-return new Verifier(first, new Ed25519(), 0).withClientsInState(client -> List.of(agent.publicKey()))
-.verify(sender, new Sealer(first.clusterId(), sender, agent).seal(request).message()) instanceof io.pbft.protocol.Verdict.Accepted;
-}
+    private boolean isAccepted(AdminOperation operation) {
+        NodeId sender = NodeId.client(AGENT);
+        Request request = new Request(AGENT, 1, 1, 1, -1, List.of(operation.encode()));
+        return new Verifier(first, new Ed25519(), 0)
+                        .withClientsInState(client -> List.of(agent.publicKey()))
+                        .verify(
+                                sender,
+                                new Sealer(first.clusterId(), sender, agent)
+                                        .seal(request)
+                                        .message())
+                instanceof io.pbft.protocol.Verdict.Accepted;
+    }
 }
