@@ -8,6 +8,7 @@ import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Failures;
 import io.pbft.cli.support.Json;
+import io.pbft.cli.support.Log;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.replica.server.ReplicaFolder;
@@ -175,6 +176,8 @@ public final class RecoverCommand implements Runnable {
 
         @Override
         public Integer call() throws InterruptedException {
+            // The agent opens short connections all the time, and each would log two lines.
+            Log.quiet("io.pbft.transport");
             CliException.checkRange("--give-up-seconds", giveUpSeconds, 1, 3_600);
             AgentDirectory own = target.agent();
             ReplicaDirectory data = target.data();

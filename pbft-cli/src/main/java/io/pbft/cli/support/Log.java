@@ -136,4 +136,13 @@ public final class Log {
             return line + System.lineSeparator();
         }
     }
+
+    /** Limits a package to warnings, unless a level was set for it or debug logging is on. */
+    public static void quiet(String packageName) {
+        if (LoggerFactory.getLogger(packageName) instanceof ch.qos.logback.classic.Logger logger
+                && logger.getLevel() == null
+                && logger.getEffectiveLevel() == Level.INFO) {
+            logger.setLevel(Level.WARN);
+        }
+    }
 }
