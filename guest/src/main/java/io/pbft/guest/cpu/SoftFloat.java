@@ -109,15 +109,12 @@ final class SoftFloat {
         }
         int odd = exponent(a) & 1;
         long digits = significand(a) << odd;
-        long root = 0;
-        long remainder = 0;
-        for (int i = 0; i < 56; i++) {
-            remainder = remainder << 2 | digits >>> 62;
-            digits <<= 2;
-            long trial = root << 2 | 1;
-            long fits = (trial - remainder - 1) >> 63;
-            remainder -= trial & fits;
-            root = (root << 1) - fits;
+        // Find the integer root of digits * 2^48. The estimate is off by at most 8, so the remainder fits into a long.
+        long root = (long) (StrictMath.sqrt((double) (digits >>> 2)) * 0x1p25) + 8;
+        long remainder = (digits << 48) - root * root;
+        while (remainder < 0) {
+            root--;
+            remainder += 2 * root + 1;
         }
         return round(0, root | sticky(remainder), (exponent(a) - odd - 48) / 2);
     }
