@@ -28,6 +28,7 @@ import io.pbft.cli.kv.PutCommand;
 import io.pbft.cli.kv.ScanCommand;
 import io.pbft.cli.kv.WatchCommand;
 import io.pbft.cli.recover.RecoverCommand;
+import io.pbft.cli.run.EtcdCommand;
 import io.pbft.cli.run.ReplicaCommand;
 import io.pbft.cli.run.UpCommand;
 import io.pbft.cli.run.ZookeeperCommand;
@@ -78,6 +79,7 @@ import picocli.CommandLine.Spec;
             CasCommand.class,
             IncrCommand.class,
             ScanCommand.class,
+            EtcdCommand.class,
             ZookeeperCommand.class,
             ImportZookeeperCommand.class,
             WatchCommand.class,
@@ -125,7 +127,9 @@ public final class PbftCommand implements Runnable {
             Log.setUp(Level.INFO, root.verbose, replica.logFormat());
         } else {
             Log.setUp(
-                    command instanceof ZookeeperCommand || command instanceof RecoverCommand.Run
+                    command instanceof EtcdCommand
+                                    || command instanceof ZookeeperCommand
+                                    || command instanceof RecoverCommand.Run
                             ? Level.INFO
                             : Level.WARN,
                     root.verbose);
