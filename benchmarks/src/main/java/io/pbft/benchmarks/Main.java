@@ -9,6 +9,7 @@ import io.pbft.benchmarks.compare.RecoveryCommand;
 import io.pbft.benchmarks.compare.ServeCommand;
 import io.pbft.benchmarks.compare.SessionsCommand;
 import io.pbft.benchmarks.containers.ContainersCommand;
+import io.pbft.benchmarks.etcd.EtcdCommand;
 import io.pbft.benchmarks.kafka.KafkaCommand;
 import io.pbft.benchmarks.kernel.LocalGuestCommand;
 import io.pbft.benchmarks.kernel.SystemCallsCommand;
@@ -40,6 +41,7 @@ import picocli.CommandLine.Command;
             RogueCommand.class,
             SessionsCommand.class,
             ZookeeperCommand.class,
+            EtcdCommand.class,
             SuiteCommand.class,
             WatchesCommand.class,
             LocalGuestCommand.class,

@@ -44,7 +44,7 @@ record Apt(String suite, String architecture, boolean dependencies, List<String>
     }
 
     void unpack(Path target, Path scratch) throws IOException, InterruptedException {
-        Path configuration = configure(scratch);
+        Path configuration = configure(scratch, "deb");
         Path archives = scratch.resolve("archives");
         Tool.APT_GET.run(scratch, List.of("-c", configuration.toString(), "update", "--error-on=any"));
         List<String> download = new ArrayList<>(List.of("-c", configuration.toString()));
@@ -58,7 +58,19 @@ record Apt(String suite, String architecture, boolean dependencies, List<String>
         }
     }
 
-    private Path configure(Path scratch) throws IOException, InterruptedException {
+    /** Unpacks the upstream archive of a source package, without its top-level directory. */
+    void unpackSource(Path target, Path scratch) throws IOException, InterruptedException {
+        String configuration = configure(scratch, "deb-src").toString();
+        Tool.APT_GET.run(scratch, List.of("-c", configuration, "update", "--error-on=any"));
+        Tool.APT_GET.run(scratch, List.of("-c", configuration, "source", "--download-only", packages.get(0)));
+        try (DirectoryStream<Path> files = Files.newDirectoryStream(scratch, "*.orig.tar.{gz,xz,bz2}")) {
+            for (Path file : files) {
+                Tool.TAR.run(Files.createDirectories(target), List.of("-xf", file.toString(), "--strip-components=1"));
+            }
+        }
+    }
+
+    private Path configure(Path scratch, String sourceType) throws IOException, InterruptedException {
         String sources = Tool.APT_GET.run(
                 scratch, List.of("indextargets", "--no-release-info", "--format", "$(REPO_URI) $(RELEASE)"));
         String mirror = mirror(sources)
@@ -73,7 +85,8 @@ record Apt(String suite, String architecture, boolean dependencies, List<String>
         }
         Files.createFile(scratch.resolve("status"));
         Files.writeString(
-                scratch.resolve("sources.list"), "deb [signed-by=" + KEYRING + "] " + mirror + " " + suite + " main\n");
+                scratch.resolve("sources.list"),
+                sourceType + " [signed-by=" + KEYRING + "] " + mirror + " " + suite + " main\n");
         return Files.writeString(
                 scratch.resolve("apt.conf"),
                 CONFIGURATION.replace("@architecture", architecture).replace("@scratch", scratch.toString()));

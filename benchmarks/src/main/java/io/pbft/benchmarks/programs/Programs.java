@@ -1,6 +1,7 @@
 package io.pbft.benchmarks.programs;
 
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -32,6 +33,41 @@ public final class Programs {
 
     private static Path debian(Apt request) throws IOException, InterruptedException {
         return Cache.ofUser().provide(request.packages().get(0), request.identity(), request::unpack);
+    }
+
+    /** Returns the root of the upstream source code of a Debian source package. */
+    public static Path debianSource(String suite, String name) throws IOException, InterruptedException {
+        Apt request = new Apt(suite, debianArchitecture(), false, List.of(name));
+        return Cache.ofUser().provide(name, "the source of " + request.identity(), request::unpackSource);
+    }
+
+    /** Returns a directory that contains the jars of all dependencies in a POM. */
+    public static Path maven(Path pom) throws IOException, InterruptedException {
+        String name = String.valueOf(pom.getFileName());
+        String identity = "Maven " + name + " "
+                + Integer.toHexString(Files.readString(pom).hashCode());
+        String goal = "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies";
+        return Cache.ofUser().provide(name, identity, (jars, scratch) -> {
+            Files.copy(pom, scratch.resolve("pom.xml"));
+            Tool.MAVEN.run(scratch, List.of("-q", "-B", goal, "-DoutputDirectory=" + jars));
+        });
+    }
+
+    /** Installs an npm package without running its scripts, and returns the directory {@code node_modules}. */
+    public static Path npm(String specification) throws IOException, InterruptedException {
+        return Cache.ofUser()
+                .provide(
+                        specification,
+                        "npm " + specification,
+                        (prefix, scratch) -> Tool.NPM.run(
+                                scratch,
+                                List.of(
+                                        "install",
+                                        "--ignore-scripts",
+                                        "--no-audit",
+                                        "--prefix=" + prefix,
+                                        specification)))
+                .resolve("node_modules");
     }
 
     /** Returns Debian's name for this machine's architecture. */

@@ -16,6 +16,9 @@ record Tool(String name, String remedy) {
 
     static final Tool APT_GET = new Tool("apt-get", NEEDS_DEBIAN);
     static final Tool DPKG = new Tool("dpkg", NEEDS_DEBIAN);
+    static final Tool TAR = new Tool("tar", NEEDS_DEBIAN);
+    static final Tool MAVEN = new Tool("mvn", "Install Maven on the PATH.");
+    static final Tool NPM = new Tool("npm", "Install Node.js and npm on the PATH.");
     static final Tool MICROMAMBA =
             new Tool("micromamba", "This trial needs programs from conda-forge. Install micromamba on the PATH.");
 

@@ -1,0 +1,95 @@
+package io.pbft.benchmarks.etcd;
+
+import io.pbft.benchmarks.compare.PbftService;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.concurrent.Callable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** Implements {@code benchmarks/run etcd}. */
+@Command(
+        name = "etcd",
+        mixinStandardHelpOptions = true,
+        description = {
+            "Run etcd's clients and applications against pbft etcd, each on a new cluster.",
+            "The programs are installed on first use from Debian, conda-forge, Maven Central and npm."
+        })
+public final class EtcdCommand implements Callable<Integer> {
+    enum Name {
+        DIFFERENTIAL,
+        ETCDCTL,
+        JETCD,
+        NODE,
+        PYTHON,
+        KUBERNETES,
+        PATRONI,
+        RATE
+    }
+
+    @Parameters(paramLabel = "TRIAL", description = "Run only these of ${COMPLETION-CANDIDATES}.")
+    private List<Name> names = List.of(Name.values());
+
+    @Option(names = "--seed", paramLabel = "S", description = "Seed of the differential trial (${DEFAULT-VALUE}).")
+    private long seed;
+
+    @Option(names = "--rounds", paramLabel = "N", description = "Rounds of the differential trial (${DEFAULT-VALUE}).")
+    private int rounds = 20;
+
+    @Option(
+            names = "--seconds",
+            paramLabel = "S",
+            description = "Duration of each rate measurement (${DEFAULT-VALUE}).")
+    private int seconds = 10;
+
+    @Option(names = "--install-only", description = "Install the programs without running the trials.")
+    private boolean installOnly;
+
+    @Override
+    public Integer call() throws Exception {
+        List<String> failed = new ArrayList<>();
+        for (Name name : names) {
+            String label = name.name().toLowerCase(Locale.ROOT);
+            Trial trial = install(name);
+            if (!installOnly && !passes(label, trial)) {
+                failed.add(label);
+            }
+        }
+        if (!failed.isEmpty()) {
+            System.out.println("failed: " + String.join(", ", failed));
+        }
+        return failed.isEmpty() ? 0 : 1;
+    }
+
+    private Trial install(Name name) throws IOException, InterruptedException {
+        return switch (name) {
+            case DIFFERENTIAL -> new DifferentialTrial(seed, rounds);
+            case ETCDCTL -> new EtcdctlTrial();
+            case JETCD -> LibraryTrial.jetcd();
+            case NODE -> LibraryTrial.node();
+            case PYTHON -> LibraryTrial.python();
+            case KUBERNETES -> new KubernetesTrial();
+            case PATRONI -> new PatroniTrial();
+            case RATE -> new RateTrial(seconds);
+        };
+    }
+
+    private static boolean passes(String label, Trial trial) throws Exception {
+        System.out.println("== " + label);
+        Path directory = Files.createTempDirectory("pbft-etcd-" + label + "-");
+        try {
+            trial.run(new Steps(directory));
+        } catch (IOException e) {
+            System.out.println(label + " FAILED: " + e.getMessage() + "\nThe logs are in " + directory);
+            return false;
+        }
+        PbftService.delete(directory);
+        System.out.println(label + " passed");
+        return true;
+    }
+}
