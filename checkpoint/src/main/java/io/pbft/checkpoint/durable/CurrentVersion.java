@@ -2,10 +2,15 @@ package io.pbft.checkpoint.durable;
 
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.checkpoint.lmdb.LmdbEnvironment;
+import io.pbft.checkpoint.nodelog.CorruptRecord;
+import io.pbft.checkpoint.nodelog.NodeRef;
+import io.pbft.checkpoint.nodelog.StoredTree;
+import io.pbft.crypto.Bytes;
 import java.nio.ByteBuffer;
-import java.util.List;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.BiPredicate;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.lmdbjava.LmdbException;
@@ -15,46 +20,35 @@ import org.lmdbjava.Txn;
  * Holds the long-lived read transaction on the last durable checkpoint of a {@link LmdbStateStore}. A lock guards the
  * transaction, because the writer thread replaces it while the store's owner reads.
  */
-final class CurrentVersion {
-    /**
-     * A read transaction on the last durable checkpoint.
-     *
-     * @param step the undo log step that created the checkpoint
-     * @param held this checkpoint and the earlier readable ones, in creation order
-     */
-    record Version(StateTables.Head head, Txn<ByteBuffer> txn, long step, List<UndoLog.Version> held) {
-        /**
-         * Finds a checkpoint. If two have this number, prefers the certified one and then the first, already announced.
-         */
-        UndoLog.@Nullable Version at(long seq, StateTables.@Nullable Head certified) {
-            UndoLog.Version first = null;
-            for (UndoLog.Version version : held) {
-                if (version.head().equals(certified) && version.head().seq() == seq) {
-                    return version;
-                }
-                if (first == null && version.head().seq() == seq) {
-                    first = version;
-                }
-            }
-            return first;
+final class CurrentVersion implements Overlay.Durable {
+    /** A read transaction and the checkpoints that it sees. It may be used only inside {@link #read}. */
+    record View(Txn<ByteBuffer> txn, StateTables tables, StoredTree tree, Versions versions) {
+        NodeRef root() {
+            return versions.current().root();
         }
     }
 
     private final LmdbEnvironment env;
     private final ReentrantLock lock = new ReentrantLock();
 
-    /** Guarded by the lock, as is every use of its transaction. Null only during replacement and while closed. */
-    private @Nullable Version current;
+    /** Guarded by the lock. */
+    private final StateTables tables;
 
-    CurrentVersion(LmdbEnvironment env) {
-        this.env = env;
+    /** Guarded by the lock, as is every use of its transaction. Null only during replacement and while closed. */
+    private @Nullable View current;
+
+    CurrentVersion(StateTables.Databases databases) {
+        this.env = databases.env();
+        this.tables = new StateTables(databases);
     }
 
     /** Reads from the current version under the lock, so that it cannot be replaced meanwhile. */
-    <T> T read(Function<Version, T> reading) {
+    <T> T read(Function<View, T> reading) {
         lock.lock();
         try {
             return reading.apply(Objects.requireNonNull(current));
+        } catch (CorruptRecord corrupt) {
+            throw env.damaged(corrupt.getMessage());
         } catch (LmdbException e) {
             throw env.failed("cannot be read", e);
         } finally {
@@ -62,40 +56,56 @@ final class CurrentVersion {
         }
     }
 
-    /**
-     * Switches reads to the last durable checkpoint.
-     *
-     * @param view the calling thread's tables
-     */
-    void renew(StateTables view) {
+    @Override
+    public Optional<Bytes> get(Bytes key) {
+        return read(view -> Optional.ofNullable(view.tree().get(view.root(), key)));
+    }
+
+    @Override
+    public void scan(Bytes prefix, Bytes first, BiPredicate<Bytes, Bytes> sink) {
+        read(view -> {
+            tables.keys().scan(view.txn(), first, key -> key.startsWith(prefix) && sink.test(key, indexed(view, key)));
+            return view;
+        });
+    }
+
+    private Bytes indexed(View view, Bytes key) {
+        Bytes value = view.tree().get(view.root(), key);
+        if (value == null) {
+            throw env.damaged("key " + key + " of the key index", "the state tree does not contain it");
+        }
+        return value;
+    }
+
+    /** Switches reads to the last durable checkpoint. */
+    void renew() {
         lock.lock();
         try {
-            open(view);
+            open();
         } finally {
             lock.unlock();
         }
     }
 
     /** Runs {@code action} while the transaction is closed and reads are blocked, and then renews the transaction. */
-    void whileClosed(Runnable action, StateTables view) {
+    void whileClosed(Runnable action) {
         lock.lock();
         try {
+            boolean wasOpen = current != null;
             close();
             action.run();
-            open(view);
+            if (wasOpen) {
+                open();
+            }
         } finally {
             lock.unlock();
         }
     }
 
-    private void open(StateTables view) {
+    private void open() {
         Txn<ByteBuffer> txn = env.read();
         try {
-            StateTables.Head head =
-                    view.head(txn).orElseThrow(() -> env.damaged("the record of the checkpoint", "it is missing"));
-            view.root(txn, head);
-            Version opened = new Version(
-                    head, txn, view.former().last(txn), view.former().versions(txn, head));
+            View opened = new View(txn, tables, tables.tree(txn), tables.versions(txn));
             close();
             current = opened;
         } catch (LmdbException e) {

@@ -1,6 +1,12 @@
 package io.pbft.checkpoint.durable;
 
 import io.pbft.checkpoint.lmdb.LmdbEnvironment;
+import io.pbft.checkpoint.lmdb.LmdbEnvironment.PartSize;
+import io.pbft.checkpoint.nodelog.CorruptRecord;
+import io.pbft.checkpoint.nodelog.LogWriter;
+import io.pbft.checkpoint.nodelog.NodeRef;
+import io.pbft.checkpoint.nodelog.StoredTree;
+import io.pbft.checkpoint.nodelog.TreeRepair;
 import io.pbft.checkpoint.store.StateStore;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
@@ -9,7 +15,7 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
-import java.util.Optional;
+import java.util.Objects;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.Consumer;
@@ -18,22 +24,26 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Tracks and repairs corrupt state records. A record is rewritten immediately if it can be recovered locally, and is
- * otherwise fetched from peers. The tree contains its digest, so the sender need not be trusted.
+ * Tracks and repairs corrupt state records. The key index is repaired from the tree, and a block from the page cache.
+ * A node or large value is fetched from peers. The tree contains its digest, so the sender need not be trusted.
  *
  * <p>Confined to the writer thread, except for {@link #lost} and {@link #repairs}.
  */
 final class DamagedRecords {
     private static final Logger LOG = LoggerFactory.getLogger(DamagedRecords.class);
 
+    /** Beyond this number of corrupt records, a state transfer is faster than repairing each. */
+    private static final int DAMAGED_MAX = 4096;
+
+    private static final PartSize ONE_TRANSACTION = new PartSize(Long.MAX_VALUE, () -> {});
+
     private final LmdbEnvironment env;
     private final StateTables tables;
-    private final StateRepair repair;
     private final Consumer<Runnable> grow;
     private final Runnable written;
 
     /** The records that are not repaired yet. */
-    private final TreeSet<StateRepair.Place> damaged = new TreeSet<>();
+    private final TreeSet<Place> damaged = new TreeSet<>();
 
     private volatile StateStore.Lost lost = StateStore.Lost.NOTHING;
     private volatile LmdbStateStore.Repairs repairs = new LmdbStateStore.Repairs(0, 0);
@@ -47,7 +57,6 @@ final class DamagedRecords {
     DamagedRecords(LmdbEnvironment env, StateTables tables, Consumer<Runnable> grow, Runnable written) {
         this.env = env;
         this.tables = tables;
-        this.repair = new StateRepair(tables);
         this.grow = grow;
         this.written = written;
     }
@@ -61,57 +70,86 @@ final class DamagedRecords {
         return repairs;
     }
 
-    void found(Collection<StateRepair.Place> places) {
+    void found(Collection<Place> places) {
+        if (add(places)) {
+            repairLocally();
+        }
+    }
+
+    private boolean add(Collection<Place> places) {
         boolean more = false;
-        for (StateRepair.Place place : places) {
+        for (Place place : places) {
             if (damaged.add(place)) {
                 LOG.warn("{} is damaged at {}. Repairing it. Check the disk's health", env.data(), place.name());
                 repairs = new LmdbStateStore.Repairs(repairs.found() + 1, repairs.repaired());
                 more = true;
             }
         }
-        if (more) {
-            rewrite();
+        if (damaged.size() > DAMAGED_MAX) {
+            throw env.damaged(damaged.size() + " records", "that is too many to repair one by one");
         }
+        return more;
     }
 
-    /** Locates the corrupt records again, because a state change may have moved or deleted them. */
-    void placeAnew() {
+    /** Locates the corrupt records again after a change of the state, which may also have found more. */
+    void afterChange(Collection<Place> more) {
+        add(more);
         if (!damaged.isEmpty()) {
-            rewrite();
+            repairLocally();
         }
     }
 
-    /** Repairs a record with a node from a peer. Ignores a node that does not match the tree. */
+    /** Repairs a record in all retained checkpoints with a node from a peer. Ignores a node that is not needed. */
     void putBack(StateNodes.Node node) {
-        boolean[] put = new boolean[1];
-        env.write(txn -> put[0] = put(txn, node), grow);
-        if (put[0]) {
-            rewrite();
+        Digest digest = StateStore.digest(node);
+        if (!Objects.equals(digest, lost.nodes().get(node.path()))) {
+            return;
         }
+        List<Place> below = new ArrayList<>();
+        env.writeInParts(
+                ONE_TRANSACTION,
+                parts -> {
+                    try (Txn<ByteBuffer> old = env.read()) {
+                        StoredTree tree = tables.tree(old);
+                        LogWriter log = new LogWriter(tables.log(), parts);
+                        List<Version> repaired = new ArrayList<>();
+                        for (Version version : tables.versions(old).all()) {
+                            NodeRef root = new TreeRepair(
+                                            tree, log, version.root(), child -> below.add(Place.of(child)))
+                                    .put(node.path(), node.content(), digest);
+                            repaired.add(new Version(version.seq(), root, version.liveBytes()));
+                        }
+                        log.flush();
+                        tables.putVersions(parts.txn(), new Versions(repaired));
+                    } catch (CorruptRecord corrupt) {
+                        throw env.damaged(corrupt.getMessage());
+                    }
+                },
+                grow);
+        written.run();
+        afterChange(below);
     }
 
-    private boolean put(Txn<ByteBuffer> txn, StateNodes.Node node) {
-        try {
-            return repair.put(txn, node);
-        } catch (StateRepair.Unreachable above) {
-            return false;
-        }
-    }
-
-    private void rewrite() {
+    private void repairLocally() {
         TreeMap<Bytes, Digest> missing = new TreeMap<>();
-        List<StateRepair.Place> whole = new ArrayList<>();
+        List<Place> whole = new ArrayList<>();
         long[] seq = new long[1];
         env.write(
                 txn -> {
                     missing.clear();
                     whole.clear();
-                    seq[0] = tables.head(txn).orElseThrow().seq();
-                    for (StateRepair.Place place : damaged) {
-                        rewrite(txn, place)
-                                .ifPresentOrElse(
-                                        wanted -> missing.put(wanted.path(), wanted.digest()), () -> whole.add(place));
+                    try (Txn<ByteBuffer> old = env.read()) {
+                        Version current = tables.versions(old).current();
+                        StoredTree tree = tables.tree(old);
+                        seq[0] = current.seq();
+                        for (Place place : damaged) {
+                            try {
+                                repair(txn, tree, current.root(), place);
+                                whole.add(place);
+                            } catch (CorruptRecord first) {
+                                missing.put(first.path(), first.digest());
+                            }
+                        }
                     }
                 },
                 grow);
@@ -123,12 +161,18 @@ final class DamagedRecords {
         repairs = new LmdbStateStore.Repairs(repairs.found(), repairs.repaired() + whole.size());
     }
 
-    /** Rewrites a record. If an ancestor is also corrupt, returns that node, which must be repaired first. */
-    private Optional<StateRepair.Wanted> rewrite(Txn<ByteBuffer> txn, StateRepair.Place place) {
-        try {
-            return repair.rewrite(txn, place);
-        } catch (StateRepair.Unreachable above) {
-            return Optional.of(above.wanted());
+    /** Repairs a record or finds it intact. Throws for the first record on its path that only peers can provide. */
+    private void repair(Txn<ByteBuffer> txn, StoredTree tree, NodeRef root, Place place) {
+        switch (place.kind()) {
+            case BLOCK -> tables.log().rewrite(txn, place.id().getLong(0));
+            case NODE -> tree.content(root, place.id());
+            case ENTRY -> {
+                Bytes path = tree.pathOf(root, place.id());
+                if (path != null) {
+                    tree.content(root, path);
+                    tables.keys().add(txn, place.id());
+                }
+            }
         }
     }
 }

@@ -5,7 +5,7 @@ package io.pbft.checkpoint.durable;
  * the result. All steps have equal weight, which is accurate enough for display.
  */
 final class InstallProgress {
-    /** See {@link StateReplacement}. */
+    /** See {@link StateInstalls}. */
     private static final int STEPS = 3;
 
     private int step;

@@ -3,20 +3,21 @@ package io.pbft.checkpoint.durable;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.checkpoint.StorageFailure;
-import io.pbft.checkpoint.durable.CurrentVersion.Version;
+import io.pbft.checkpoint.durable.CurrentVersion.View;
 import io.pbft.checkpoint.io.DirectoryLock;
 import io.pbft.checkpoint.io.Folders;
 import io.pbft.checkpoint.lmdb.LmdbEnvironment;
 import io.pbft.checkpoint.lmdb.LmdbEnvironment.PartSize;
 import io.pbft.checkpoint.lmdb.LmdbPages;
+import io.pbft.checkpoint.nodelog.CorruptRecord;
 import io.pbft.checkpoint.store.KeptCheckpoints;
 import io.pbft.checkpoint.store.StateLimits;
 import io.pbft.checkpoint.store.StateStore;
+import io.pbft.checkpoint.tree.CheckpointId;
 import io.pbft.checkpoint.tree.StateInstall;
 import io.pbft.checkpoint.tree.StateTree;
 import io.pbft.checkpoint.tree.TreeInstall;
 import io.pbft.checkpoint.tree.TreeNode;
-import io.pbft.checkpoint.tree.TreeNode.Leaf;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.message.StateNodes;
@@ -27,11 +28,8 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.NavigableMap;
 import java.util.Optional;
 import java.util.Set;
-import java.util.TreeMap;
-import java.util.TreeSet;
 import java.util.concurrent.Executor;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
@@ -45,12 +43,13 @@ import org.slf4j.LoggerFactory;
  * The {@link StateStore} on LMDB, for states larger than memory.
  *
  * <p><b>Reads and writes.</b> Operations write to an in-memory {@link Overlay}. A checkpoint passes the changes since
- * the previous checkpoint to the writer thread, which commits the entries, tree nodes, sequence number and root in one
- * transaction. Execution continues meanwhile, and several checkpoints may be in flight.
+ * the previous checkpoint to the {@link CheckpointWriter}, which appends the changed tree nodes to a log. Execution
+ * continues meanwhile, and several checkpoints may be in flight. The tree is the only copy of the values, and the
+ * {@link KeyIndex} orders its keys for scans. {@link StateTables} describes the layout.
  *
- * <p><b>Earlier checkpoints.</b> Each checkpoint saves the records that it overwrites in the {@link UndoLog}. The store
- * uses them to serve earlier checkpoints to peers, also after a restart, and to roll back in one transaction. {@link
- * KeptCheckpoints} selects the checkpoints to retain. The file contains their changes in addition to the state.
+ * <p><b>Earlier checkpoints.</b> A checkpoint overwrites nothing, so earlier ones remain readable from their roots. The
+ * store serves them to peers, also after a restart, and can roll back to them. {@link KeptCheckpoints} selects the
+ * checkpoints to retain.
  *
  * <p><b>Growth.</b> LMDB's map may be enlarged only while no read transaction is open. The store has one long-lived
  * read transaction, for the last durable checkpoint, which it closes and reopens for this purpose.
@@ -70,14 +69,11 @@ public final class LmdbStateStore implements StateStore {
     static final long PART_BYTES = 32L << 20;
 
     private final LmdbEnvironment env;
-    private final StateTables.Databases databases;
     private final Executor callbacks;
     private final StateWriterThread writer;
     private final CurrentVersion current;
 
     // Confined to the owner's thread.
-    private final StateTables tables;
-    private final DurableStateReader reader;
     private final Overlay state;
     private final KeptCheckpoints kept;
     private long seqTaken;
@@ -88,7 +84,7 @@ public final class LmdbStateStore implements StateStore {
     private long firstStable = -1;
 
     /** The last certified checkpoint. */
-    private StateTables.@Nullable Head certified;
+    private @Nullable CheckpointId certified;
 
     /** Reads quarantined states during a transfer into an empty state. */
     private @Nullable QuarantineReader copies;
@@ -103,6 +99,7 @@ public final class LmdbStateStore implements StateStore {
 
     // Confined to the writer thread.
     private final StateTables writerTables;
+    private final CheckpointWriter checkpoints;
     private final DamagedRecords damaged;
     private final StagingArea staging;
     private final StateInstalls installs;
@@ -113,29 +110,23 @@ public final class LmdbStateStore implements StateStore {
     /** Held while the scrub has a read transaction open. Acquired before the lock of {@link #current}. */
     private final ReentrantLock scrubbing = new ReentrantLock();
 
-    private LmdbStateStore(LmdbEnvironment env, PartSize part, Executor callbacks, Consumer<StorageFailure> onFailure) {
-        this.env = env;
+    private LmdbStateStore(
+            StateTables.Databases databases, PartSize part, Executor callbacks, Consumer<StorageFailure> onFailure) {
+        this.env = databases.env();
         this.callbacks = callbacks;
         this.writer = new StateWriterThread(callbacks, onFailure);
-        this.current = new CurrentVersion(env);
-        this.databases = StateTables.Databases.open(env);
-        this.tables = new StateTables(databases);
+        this.current = new CurrentVersion(databases);
         this.writerTables = new StateTables(databases);
-        this.damaged = new DamagedRecords(env, writerTables, this::grow, this::renewLast);
-        this.reader =
-                new DurableStateReader(current, tables, place -> writer.submit(() -> damaged.found(List.of(place))));
-        this.state = new Overlay(reader);
+        this.checkpoints = new CheckpointWriter(env, writerTables, this::grow);
+        this.damaged = new DamagedRecords(env, writerTables, this::grow, current::renew);
+        this.state = new Overlay(current);
         this.staging = new StagingArea(writer::submit, this::stage);
         this.installs = new StateInstalls(env, writerTables, part, this::grow, () -> pause.run());
         this.scrub = new StateScrub(env, new StateTables(databases));
-        begin();
-        installs.finish();
-        current.renew(tables);
-        Version found = current.read(version -> version);
-        forgetWhatNothingLeadsTo(found);
-        this.seqTaken = found.head().seq();
-        this.kept = new KeptCheckpoints(
-                found.held().stream().map(version -> version.head().seq()).toList());
+        current.renew();
+        Versions found = current.read(View::versions);
+        this.seqTaken = found.current().seq();
+        this.kept = new KeptCheckpoints(found.all().stream().map(Version::seq).toList());
     }
 
     /**
@@ -152,10 +143,11 @@ public final class LmdbStateStore implements StateStore {
 
     static LmdbStateStore open(
             Path folder, long mapBytes, PartSize part, Executor callbacks, Consumer<StorageFailure> onFailure) {
-        LmdbEnvironment env = LmdbEnvironment.open(
-                folder(folder), "the state", mapBytes, StateTables.Databases.COUNT, new StateCheck());
+        StateCheck check = new StateCheck();
+        LmdbEnvironment env =
+                LmdbEnvironment.open(folder(folder), "the state", mapBytes, StateTables.TABLES_MAX, check);
         try {
-            LmdbStateStore store = new LmdbStateStore(env, part, callbacks, onFailure);
+            LmdbStateStore store = new LmdbStateStore(StateSetup.prepare(env, check, part), part, callbacks, onFailure);
             store.writer.start();
             return store;
         } catch (RuntimeException e) {
@@ -199,6 +191,9 @@ public final class LmdbStateStore implements StateStore {
             long bytes = Files.exists(data) ? Files.size(data) : 0;
             try {
                 LmdbPages.check(data, check);
+                if (check.hasTree()) {
+                    inspectTree(own, check).ifPresent(damages::add);
+                }
             } catch (LmdbPages.Damage damage) {
                 damages.add(data.toAbsolutePath() + ": " + damage.getMessage());
             }
@@ -208,6 +203,18 @@ public final class LmdbStateStore implements StateStore {
                     "the state " + own.toAbsolutePath() + " cannot be read (" + StorageFailure.reason(e)
                             + "); check permissions and health of the disk",
                     e);
+        }
+    }
+
+    private static Optional<String> inspectTree(Path folder, StateCheck check) {
+        try (LmdbEnvironment stopped = LmdbEnvironment.openStopped(folder, "the state", StateTables.TABLES_MAX)) {
+            check.verifyTree(StateTables.Databases.open(stopped));
+            return Optional.empty();
+        } catch (StorageFailure failure) {
+            if (!failure.isDamageOf(StorageFailure.Part.STATE)) {
+                throw failure;
+            }
+            return Optional.of(String.valueOf(failure.getMessage()));
         }
     }
 
@@ -235,7 +242,7 @@ public final class LmdbStateStore implements StateStore {
      * @throws StorageFailure if the page structure is corrupt, so that its contents cannot be trusted
      */
     public boolean scrub() {
-        List<StateRepair.Place> found;
+        List<Place> found;
         scrubbing.lock();
         try {
             if (writer.isStopped()) {
@@ -264,37 +271,6 @@ public final class LmdbStateStore implements StateStore {
         writer.submit(() -> damaged.putBack(node));
     }
 
-    private void begin() {
-        Optional<Integer> format;
-        try (Txn<ByteBuffer> txn = env.read()) {
-            format = tables.format(txn);
-        } catch (LmdbException e) {
-            throw env.failed("cannot be read", e);
-        }
-        if (format.isEmpty()) {
-            env.write(txn -> {
-                tables.putFormat(txn);
-                tables.putNode(txn, Bytes.EMPTY, Leaf.EMPTY.encode());
-                tables.putHead(txn, new StateTables.Head(0, Leaf.EMPTY.digest()));
-            });
-        } else if (format.get() != StateTables.FORMAT_VERSION) {
-            throw new StorageFailure("the state " + env.data().toAbsolutePath() + " has format " + format.get()
-                    + ", but this version reads format " + StateTables.FORMAT_VERSION
-                    + ". Use the version that wrote it");
-        }
-    }
-
-    /** Clears a stale {@link UndoLog}, left by a version that does not maintain it or by a corrupt last step. */
-    private void forgetWhatNothingLeadsTo(Version found) {
-        if (found.held().size() == 1 && found.step() > 0) {
-            LOG.info(
-                    "{}: checkpoints before {} are no longer readable",
-                    env.data(),
-                    found.head().seq());
-            env.write(tables.former()::clear, this::grow);
-        }
-    }
-
     @Override
     public State state() {
         return state;
@@ -312,17 +288,20 @@ public final class LmdbStateStore implements StateStore {
 
     @Override
     public long seq() {
-        return current.read(version -> version.head().seq());
+        return current.read(view -> view.versions().current().seq());
     }
 
     @Override
     public Digest root() {
-        return current.read(version -> version.head().root());
+        return current.read(view -> view.root().digest());
     }
 
     @Override
     public List<StateView.Entry> systemEntries() {
-        return reader.systemEntries();
+        List<StateView.Entry> entries = new ArrayList<>();
+        Bytes prefix = StateTree.key(StateTree.SYSTEM, Bytes.EMPTY);
+        current.scan(prefix, prefix, (key, value) -> entries.add(new StateView.Entry(StateTree.bare(key), value)));
+        return entries;
     }
 
     @Override
@@ -335,19 +314,19 @@ public final class LmdbStateStore implements StateStore {
             throw new IllegalArgumentException("checkpoint " + seq + " after checkpoint " + seqTaken);
         }
         Overlay.Taken written = state.take();
-        List<Overlay.Change> system = new ArrayList<>(systemChanges.size());
+        List<Overlay.Change> changes = new ArrayList<>(written.changes());
         systemChanges.forEach((key, value) -> {
             StateLimits.requireSystemEntry(key, value.orElse(Bytes.EMPTY));
-            system.add(new Overlay.Change(StateTree.key(StateTree.SYSTEM, key), value));
+            changes.add(new Overlay.Change(StateTree.key(StateTree.SYSTEM, key), value));
         });
         long first = kept.first();
         seqTaken = seq;
         underWay++;
         writer.submit(() -> {
-            TreeMap<Bytes, Optional<Bytes>> taken = new TreeMap<>();
-            written.changes().forEach(change -> taken.put(change.place(), change.value()));
-            system.forEach(change -> taken.put(change.place(), change.value()));
-            Digest root = write(seq, taken, first);
+            List<Place> corrupt = new ArrayList<>();
+            Digest root = checkpoints.write(seq, changes, first, record -> corrupt.add(Place.of(record)));
+            current.renew();
+            env.forgetDeadReaders();
             callbacks.execute(() -> {
                 if (closed) {
                     return;
@@ -360,46 +339,14 @@ public final class LmdbStateStore implements StateStore {
                 }
                 onDurable.accept(root);
             });
-            damaged.placeAnew();
+            damaged.afterChange(corrupt);
         });
-    }
-
-    /** Writes a checkpoint and discards the checkpoints before {@code first}. */
-    private Digest write(long seq, NavigableMap<Bytes, Optional<Bytes>> taken, long first) {
-        Digest[] root = new Digest[1];
-        env.write(
-                txn -> {
-                    TreeSet<Bytes> entries = new TreeSet<>();
-                    TreeSet<Bytes> nodes = new TreeSet<>();
-                    StateTables.Head before = writerTables.head(txn).orElseThrow();
-                    StateTree tree = writerTables.tree(txn, nodes::add);
-                    root[0] = tree.update(writerTables.root(txn, before), taken).digest();
-                    taken.forEach((key, value) -> {
-                        entries.add(StateTables.place(key));
-                        value.ifPresentOrElse(
-                                present -> writerTables.putEntry(txn, key, present),
-                                () -> writerTables.deleteEntry(txn, key));
-                    });
-                    StateTables.Head next = new StateTables.Head(seq, root[0]);
-                    try (Txn<ByteBuffer> old = env.read()) {
-                        writerTables.former().keep(txn, old, before, next, entries, nodes);
-                        writerTables.former().versions(old, before).stream()
-                                .filter(version -> version.head().seq() >= first)
-                                .findFirst()
-                                .ifPresent(version -> writerTables.former().dropUpTo(txn, version.step()));
-                    }
-                    writerTables.putHead(txn, next);
-                },
-                this::grow);
-        renewLast();
-        env.forgetDeadReaders();
-        return root[0];
     }
 
     private void grow(Runnable enlarge) {
         scrubbing.lock();
         try {
-            current.whileClosed(enlarge, writerTables);
+            current.whileClosed(enlarge);
         } finally {
             scrubbing.unlock();
         }
@@ -412,15 +359,35 @@ public final class LmdbStateStore implements StateStore {
 
     @Override
     public void certified(long seq, Digest root) {
-        certified = new StateTables.Head(seq, root);
+        certified = new CheckpointId(seq, root);
     }
 
     @Override
     public Optional<StateNodes.Node> node(long seq, Bytes path) {
-        return current.read(last -> {
-            UndoLog.Version version = kept.holds(seq) ? last.at(seq, certified) : null;
-            return version == null ? Optional.empty() : reader.node(last, version, path);
+        return current.read(view -> {
+            Version version = kept.holds(seq) ? view.versions().at(seq, certified) : null;
+            try {
+                return Optional.ofNullable(version == null ? null : view.tree().content(version.root(), path))
+                        .map(content -> new StateNodes.Node(path, content));
+            } catch (CorruptRecord corrupt) {
+                if (isInCurrentVersion(view, corrupt)) {
+                    writer.submit(() -> damaged.found(List.of(Place.of(corrupt))));
+                } else {
+                    // It is not repaired, because the checkpoint will expire.
+                    LOG.warn("Cannot serve part of checkpoint {} to peers: {}", seq, corrupt.getMessage());
+                }
+                return Optional.empty();
+            }
         });
+    }
+
+    private static boolean isInCurrentVersion(View view, CorruptRecord corrupt) {
+        try {
+            view.tree().content(view.root(), corrupt.path());
+            return false;
+        } catch (CorruptRecord too) {
+            return true;
+        }
     }
 
     @Override
@@ -503,37 +470,27 @@ public final class LmdbStateStore implements StateStore {
     /** Runs on the writer thread. */
     private void stage(Map<Bytes, Bytes> nodes) {
         env.write(txn -> nodes.forEach((path, content) -> writerTables.stage(txn, path, content)), this::grow);
-        renewLast();
-    }
-
-    /**
-     * Reopens the read transaction, so that LMDB can reuse the pages freed since the old one started. Otherwise a
-     * transfer would leave a copy of a page for every write to it.
-     */
-    private void renewLast() {
-        current.renew(writerTables);
+        // LMDB reuses freed pages only once no reader sees them, so a transfer would otherwise keep growing the file.
+        current.renew();
     }
 
     private final class InstallLocal implements TreeInstall.Local {
         @Override
         public boolean holds(long seq, Digest root) {
-            StateTables.Head wanted = new StateTables.Head(seq, root);
-            return kept.holds(seq)
-                    && current.read(last -> last.held().stream()
-                            .anyMatch(version -> version.head().equals(wanted)));
+            CheckpointId wanted = new CheckpointId(seq, root);
+            return kept.holds(seq) && current.read(view -> view.versions().find(wanted) != null);
         }
 
         @Override
         public @Nullable TreeNode node(Bytes path) {
-            return current.read(version -> Optional.ofNullable(
-                            tables.tree(version.txn()).find(tables.root(version.txn(), version.head()), path)))
+            return current.read(view -> Optional.ofNullable(view.tree().content(view.root(), path)))
+                    .map(TreeInstall::decodeChecked)
                     .orElse(null);
         }
 
         @Override
         public @Nullable Bytes value(Bytes key) {
-            return current.read(version -> Optional.ofNullable(tables.entry(version.txn(), key)))
-                    .orElse(null);
+            return current.get(key).orElse(null);
         }
 
         @Override
@@ -542,9 +499,9 @@ public final class LmdbStateStore implements StateStore {
             if (waiting != null) {
                 return waiting;
             }
-            return current.read(version -> {
+            return current.read(view -> {
                         try (Txn<ByteBuffer> txn = env.read()) {
-                            return Optional.ofNullable(tables.staged(txn, path));
+                            return Optional.ofNullable(view.tables().staged(txn, path));
                         }
                     })
                     .orElse(null);
@@ -591,7 +548,7 @@ public final class LmdbStateStore implements StateStore {
             staging.flush();
             boolean goesBack = holds(complete.seq(), complete.root());
             writer.submit(() -> {
-                StateTables.Head target = new StateTables.Head(complete.seq(), complete.root());
+                CheckpointId target = new CheckpointId(complete.seq(), complete.root());
                 boolean installed = goesBack ? installs.goBack(target) : installs.replace(target);
                 callbacks.execute(() -> {
                     if (!closed) {
@@ -609,7 +566,7 @@ public final class LmdbStateStore implements StateStore {
 
     /** Switches reads to the installed state, which is now durable. Until this point, reads saw the old state. */
     private void makeCurrent(TreeInstall installed, boolean wentBack) {
-        current.renew(tables);
+        current.renew();
         if (!wentBack) {
             // Earlier checkpoints diverge from the certified history or are far behind it.
             kept.replaced(installed.seq());
@@ -618,6 +575,6 @@ public final class LmdbStateStore implements StateStore {
         seqTaken = installed.seq();
         install = null;
         closeCopies();
-        writer.submit(damaged::placeAnew);
+        writer.submit(() -> damaged.afterChange(List.of()));
     }
 }

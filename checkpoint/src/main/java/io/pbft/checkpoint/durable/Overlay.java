@@ -11,6 +11,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.TreeSet;
+import java.util.function.BiPredicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -28,7 +29,8 @@ final class Overlay implements State {
     interface Durable {
         Optional<Bytes> get(Bytes place);
 
-        void scan(Bytes first, StateTables.EntrySink sink);
+        /** Passes the entries with a prefix to the sink in key order, from {@code first} until it returns false. */
+        void scan(Bytes prefix, Bytes first, BiPredicate<Bytes, Bytes> sink);
     }
 
     /** A value that is not durable yet, and the checkpoint that will persist it. Empty means deleted. */
@@ -188,14 +190,14 @@ final class Overlay implements State {
         Bytes first = StateTree.key(StateTree.APPLICATION, from.compareTo(prefix) > 0 ? from : prefix);
         Merge merge = new Merge(StateTree.key(StateTree.APPLICATION, prefix), first, limit);
         if (limit > 0) {
-            durable.scan(first, merge);
+            durable.scan(merge.prefix, first, merge);
             merge.writtenBefore(null);
         }
         return merge.found;
     }
 
     /** Merges pending and durable entries in key order. A pending entry overrides a durable one. */
-    private final class Merge implements StateTables.EntrySink {
+    private final class Merge implements BiPredicate<Bytes, Bytes> {
         private final Bytes prefix;
         private final int limit;
         private final List<Entry> found = new ArrayList<>();
@@ -210,10 +212,7 @@ final class Overlay implements State {
         }
 
         @Override
-        public boolean take(Bytes key, Bytes value) {
-            if (!key.startsWith(prefix)) {
-                return false;
-            }
+        public boolean test(Bytes key, Bytes value) {
             writtenBefore(key);
             if (next != null && next.equals(key)) {
                 return found.size() < limit;

@@ -24,9 +24,6 @@ import org.slf4j.LoggerFactory;
 public final class Scrub implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(Scrub.class);
 
-    /** The approximate number of state bytes that one step reads. */
-    private static final long STEP_BYTES = StateScrub.LEAVES_PER_STEP * 4096L;
-
     private static final long PAUSE_NANOS_MAX = TimeUnit.SECONDS.toNanos(60);
 
     /** The number of completed passes, and the journal problems that the last pass found. */
@@ -88,7 +85,8 @@ public final class Scrub implements AutoCloseable {
     /** Runs one pass: first the state at a limited rate, then the journal, which is small. */
     private void look() throws IOException, InterruptedException {
         long begin = System.nanoTime();
-        long steps = Math.max(1, state.fileBytes() / STEP_BYTES);
+        // A pass reads the pages in use, and then the live part of the log again.
+        long steps = Math.max(1, 3 * state.fileBytes() / 2 / StateScrub.STEP_BYTES);
         long pause = Math.min(PAUSE_NANOS_MAX, pass.toNanos() / steps);
         boolean end = false;
         while (!end) {

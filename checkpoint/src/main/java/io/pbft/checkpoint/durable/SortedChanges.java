@@ -24,8 +24,8 @@ import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An external merge sort for entry changes, ordered by LMDB key. In key order, a B+ tree touches each page once. In the
- * hash order of the state tree, it would touch a page for nearly every entry.
+ * An external merge sort for changes of the key index, ordered by LMDB key. In key order, a B+ tree touches each page once. In the
+ * hash order of the state tree, it would touch a page for nearly every key.
  *
  * <p>Changes beyond {@link #MEMORY_BYTES} spill to a temporary file in sorted runs, with a CRC-32C on each record.
  * {@link #close} deletes the file. If the platform allows it, the file is unlinked as soon as it is open, so a crash
@@ -69,19 +69,11 @@ final class SortedChanges implements AutoCloseable {
         this.memoryBytes = memoryBytes;
     }
 
-    /** Adds a change. Each key may be added only once. */
-    void put(Bytes place, Bytes record) {
-        add(place, Optional.of(record));
-    }
-
-    void delete(Bytes place) {
-        add(place, Optional.empty());
-    }
-
-    private void add(Bytes place, Optional<Bytes> record) {
-        piece.put(place, record);
+    /** Adds a change. A null {@code record} is a deletion. Each key may be added only once. */
+    void add(Bytes place, @Nullable Bytes record) {
+        piece.put(place, Optional.ofNullable(record));
         count++;
-        pieceBytes += BYTES_PER_CHANGE + place.size() + record.map(Bytes::size).orElse(0);
+        pieceBytes += BYTES_PER_CHANGE + place.size() + (record == null ? 0 : record.size());
         if (pieceBytes >= memoryBytes) {
             spill();
         }

@@ -1,158 +1,115 @@
 package io.pbft.checkpoint.durable;
 
+import io.pbft.checkpoint.format1.Format1Check;
+import io.pbft.checkpoint.lmdb.CheckedRecords;
 import io.pbft.checkpoint.lmdb.LmdbEnvironment;
 import io.pbft.checkpoint.lmdb.LmdbPages;
-import io.pbft.checkpoint.tree.StateTree;
-import io.pbft.checkpoint.tree.TreeNode;
-import io.pbft.checkpoint.tree.TreeNode.Child;
-import io.pbft.checkpoint.tree.TreeNode.Inner;
-import io.pbft.checkpoint.tree.TreeNode.Leaf;
-import io.pbft.checkpoint.tree.TreeNode.MalformedNode;
+import io.pbft.checkpoint.nodelog.TreeScan;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import java.nio.ByteBuffer;
-import java.util.TreeMap;
-import java.util.zip.CRC32C;
+import java.util.concurrent.ThreadLocalRandom;
+import org.jspecify.annotations.Nullable;
+import org.lmdbjava.Txn;
 
 /**
- * Verifies the records of a state file as {@link LmdbPages} visits them. It checks each entry's checksum, which covers
- * the key, and each tree node's digest, starting from the checkpoint's root. It only needs memory for the nodes along
- * one path, because LMDB stores nodes in path order, with a parent before its children.
- *
- * <p>It does not check that an entry with a valid checksum matches the tree. That check is left to readers.
+ * Verifies a state file in two stages. {@link LmdbPages} first passes it all records, before LMDB opens the file.
+ * {@link #verifyTree} then checks every node and value of the current checkpoint against its root, and that the key
+ * index has exactly the keys of the tree. The two sets of keys are compared by a sum of randomly seeded hashes, which
+ * needs neither memory nor random reads.
  *
  * <p>Single use and not thread-safe.
  */
 public final class StateCheck implements LmdbPages.Values {
-    static final String META = "meta";
-    static final String ENTRIES = "entries";
-    static final String NODES = "nodes";
+    private static final long MULTIPLIER = 0x9e37_79b9_7f4a_7c15L;
 
-    /** The expected digests of the nodes whose parents have been visited. */
-    private final TreeMap<Bytes, Digest> expected = new TreeMap<>();
+    private final Format1Check format1 = new Format1Check();
+    private final long seed = ThreadLocalRandom.current().nextLong();
+    private @Nullable Version current;
+    private boolean switching;
 
-    private long seq = -1;
-    private Digest root = Digest.ZERO;
-    private long entries;
-    private long entriesInTree;
-
-    /** Whether an install was interrupted. The tree is then partly old, and the next start completes the install. */
-    private boolean installing;
+    /** The hashes of the keys in the index, minus those of the keys in the tree. */
+    private long keyBalance;
 
     /** Returns the sequence number of the current checkpoint, or -1 if it is not known yet. */
     long seq() {
-        return seq;
+        return current == null ? format1.seq() : current.seq();
     }
 
     Digest root() {
-        return root;
+        return current == null ? format1.root() : current.root().digest();
     }
 
     long entries() {
-        return entries;
+        return current == null ? format1.entries() : current.root().count();
+    }
+
+    /** Returns whether the file has a tree for {@link #verifyTree}. The first stage covers all of format 1. */
+    boolean hasTree() {
+        return current != null;
     }
 
     @Override
-    public void check(String database, ByteBuffer place, ByteBuffer record) throws LmdbPages.Damage {
-        switch (database) {
-            case META -> checkMeta(LmdbEnvironment.copy(place), record);
-            case ENTRIES -> {
-                entries++;
-                checkEntry(place, record);
+    public void check(String table, ByteBuffer key, ByteBuffer record) throws LmdbPages.Damage {
+        format1.check(table, key, record);
+        if (table.equals(StateTables.KEYS)) {
+            Bytes indexed = KeyIndex.keyOf(key, record);
+            if (indexed == null) {
+                throw new LmdbPages.Damage(
+                        "key " + LmdbEnvironment.copy(key) + " of the key index: its checksum is wrong");
             }
-            case NODES -> checkNode(LmdbEnvironment.copy(place), record);
-            default -> {
-                // Staged nodes are checked against their parents when they are used.
+            keyBalance += hash(indexed);
+        } else if (table.equals(StateTables.META)) {
+            Bytes name = LmdbEnvironment.copy(key);
+            Bytes content = CheckedRecords.decode(name, LmdbEnvironment.copy(record));
+            if (content == null) {
+                throw new LmdbPages.Damage("its " + name.toUtf8() + ": its checksum is wrong");
+            }
+            // The target of an interrupted switch sorts first, and becomes current at the next start.
+            if (!switching && (name.equals(StateTables.SWITCHING) || name.equals(StateTables.VERSIONS))) {
+                switching = name.equals(StateTables.SWITCHING);
+                current = Versions.decode(content).current();
             }
         }
     }
 
     @Override
     public void end() throws LmdbPages.Damage {
-        if (installing) {
-            return;
+        format1.end();
+    }
+
+    /** Runs the second stage, and throws a {@link io.pbft.checkpoint.StorageFailure} if the state is corrupt. */
+    void verifyTree(StateTables.Databases databases) {
+        LmdbEnvironment env = databases.env();
+        StateTables tables = new StateTables(databases);
+        try (Txn<ByteBuffer> txn = env.read()) {
+            Version version = current == null ? tables.versions(txn).current() : current;
+            new TreeScan(tables.tree(txn), key -> keyBalance -= hash(key), corrupt -> {
+                        throw env.damaged(corrupt.getMessage());
+                    })
+                    .run(version.root(), Bytes.EMPTY, Long.MAX_VALUE);
         }
-        if (!expected.isEmpty()) {
-            throw new LmdbPages.Damage("node " + expected.firstKey() + " of the state tree: it is missing");
-        }
-        if (entries != entriesInTree) {
-            throw new LmdbPages.Damage("its entries: there are " + entries + ", and the tree has " + entriesInTree);
+        if (keyBalance != 0 && !switching) {
+            throw env.damaged("its key index", "it does not match the state tree");
         }
     }
 
-    private void checkMeta(Bytes key, ByteBuffer record) throws LmdbPages.Damage {
-        ByteBuffer content = record.duplicate();
-        if (!isWhole(key.asReadOnlyBuffer(), content)) {
-            throw new LmdbPages.Damage("its " + key.toUtf8() + ": its checksum is wrong");
+    private long hash(Bytes key) {
+        long hash = mix(seed + key.size());
+        int at = 0;
+        for (; at + Long.BYTES <= key.size(); at += Long.BYTES) {
+            hash = mix(hash ^ key.getLong(at));
         }
-        content.position(Integer.BYTES);
-        boolean isTarget = key.equals(StateTables.INSTALLING);
-        installing |= isTarget;
-        if ((key.equals(StateTables.CHECKPOINT) || isTarget) && content.remaining() >= StateTables.Head.BYTES) {
-            seq = content.getLong();
-            root = Digest.copyOf(LmdbEnvironment.copy(content).toByteArray(), 0, Digest.SIZE);
-            expected.put(Bytes.EMPTY, root);
+        long tail = 0;
+        for (; at < key.size(); at++) {
+            tail = tail << Byte.SIZE | (key.get(at) & 0xff);
         }
+        return mix(hash ^ tail);
     }
 
-    /** Returns whether an entry's checksum is valid. */
-    static boolean isWholeEntry(ByteBuffer place, ByteBuffer record) {
-        if (place.remaining() > StateTables.PLAIN_KEY_BYTES_MAX) {
-            // A long key is stored between its length and the value. The checksum excludes the length.
-            return record.remaining() >= Integer.BYTES + Short.BYTES && isWholeBehindSize(record);
-        }
-        return isWhole(place, record);
-    }
-
-    private static void checkEntry(ByteBuffer place, ByteBuffer record) throws LmdbPages.Damage {
-        if (!isWholeEntry(place, record)) {
-            throw new LmdbPages.Damage("the entry of key " + LmdbEnvironment.copy(place) + ": its checksum is wrong");
-        }
-    }
-
-    private static boolean isWhole(ByteBuffer key, ByteBuffer record) {
-        if (record.remaining() < Integer.BYTES) {
-            return false;
-        }
-        CRC32C crc = new CRC32C();
-        crc.update(key.duplicate());
-        crc.update(record.duplicate().position(Integer.BYTES));
-        return record.duplicate().getInt(0) == (int) crc.getValue();
-    }
-
-    private static boolean isWholeBehindSize(ByteBuffer record) {
-        CRC32C crc = new CRC32C();
-        crc.update(record.duplicate().position(Integer.BYTES + Short.BYTES));
-        return record.duplicate().getInt(0) == (int) crc.getValue();
-    }
-
-    private void checkNode(Bytes key, ByteBuffer content) throws LmdbPages.Damage {
-        if (installing) {
-            return;
-        }
-        Bytes path = key.slice(1, key.size());
-        Digest digest = expected.remove(path);
-        if (digest == null) {
-            throw new LmdbPages.Damage("node " + path + " of the state tree: no parent references it");
-        }
-        try {
-            TreeNode node = TreeNode.decode(LmdbEnvironment.copy(content));
-            if (!node.digest().equals(digest)) {
-                throw new LmdbPages.Damage("node " + path + " of the state tree: its digest is wrong");
-            }
-            if (node instanceof Leaf leaf) {
-                entriesInTree += leaf.entries().size();
-                return;
-            }
-            Inner parent = (Inner) node;
-            for (int i = 0; i < StateTree.FANOUT; i++) {
-                Child child = parent.child(i);
-                if (child != null) {
-                    expected.put(StateTree.childPath(path, i), child.digest());
-                }
-            }
-        } catch (MalformedNode e) {
-            throw new LmdbPages.Damage("node " + path + " of the state tree: " + e.getMessage());
-        }
+    private long mix(long value) {
+        long product = (value + seed) * MULTIPLIER;
+        product = (product ^ (product >>> 32)) * MULTIPLIER;
+        return product ^ (product >>> 29);
     }
 }

@@ -3,26 +3,47 @@ package io.pbft.checkpoint.durable;
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.checkpoint.lmdb.LmdbEnvironment;
 import io.pbft.checkpoint.lmdb.LmdbEnvironment.PartSize;
-import io.pbft.checkpoint.lmdb.LmdbPages;
+import io.pbft.checkpoint.nodelog.CorruptRecord;
+import io.pbft.checkpoint.nodelog.LogWriter;
+import io.pbft.checkpoint.nodelog.NodeRef;
+import io.pbft.checkpoint.nodelog.TreeDifference;
+import io.pbft.checkpoint.nodelog.TreeImport;
+import io.pbft.checkpoint.tree.CheckpointId;
+import io.pbft.checkpoint.tree.TreeNode;
+import io.pbft.checkpoint.tree.TreeSource;
 import io.pbft.crypto.Bytes;
-import java.io.IOException;
+import io.pbft.crypto.Digest;
 import java.nio.ByteBuffer;
+import java.util.Objects;
 import java.util.Optional;
-import java.util.TreeSet;
 import java.util.function.Consumer;
+import java.util.function.Function;
+import java.util.function.LongFunction;
+import org.jspecify.annotations.Nullable;
 import org.lmdbjava.LmdbException;
 import org.lmdbjava.Txn;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Replaces the current state with a retained earlier checkpoint or a fetched one. Confined to the writer thread. */
+/**
+ * Replaces the current state with a fetched one or a retained earlier checkpoint, in transactions of bounded size.
+ *
+ * <pre>
+ * import    append the staged nodes to the log         no effect yet; a rollback skips this step
+ * compare   find the keys that only one tree has       nothing is written
+ * switch    update the key index in key order, and record the new versions in the last transaction
+ * </pre>
+ *
+ * <p>The first transaction of the switch records its target. After a crash, the next start repeats the last two steps.
+ * They are idempotent, because both trees stay intact until the end. Confined to the writer thread.
+ */
 final class StateInstalls {
     private static final Logger LOG = LoggerFactory.getLogger(StateInstalls.class);
 
-    /** The address space reserved for an install, as a multiple of the space in use when it starts. */
-    private static final int INSTALL_GROWTH = 4;
+    /** The address space reserved for a switch, as a multiple of the space in use when it starts. */
+    private static final int SWITCH_GROWTH = 4;
 
-    /** The temporary file for sorting the entries of a transfer. */
+    /** The temporary file for sorting the changes of the key index. */
     static final String SORT_FILE = "transfer.sort";
 
     private final LmdbEnvironment env;
@@ -31,6 +52,9 @@ final class StateInstalls {
     private final Consumer<Runnable> grow;
     private final Runnable pause;
     private final InstallProgress progress = new InstallProgress();
+
+    /** The number of nodes in the last import, which predicts the work of the comparison. */
+    private long nodesImported;
 
     /**
      * Creates the installer.
@@ -48,75 +72,117 @@ final class StateInstalls {
 
     /**
      * Rolls back to a retained checkpoint. The later checkpoints are also retained, because peers may request a
-     * checkpoint that this replica announced. Returns false without changes if the required records are corrupt.
+     * checkpoint that this replica announced. Returns false without changes if a required node is corrupt.
      */
-    boolean goBack(StateTables.Head target) {
+    boolean goBack(CheckpointId id) {
+        Versions before = read(tables::versions);
+        Version target = Objects.requireNonNull(before.find(id));
         try {
-            env.write(
-                    txn -> {
-                        try (Txn<ByteBuffer> old = env.read()) {
-                            goBack(txn, old, target);
-                        }
-                    },
-                    grow);
+            switchInUse(before.current(), target.root(), 0, added -> before.then(target));
             return true;
-        } catch (StorageFailure damage) {
-            if (!damage.isDamageOf(StorageFailure.Part.STATE)) {
-                throw damage;
-            }
-            LOG.warn("Cannot roll back, fetching checkpoint {} from peers: {}", target.seq(), damage.getMessage());
-            return false;
-        }
-    }
-
-    private void goBack(Txn<ByteBuffer> txn, Txn<ByteBuffer> old, StateTables.Head wanted) {
-        UndoLog former = tables.former();
-        StateTables.Head left = tables.head(old).orElseThrow();
-        // Use the latest version with this state, which needs the fewest undo steps.
-        UndoLog.Version target = former.versions(old, left).stream()
-                .filter(version -> version.head().equals(wanted))
-                .reduce((earlier, later) -> later)
-                .orElseThrow();
-        TreeSet<Bytes> entries = new TreeSet<>();
-        TreeSet<Bytes> nodes = new TreeSet<>();
-        // Undo the earliest step last, because it saved the records of the target version.
-        for (long step = former.last(old); step > target.step(); step--) {
-            former.forEach(old, step, (kind, place, record) -> {
-                (kind == UndoLog.ENTRY ? entries : nodes).add(place);
-                tables.restore(txn, kind, place, record);
-            });
-        }
-        former.keep(txn, old, left, target.head(), entries, nodes);
-        tables.putHead(txn, target.head());
-        // Verify the root. All other restored records were covered by checksums.
-        tables.content(txn, target.head(), Bytes.EMPTY);
-    }
-
-    /** Installs the staged state. Returns false without changes if staged content is corrupt. */
-    boolean replace(StateTables.Head target) {
-        // Grow the map now. Growing it later would close the view of the old state, which is read until the end.
-        env.reserve(INSTALL_GROWTH, grow);
-        StateTables.Installing begun = new StateTables.Installing(target, false);
-        try {
-            env.writeInParts(part, parts -> install(parts, Optional.of(begun)), enlarge -> {
-                throw new StorageFailure("the state " + env.data().toAbsolutePath()
-                        + " ran out of address space during an install. Restart the replica to resume it");
-            });
-            return true;
-        } catch (StateReplacement.StagedDamage e) {
-            LOG.warn("{}: {}. Fetching it again. The disk may be failing", env.data(), e.getMessage());
+        } catch (CorruptRecord corrupt) {
+            LOG.warn("Cannot roll back, fetching checkpoint {} from peers: {}", id.seq(), corrupt.getMessage());
             return false;
         } finally {
             progress.none();
         }
     }
 
-    /** Runs the install. An empty {@code begun} resumes the install that a crash interrupted. */
-    private void install(LmdbEnvironment.Parts parts, Optional<StateTables.Installing> begun) {
-        try (Txn<ByteBuffer> old = env.read()) {
-            new StateReplacement(tables, parts, old, begun.isEmpty(), pause, progress)
-                    .run(begun.or(() -> tables.installing(old)).orElseThrow(), env.file(SORT_FILE));
+    /** Installs the staged state. Returns false without changes if staged content is corrupt. */
+    boolean replace(CheckpointId id) {
+        Version before = read(tables::versions).current();
+        long staged = read(tables::staged);
+        try {
+            NodeRef root = importTree(before.root(), id.root(), txn -> {
+                progress.enter(0, staged);
+                nodesImported = 0;
+                return new Staged(txn);
+            });
+            switchInUse(
+                    before,
+                    root,
+                    nodesImported,
+                    added -> Versions.only(new Version(id.seq(), root, before.liveBytes() + added)));
+            return true;
+        } catch (TreeImport.SourceIncomplete e) {
+            LOG.warn("{}: staged {}. Fetching it again. The disk may be failing", env.data(), e.getMessage());
+            discardAfter(read(tables::versions).lastAddress());
+            return false;
+        } catch (CorruptRecord corrupt) {
+            throw env.damaged(corrupt.getMessage());
+        } finally {
+            progress.none();
         }
+    }
+
+    /** Appends a tree to the log. It shares subtrees with {@code local}, if that is not null. */
+    NodeRef importTree(@Nullable NodeRef local, Digest root, Function<Txn<ByteBuffer>, TreeSource> source) {
+        NodeRef[] imported = new NodeRef[1];
+        env.writeInParts(
+                part,
+                parts -> {
+                    try (Txn<ByteBuffer> old = env.read()) {
+                        LogWriter log = new LogWriter(tables.log(), parts);
+                        imported[0] = new TreeImport(tables.tree(old), local, source.apply(old), log).copy(root);
+                        log.flush();
+                    }
+                },
+                grow);
+        return imported[0];
+    }
+
+    /** Deletes the blocks that an unfinished import or checkpoint left, so that the next attempt reuses the space. */
+    void discardAfter(long address) {
+        boolean[] dropped = new boolean[1];
+        env.write(txn -> dropped[0] = tables.log().dropAfter(txn, address), grow);
+        if (dropped[0]) {
+            // An import holds a reader, and LMDB reuses only pages that were freed before that reader's transaction.
+            env.write(tables::touch, grow);
+        }
+    }
+
+    private void switchInUse(Version from, NodeRef to, long nodes, LongFunction<Versions> versions) {
+        // Grow the map now. Growing it later would close the view of the old state, which is read until the end.
+        env.reserve(SWITCH_GROWTH, grow);
+        env.writeInParts(part, parts -> switchTo(parts, from, to, nodes, versions), enlarge -> {
+            throw new StorageFailure("the state " + env.data().toAbsolutePath()
+                    + " ran out of address space during an install. Restart the replica to resume it");
+        });
+    }
+
+    /** @param versions returns the new versions, given the growth of the live data */
+    private void switchTo(
+            LmdbEnvironment.Parts parts, Version from, NodeRef to, long nodes, LongFunction<Versions> versions) {
+        try (SortedChanges keys = new SortedChanges(env.file(SORT_FILE))) {
+            progress.enter(1, nodes);
+            Versions next = versions.apply(compare(from.root(), to, keys));
+            tables.putSwitching(parts.txn(), next);
+            writeKeys(parts, keys);
+            tables.clearStaging(parts.txn());
+            tables.putVersions(parts.txn(), next);
+            tables.deleteSwitching(parts.txn());
+        }
+    }
+
+    /** Collects the changes of the key index, and returns the growth of the live data. */
+    long compare(@Nullable NodeRef from, NodeRef to, SortedChanges keys) {
+        return read(txn ->
+                new TreeDifference(tables.tree(txn), KeyIndex.changes(keys::add), this::worked).compare(from, to));
+    }
+
+    void writeKeys(LmdbEnvironment.Parts parts, SortedChanges keys) {
+        progress.enter(2, keys.count());
+        boolean append = tables.keys().isEmpty(parts.txn());
+        keys.forEach((key, record) -> {
+            worked();
+            tables.keys().write(parts.txn(), key, record, append);
+            parts.wrote(1, record == null ? 0 : record.size());
+        });
+    }
+
+    private void worked() {
+        pause.run();
+        progress.piece();
     }
 
     /** Returns the completed fraction of the current install, from 0 to 1. Thread-safe. */
@@ -124,29 +190,53 @@ final class StateInstalls {
         return progress.part();
     }
 
-    /** Completes an install that a crash interrupted. All its input was staged before it started. */
+    /** Completes a switch, or discards an import, that a crash interrupted. No read transaction may be open. */
     void finish() {
-        try (Txn<ByteBuffer> txn = env.read()) {
-            Optional<StateTables.Installing> begun = tables.installing(txn);
-            if (begun.isEmpty()) {
-                return;
+        Optional<Versions> target = read(tables::switching);
+        try {
+            if (target.isPresent()) {
+                Version from = read(tables::versions).current();
+                Version to = target.get().current();
+                LOG.info("{}: resuming the interrupted install of checkpoint {}", env.data(), to.seq());
+                env.writeInParts(part, parts -> switchTo(parts, from, to.root(), 0, added -> target.get()), grow);
             }
-            LOG.info(
-                    "{}: resuming the interrupted install of checkpoint {}",
-                    env.data(),
-                    begun.get().target().seq());
+            discardAfter(read(tables::versions).lastAddress());
+        } catch (CorruptRecord corrupt) {
+            throw env.damaged(corrupt.getMessage());
+        } finally {
+            progress.none();
+        }
+    }
+
+    private <T> T read(Function<Txn<ByteBuffer>, T> reading) {
+        try (Txn<ByteBuffer> txn = env.read()) {
+            return reading.apply(txn);
         } catch (LmdbException e) {
             throw env.failed("cannot be read", e);
         }
-        try {
-            env.writeInParts(part, parts -> install(parts, Optional.empty()), Runnable::run);
-            LmdbPages.check(env.data(), new StateCheck());
-        } catch (StateReplacement.StagedDamage | LmdbPages.Damage e) {
-            throw env.damaged("an interrupted install", String.valueOf(e.getMessage()));
-        } catch (IOException e) {
-            throw env.damaged("a page", "it cannot be read (" + StorageFailure.reason(e) + ")");
-        } finally {
-            progress.none();
+    }
+
+    /** The staged content, verified again because it may have been corrupted on disk. */
+    private final class Staged implements TreeSource {
+        private final Txn<ByteBuffer> txn;
+
+        Staged(Txn<ByteBuffer> txn) {
+            this.txn = txn;
+        }
+
+        @Override
+        public @Nullable Bytes node(Bytes path, Digest digest) {
+            worked();
+            nodesImported++;
+            Bytes content = tables.staged(txn, path);
+            return content != null && Digest.of(content).equals(digest) ? content : null;
+        }
+
+        @Override
+        public @Nullable Bytes value(Bytes path, Bytes key, Digest digest) {
+            worked();
+            Bytes value = tables.staged(txn, path);
+            return value != null && TreeNode.digestOfValue(value).equals(digest) ? value : null;
         }
     }
 }

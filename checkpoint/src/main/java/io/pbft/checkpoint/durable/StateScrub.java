@@ -1,55 +1,60 @@
 package io.pbft.checkpoint.durable;
 
 import io.pbft.checkpoint.StorageFailure;
-import io.pbft.checkpoint.durable.StateRepair.Place;
 import io.pbft.checkpoint.io.CheckedFile;
 import io.pbft.checkpoint.lmdb.LmdbEnvironment;
 import io.pbft.checkpoint.lmdb.LmdbPages;
-import io.pbft.checkpoint.tree.StateTree;
-import io.pbft.checkpoint.tree.TreeInstall;
-import io.pbft.checkpoint.tree.TreeNode.Inner;
-import io.pbft.checkpoint.tree.TreeNode.Leaf;
+import io.pbft.checkpoint.nodelog.CorruptRecord;
+import io.pbft.checkpoint.nodelog.NodeRef;
+import io.pbft.checkpoint.nodelog.StoredTree;
+import io.pbft.checkpoint.nodelog.TreeScan;
 import io.pbft.crypto.Bytes;
-import io.pbft.crypto.Digest;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.Consumer;
 import org.lmdbjava.Txn;
 
 /**
  * Checks a state that is in use, a few pages at a time. Each step uses a new read transaction, so the scrub does not
  * prevent LMDB from reusing freed pages.
  *
- * <p>It reads like the startup check of {@link LmdbPages} and {@link StateCheck}, but bypasses the page cache. It
- * reports records that are corrupt, missing or inconsistent with the tree, and throws if the page structure is corrupt.
+ * <p>A pass first reads the tables from the disk, bypassing the page cache. It checks their page structure, that each
+ * block equals its cached copy, and that the tree contains each indexed key. It then verifies the current tree by its
+ * digests, and that the index contains each of its keys.
  *
  * <p>Not thread-safe.
  */
 final class StateScrub {
-    /** The leaf pages checked per step, along with their overflow values. This is 128 KiB, or about 10 ms. */
-    static final int LEAVES_PER_STEP = 32;
+    /** The pages checked per step. This is 128 KiB, or about 10 ms. */
+    static final int PAGES_PER_STEP = 32;
 
-    private static final List<String> TREES = List.of("meta", StateCheck.ENTRIES, StateCheck.NODES);
+    static final long STEP_BYTES = PAGES_PER_STEP * 4096L;
+
+    private static final List<String> TABLES = List.of(StateTables.META, StateTables.BLOCKS, StateTables.KEYS);
 
     private final LmdbEnvironment env;
     private final StateTables tables;
-    private final StateRepair repair;
 
-    /** The index of the current tree. After the last tree, all pages are checked if necessary. */
-    private int tree;
+    /** The index of the current table. The stage after the last table checks the tree. */
+    private int stage;
 
-    private Bytes after = Bytes.EMPTY;
+    /** The position within the stage. */
+    private Bytes position = Bytes.EMPTY;
+
+    /** The end of the log when the pass began. A busy log grows faster than the scrub reads it. */
+    private long blockEnd;
+
     private boolean atEnd;
 
-    /** Whether a value was found that occupies more pages than it needs. */
+    /** Whether a value was found that occupies more pages than it needs, so that all pages must be checked. */
     private boolean longer;
 
     StateScrub(LmdbEnvironment env, StateTables tables) {
         this.env = env;
         this.tables = tables;
-        this.repair = new StateRepair(tables);
     }
 
     /** Returns whether the last step completed a pass. The next step then starts a new pass. */
@@ -61,44 +66,28 @@ final class StateScrub {
      * Checks the next pages.
      *
      * @return the corrupt records
-     * @throws StorageFailure if the page structure is corrupt
+     * @throws StorageFailure if the corruption cannot be repaired record by record
      */
     List<Place> step() {
         List<Place> damaged = new ArrayList<>();
         atEnd = false;
         try (Txn<ByteBuffer> txn = env.read();
                 CheckedFile file = CheckedFile.uncached(env.data())) {
-            if (tables.installing(txn).isPresent()) {
-                // The tree is inconsistent until the install completes.
+            if (tables.switching(txn).isPresent()) {
+                // The key index matches neither tree until the install completes.
                 return damaged;
             }
-            StateTables.Head head = tables.head(txn).orElseThrow();
-            if (!tables.hasNode(txn, Bytes.EMPTY)) {
-                // No other record can be checked until the root is repaired.
-                atEnd = true;
-                damaged.add(new Place(false, Bytes.EMPTY));
-                return damaged;
+            if (stage == 0) {
+                blockEnd = tables.log().nextBlock(txn);
             }
-            LmdbPages.Values values = new LmdbPages.Values() {
-                @Override
-                public void check(String name, ByteBuffer key, ByteBuffer value) {
-                    damaged.addAll(checkRecord(txn, head, name, key, value));
-                }
-
-                @Override
-                public void end() {
-                    // Missing records are detected through the nodes that reference them.
-                }
-            };
-            if (tree < TREES.size()) {
-                LmdbPages.Seen seen =
-                        LmdbPages.checkSome(file, txn.getId(), TREES.get(tree), after, LEAVES_PER_STEP, values);
-                after = seen.next().orElse(Bytes.EMPTY);
-                longer |= seen.longer();
-                tree += seen.next().isEmpty() ? 1 : 0;
+            if (stage <= TABLES.size()) {
+                Records records = new Records(txn, damaged::add);
+                Optional<Bytes> next = stage < TABLES.size() ? checkTable(txn, file, records) : records.checkTree();
+                position = next.orElse(Bytes.EMPTY);
+                stage += next.isEmpty() ? 1 : 0;
             }
-            if (tree == TREES.size() && (!longer || LmdbPages.checkPages(file, txn.getId()))) {
-                tree = 0;
+            if (stage > TABLES.size() && (!longer || LmdbPages.checkPages(file, txn.getId()))) {
+                stage = 0;
                 longer = false;
                 atEnd = true;
             }
@@ -110,45 +99,71 @@ final class StateScrub {
         }
     }
 
-    private List<Place> checkRecord(
-            Txn<ByteBuffer> txn, StateTables.Head head, String name, ByteBuffer key, ByteBuffer value) {
-        Bytes place = LmdbEnvironment.copy(key);
-        try {
-            if (name.equals(StateCheck.ENTRIES)) {
-                boolean right = StateCheck.isWholeEntry(key, value)
-                        && repair.isInTree(txn, head, place, LmdbEnvironment.copy(value));
-                return right ? List.of() : List.of(new Place(true, place));
-            }
-            if (name.equals(StateCheck.NODES)) {
-                return checkNode(txn, head, place.slice(1, place.size()), LmdbEnvironment.copy(value));
-            }
-        } catch (StateRepair.Unreachable above) {
-            // A corrupt ancestor was already reported. The next pass checks this record.
-        }
-        return List.of();
+    private Optional<Bytes> checkTable(Txn<ByteBuffer> txn, CheckedFile file, Records records)
+            throws IOException, LmdbPages.Damage {
+        String table = TABLES.get(stage);
+        LmdbPages.Seen seen = LmdbPages.checkSome(file, txn.getId(), table, position, PAGES_PER_STEP, records);
+        longer |= seen.longer();
+        return seen.next()
+                .filter(key -> !table.equals(StateTables.BLOCKS) || key.isEmpty() || key.getLong(0) < blockEnd);
     }
 
-    /** Checks that a node matches the tree and that its children exist, because the scan cannot visit missing ones. */
-    private List<Place> checkNode(Txn<ByteBuffer> txn, StateTables.Head head, Bytes path, Bytes content) {
-        if (!repair.expected(txn, head, path).equals(Optional.of(Digest.of(content)))) {
-            return List.of(new Place(false, path));
+    /** Checks records against the current checkpoint of one transaction. */
+    private final class Records implements LmdbPages.Values {
+        private final Txn<ByteBuffer> txn;
+        private final StoredTree tree;
+        private final NodeRef root;
+        private final Consumer<Place> onDamage;
+
+        Records(Txn<ByteBuffer> txn, Consumer<Place> onDamage) {
+            this.txn = txn;
+            this.tree = tables.tree(txn);
+            this.root = tables.versions(txn).current().root();
+            this.onDamage = onDamage;
         }
-        List<Place> gone = new ArrayList<>();
-        if (TreeInstall.decodeChecked(content) instanceof Inner inner) {
-            for (int i = 0; i < StateTree.FANOUT; i++) {
-                Bytes below = StateTree.childPath(path, i);
-                if (inner.child(i) != null && !tables.hasNode(txn, below)) {
-                    gone.add(new Place(false, below));
+
+        @Override
+        public void check(String table, ByteBuffer key, ByteBuffer record) throws LmdbPages.Damage {
+            if (table.equals(StateTables.BLOCKS)) {
+                Bytes number = LmdbEnvironment.copy(key);
+                ByteBuffer cached = number.size() == Long.BYTES ? tables.log().get(txn, number.getLong(0)) : null;
+                if (cached == null) {
+                    throw new LmdbPages.Damage("block " + number + ": its number is wrong");
                 }
+                if (!record.equals(cached)) {
+                    onDamage.accept(new Place(Place.Kind.BLOCK, number));
+                }
+            } else if (table.equals(StateTables.KEYS)) {
+                checkKey(key, record);
             }
-        } else if (TreeInstall.decodeChecked(content) instanceof Leaf leaf) {
-            leaf.entries().forEach(entry -> {
-                Bytes place = StateTables.place(entry.key());
-                if (!tables.hasRecord(txn, place)) {
-                    gone.add(new Place(true, place));
-                }
-            });
         }
-        return gone;
+
+        private void checkKey(ByteBuffer lmdbKey, ByteBuffer record) throws LmdbPages.Damage {
+            Bytes key = KeyIndex.keyOf(lmdbKey, record);
+            try {
+                if (key == null || tree.pathOf(root, key) == null) {
+                    throw new LmdbPages.Damage("key " + LmdbEnvironment.copy(lmdbKey)
+                            + " of the key index: it is corrupt or not in the state tree");
+                }
+            } catch (CorruptRecord corrupt) {
+                onDamage.accept(Place.of(corrupt));
+            }
+        }
+
+        Optional<Bytes> checkTree() {
+            return new TreeScan(tree, this::requireIndexed, corrupt -> onDamage.accept(Place.of(corrupt)))
+                    .run(root, position, STEP_BYTES);
+        }
+
+        private void requireIndexed(Bytes key) {
+            if (!tables.keys().contains(txn, key)) {
+                onDamage.accept(new Place(Place.Kind.ENTRY, key.compact()));
+            }
+        }
+
+        @Override
+        public void end() {
+            // A partial check has no end.
+        }
     }
 }

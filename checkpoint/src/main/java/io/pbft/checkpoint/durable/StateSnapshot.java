@@ -1,13 +1,17 @@
 package io.pbft.checkpoint.durable;
 
+import io.pbft.checkpoint.format1.Format1State;
 import io.pbft.checkpoint.lmdb.LmdbEnvironment;
+import io.pbft.checkpoint.tree.CheckpointId;
 import io.pbft.checkpoint.tree.StateEntry;
 import io.pbft.checkpoint.tree.StateTree;
+import io.pbft.checkpoint.tree.TreeInstall;
 import io.pbft.checkpoint.tree.TreeNode;
 import io.pbft.checkpoint.tree.TreeNode.Child;
 import io.pbft.checkpoint.tree.TreeNode.Inner;
 import io.pbft.checkpoint.tree.TreeNode.Leaf;
 import io.pbft.checkpoint.tree.TreeNode.LeafEntry;
+import io.pbft.checkpoint.tree.TreeSource;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import java.nio.ByteBuffer;
@@ -16,6 +20,7 @@ import java.util.ArrayDeque;
 import java.util.Iterator;
 import java.util.NoSuchElementException;
 import java.util.Optional;
+import java.util.function.Function;
 import org.lmdbjava.LmdbException;
 import org.lmdbjava.Txn;
 
@@ -27,14 +32,14 @@ import org.lmdbjava.Txn;
 public final class StateSnapshot implements AutoCloseable {
     private final LmdbEnvironment env;
     private final Txn<ByteBuffer> txn;
-    private final StateTables tables;
+    private final TreeSource source;
     private final TreeNode root;
 
-    private StateSnapshot(LmdbEnvironment env, Txn<ByteBuffer> txn, StateTables tables, TreeNode root) {
+    private StateSnapshot(LmdbEnvironment env, Txn<ByteBuffer> txn, TreeSource source, Digest root) {
         this.env = env;
         this.txn = txn;
-        this.tables = tables;
-        this.root = root;
+        this.source = source;
+        this.root = node(Bytes.EMPTY, root);
     }
 
     /**
@@ -47,13 +52,16 @@ public final class StateSnapshot implements AutoCloseable {
      */
     public static Optional<StateSnapshot> open(Path replica, boolean atWork, long seq, Digest root) {
         Path folder = LmdbStateStore.folder(replica);
+        StateCheck check = new StateCheck();
         LmdbEnvironment env = atWork
-                ? LmdbEnvironment.openBeside(folder, "the state", StateTables.Databases.COUNT)
-                : LmdbEnvironment.open(
-                        folder, "the state", LmdbStateStore.MAP_BYTES, StateTables.Databases.COUNT, new StateCheck());
+                ? LmdbEnvironment.openBeside(folder, "the state", StateTables.TABLES_MAX)
+                : LmdbEnvironment.open(folder, "the state", LmdbStateStore.MAP_BYTES, StateTables.TABLES_MAX, check);
         Optional<StateSnapshot> found = Optional.empty();
         try {
-            found = find(env, seq, root);
+            Optional<Integer> format = StateTables.format(env);
+            if (format.isPresent()) {
+                found = find(env, sources(env, format.get(), check, new CheckpointId(seq, root)), root);
+            }
             return found;
         } catch (LmdbException e) {
             throw env.failed("cannot be read", e);
@@ -64,27 +72,54 @@ public final class StateSnapshot implements AutoCloseable {
         }
     }
 
-    private static Optional<StateSnapshot> find(LmdbEnvironment env, long seq, Digest root) {
-        StateTables last = new StateTables(StateTables.Databases.open(env));
+    /** Opens the tables, which must precede the transaction, and returns a search for the checkpoint. */
+    private static Function<Txn<ByteBuffer>, Optional<TreeSource>> sources(
+            LmdbEnvironment env, int format, StateCheck check, CheckpointId id) {
+        if (format == Format1State.FORMAT) {
+            Format1State old = new Format1State(env);
+            return txn -> old.checkpoints(txn).contains(id) ? Optional.of(old.source(txn)) : Optional.empty();
+        }
+        StateTables.Databases databases = StateTables.Databases.open(env);
+        if (check.hasTree()) {
+            check.verifyTree(databases);
+        }
+        StateTables tables = new StateTables(databases);
+        return txn -> Optional.ofNullable(tables.versions(txn).find(id))
+                .map(version -> tables.tree(txn).source(version.root()));
+    }
+
+    private static Optional<StateSnapshot> find(
+            LmdbEnvironment env, Function<Txn<ByteBuffer>, Optional<TreeSource>> sources, Digest root) {
         Txn<ByteBuffer> txn = env.read();
-        boolean found = false;
+        Optional<StateSnapshot> found = Optional.empty();
         try {
-            StateTables.Head head =
-                    last.head(txn).orElseThrow(() -> env.damaged("the record of the checkpoint", "it is missing"));
-            for (UndoLog.Version version : last.former().versions(txn, head)) {
-                if (version.head().equals(new StateTables.Head(seq, root))) {
-                    StateTables tables = last.at(version, last.former().last(txn));
-                    StateSnapshot snapshot = new StateSnapshot(env, txn, tables, tables.root(txn, version.head()));
-                    found = true;
-                    return Optional.of(snapshot);
-                }
-            }
-            return Optional.empty();
+            found = sources.apply(txn).map(source -> new StateSnapshot(env, txn, source, root));
+            return found;
         } finally {
-            if (!found) {
+            if (found.isEmpty()) {
                 txn.close();
             }
         }
+    }
+
+    private TreeNode node(Bytes path, Digest digest) {
+        Bytes content = source.node(path, digest);
+        if (content == null) {
+            throw env.damaged("node " + path + " of the state tree", "it is missing or its digest is wrong");
+        }
+        return TreeInstall.decodeChecked(content);
+    }
+
+    private StateEntry entry(Bytes path, Leaf leaf, int index) {
+        LeafEntry entry = leaf.entries().get(index);
+        Digest digest = entry.valueDigest();
+        Bytes value = digest == null
+                ? entry.valueAtHand()
+                : source.value(StateTree.valuePath(path, index), entry.key(), digest);
+        if (value == null) {
+            throw env.damaged("the entry of key " + entry.key(), "its value does not match the tree");
+        }
+        return StateEntry.of(entry.key(), value);
     }
 
     /** Returns the number of entries in both keyspaces. */
@@ -94,7 +129,21 @@ public final class StateSnapshot implements AutoCloseable {
 
     /** Looks up a key in the system keyspace. */
     public Optional<Bytes> systemEntry(Bytes key) {
-        return Optional.ofNullable(tables.entry(txn, StateTree.key(StateTree.SYSTEM, key)));
+        Bytes wanted = StateTree.key(StateTree.SYSTEM, key);
+        Bytes hash = Digest.of(wanted).toBytes();
+        Bytes path = Bytes.EMPTY;
+        TreeNode node = root;
+        while (node instanceof Inner inner) {
+            int step = StateTree.step(hash, path.size());
+            Child child = inner.child(step);
+            path = StateTree.childPath(path, step);
+            node = child == null ? Leaf.EMPTY : node(path, child.digest());
+        }
+        int index =
+                ((Leaf) node).entries().stream().map(LeafEntry::key).toList().indexOf(wanted);
+        return index < 0
+                ? Optional.empty()
+                : Optional.of(entry(path, (Leaf) node, index).value());
     }
 
     /**
@@ -117,7 +166,7 @@ public final class StateSnapshot implements AutoCloseable {
         private record Open(Bytes path, Child child) {}
 
         private final ArrayDeque<Open> open = new ArrayDeque<>();
-        private final ArrayDeque<LeafEntry> leaf = new ArrayDeque<>();
+        private final ArrayDeque<StateEntry> leaf = new ArrayDeque<>();
 
         Entries() {
             enter(Bytes.EMPTY, root);
@@ -125,7 +174,9 @@ public final class StateSnapshot implements AutoCloseable {
 
         private void enter(Bytes path, TreeNode node) {
             if (node instanceof Leaf entries) {
-                leaf.addAll(entries.entries());
+                for (int i = 0; i < entries.entries().size(); i++) {
+                    leaf.add(entry(path, entries, i));
+                }
                 return;
             }
             Inner inner = (Inner) node;
@@ -141,7 +192,7 @@ public final class StateSnapshot implements AutoCloseable {
         public boolean hasNext() {
             while (leaf.isEmpty() && !open.isEmpty()) {
                 Open next = open.pop();
-                enter(next.path(), tables.node(txn, next.path(), next.child().digest()));
+                enter(next.path(), node(next.path(), next.child().digest()));
             }
             return !leaf.isEmpty();
         }
@@ -151,8 +202,7 @@ public final class StateSnapshot implements AutoCloseable {
             if (!hasNext()) {
                 throw new NoSuchElementException();
             }
-            LeafEntry entry = leaf.remove();
-            return StateEntry.of(entry.key(), entry.isLarge() ? tables.value(txn, entry) : entry.valueAtHand());
+            return leaf.remove();
         }
     }
 }

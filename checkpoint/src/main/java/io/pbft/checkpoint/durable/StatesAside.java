@@ -60,7 +60,8 @@ final class StatesAside {
         }
         StateCheck check = new StateCheck();
         try (CheckedFile file = CheckedFile.cached(data)) {
-            LmdbPages.checkSome(file, LmdbPages.transaction(file), StateCheck.META, Bytes.EMPTY, 1, check);
+            LmdbPages.checkSome(
+                    file, LmdbPages.transaction(file), StateTables.META, Bytes.EMPTY, StateScrub.PAGES_PER_STEP, check);
         } catch (LmdbPages.Damage damage) {
             return OptionalLong.empty();
         }

@@ -103,12 +103,25 @@ public final class LmdbEnvironment implements AutoCloseable {
      * @throws StorageFailure if the environment cannot be opened
      */
     public static LmdbEnvironment openBeside(Path folder, String what, int databases) {
+        return openReadOnly(folder, what, databases, EnvFlags.MDB_NOTLS);
+    }
+
+    /**
+     * Opens an environment without modifying any file. The caller must have checked it and must exclude writers.
+     *
+     * @throws StorageFailure if the environment cannot be opened
+     */
+    public static LmdbEnvironment openStopped(Path folder, String what, int databases) {
+        return openReadOnly(folder, what, databases, EnvFlags.MDB_NOLOCK);
+    }
+
+    private static LmdbEnvironment openReadOnly(Path folder, String what, int databases, EnvFlags locking) {
         LmdbLibrary.require(what + " " + folder.toAbsolutePath());
         try {
             Env<ByteBuffer> env = Env.create(new LmdbBuffers())
                     .setMapSize(Files.size(folder.resolve(DATA_FILE)) + READER_HEADROOM_BYTES)
                     .setMaxDbs(databases)
-                    .open(folder.toFile(), EnvFlags.MDB_NOTLS, EnvFlags.MDB_RDONLY_ENV);
+                    .open(folder.toFile(), locking, EnvFlags.MDB_RDONLY_ENV);
             return new LmdbEnvironment(folder, what, null, env);
         } catch (LmdbException | IOException e) {
             throw failure("cannot be opened", what, folder, e);
@@ -158,6 +171,17 @@ public final class LmdbEnvironment implements AutoCloseable {
     public Dbi<ByteBuffer> database(String name) {
         try {
             return env.openDbi(name, DbiFlags.MDB_CREATE);
+        } catch (LmdbException e) {
+            throw failure("cannot be opened", what, folder, e);
+        }
+    }
+
+    /** Opens a database without creating it, and returns null if there is none. */
+    public @Nullable Dbi<ByteBuffer> existingDatabase(String name) {
+        try {
+            return env.openDbi(name, new DbiFlags[0]);
+        } catch (Dbi.KeyNotFoundException e) {
+            return null;
         } catch (LmdbException e) {
             throw failure("cannot be opened", what, folder, e);
         }
@@ -307,6 +331,11 @@ public final class LmdbEnvironment implements AutoCloseable {
     /** Creates the failure for corruption that a read detected. */
     public StorageFailure damaged(String place, String how) {
         return damaged(data(), what, place + ": " + how);
+    }
+
+    /** Creates the failure for corruption, from a description of its place and kind. */
+    public StorageFailure damaged(@Nullable String description) {
+        return damaged(data(), what, String.valueOf(description));
     }
 
     private static StorageFailure damaged(Path file, String what, String how) {

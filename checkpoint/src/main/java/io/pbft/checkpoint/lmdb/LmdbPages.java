@@ -200,7 +200,7 @@ public final class LmdbPages {
      * transaction with that ID, so that the pages are not reused.
      *
      * @param after the key after which to start
-     * @param leaves the number of leaf pages to check, along with their overflow values
+     * @param leaves the approximate number of leaf and overflow pages to check
      * @throws Damage if corruption is found
      */
     public static Seen checkSome(
@@ -392,7 +392,12 @@ public final class LmdbPages {
                 if (key.compareTo(some.after) <= 0) {
                     continue;
                 }
+                if (some.leavesLeft <= 0) {
+                    some.cut = true;
+                    return;
+                }
                 some.last = key;
+                some.leavesLeft -= page.valueBytes(i) / pageBytes;
             }
             walkValue(page, i, content, count);
         }

@@ -14,7 +14,7 @@ import org.slf4j.LoggerFactory;
  *
  * <pre>
  * mvn -q -o -pl checkpoint -am test -Djacoco.skip -Dtest=ByHandTest -Dsurefire.failIfNoSpecifiedTests=false \
- *     -Dby.hand="CheckpointBench FOLDER 10000 100000 1000000 10000000"
+ *     -Dby.hand="CheckpointBench FOLDER 1000000 2000000 3000 25000"
  * </pre>
  */
 @EnabledIfSystemProperty(named = "by.hand", matches = ".+")

@@ -7,12 +7,14 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.checkpoint.io.Folders;
+import io.pbft.checkpoint.lmdb.LmdbEnvironment;
 import io.pbft.checkpoint.lmdb.LmdbEnvironment.PartSize;
 import io.pbft.checkpoint.store.MemoryStateStore;
 import io.pbft.checkpoint.tree.StateInstall;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -26,11 +28,12 @@ import java.util.concurrent.Semaphore;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import org.lmdbjava.Txn;
 
 /** Interrupts a multi-transaction install after each transaction, and checks that the next start completes it. */
 @Timeout(120)
 class InstallCrashTest {
-    private static final long PART_BYTES = 256 << 10;
+    private static final long PART_BYTES = 128 << 10;
 
     /** Small enough that an install must grow the map first. */
     private static final long MAP_BYTES = 1 << 20;
@@ -127,6 +130,21 @@ class InstallCrashTest {
         }
     }
 
+    private long unreferencedBlocks() {
+        try (LmdbEnvironment env = LmdbEnvironment.openStopped(folder.resolve("state"), "the state", 4)) {
+            StateTables tables = new StateTables(StateTables.Databases.open(env));
+            try (Txn<ByteBuffer> txn = env.read()) {
+                return tables.log().nextBlock(txn) - 1 - (tables.versions(txn).lastAddress() >>> 16);
+            }
+        }
+    }
+
+    private void crashDuringSwitch() throws Exception {
+        for (int parts = 1; LmdbStateStore.inspect(folder).seq() != SEQ; parts++) {
+            assertThat(installUntil(parts)).isFalse();
+        }
+    }
+
     private void assertWhole() {
         try (LmdbStateStore store = open()) {
             assertThat(store.seq()).isEqualTo(SEQ);
@@ -149,8 +167,15 @@ class InstallCrashTest {
         while (!installUntil(parts)) {
             LmdbStateStore.Contents found = LmdbStateStore.inspect(folder);
             assertThat(found.damages()).isEmpty();
-            assertThat(found.seq()).isEqualTo(SEQ);
-            wholeAtOnce += isWholeAfterNoOrOnePart() ? 1 : 0;
+            if (found.seq() == SEQ) {
+                wholeAtOnce += isWholeAfterNoOrOnePart() ? 1 : 0;
+            } else {
+                // The import has no effect, and the staged nodes remain.
+                assertThat(found.seq()).isEqualTo(5);
+                open().close();
+                assertThat(unreferencedBlocks()).isZero();
+                assertThat(installUntil(Integer.MAX_VALUE)).isTrue();
+            }
             assertWhole();
             localWith(before);
             parts++;
@@ -203,11 +228,11 @@ class InstallCrashTest {
     }
 
     @Test
-    void smallInstallUsesOneTransaction() throws Exception {
-        assertThat(cutEverywhere(3, 5)).isEqualTo(2);
+    void smallInstallUsesOneTransactionForImportAndOneForSwitch() throws Exception {
+        assertThat(cutEverywhere(3, 5)).isEqualTo(3);
     }
 
-    /** The tree is inconsistent between two transactions, which the scrub must not report as corruption. */
+    /** The key index matches neither tree between two transactions, which the scrub must not report as corruption. */
     @Test
     void scrubDuringInstallFindsNoCorruption() throws Exception {
         sourceWith(1_000);
@@ -234,7 +259,7 @@ class InstallCrashTest {
     void nextInstallStartsWithZeroProgress() throws Exception {
         sourceWith(1_000);
         localWith(1_000);
-        assertThat(installUntil(3)).isFalse();
+        crashDuringSwitch();
         put(source.state(), 0, 1_000, 3);
         source.checkpoint(SEQ + 1, Map.of(), root -> target = root);
         try (LmdbStateStore store = open()) {
@@ -256,11 +281,11 @@ class InstallCrashTest {
 
     /** Neither the old nor the new state is complete, so the store must report corruption to trigger a new fetch. */
     @Test
-    void corruptStagingAfterCrashIsStateCorruption() throws Exception {
+    void corruptTargetAfterCrashIsStateCorruption() throws Exception {
         sourceWith(1_000);
         localWith(1_000);
-        assertThat(installUntil(3)).isFalse();
-        damageStaged("v2 v2 v2 ");
+        crashDuringSwitch();
+        damage("v2 v2 v2 ");
         assertThatThrownBy(this::open)
                 .isInstanceOfSatisfying(
                         StorageFailure.class,
@@ -270,7 +295,7 @@ class InstallCrashTest {
     }
 
     /** Corrupts every occurrence of the text in the file. */
-    private void damageStaged(String text) throws IOException {
+    private void damage(String text) throws IOException {
         Path data = folder.resolve("state/data.mdb");
         String bytes = Files.readString(data, StandardCharsets.ISO_8859_1);
         Files.writeString(data, bytes.replace(text, "v2 x2 v2 "), StandardCharsets.ISO_8859_1);

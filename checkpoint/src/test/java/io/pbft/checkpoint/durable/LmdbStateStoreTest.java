@@ -422,7 +422,7 @@ public class LmdbStateStoreTest extends StateStoreContract {
     void unsupportedFormatIsRejected() {
         open().close();
         try (Env<ByteBuffer> env = Env.create(new LmdbBuffers())
-                .setMaxDbs(4)
+                .setMaxDbs(StateTables.TABLES_MAX)
                 .open(folder.resolve("one/state").toFile())) {
             java.util.zip.CRC32C crc = new java.util.zip.CRC32C();
             byte[] key = "format".getBytes(StandardCharsets.UTF_8);

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.pbft.checkpoint.tree.StateTree;
 import io.pbft.crypto.Bytes;
 import java.util.Optional;
+import java.util.function.BiPredicate;
 import org.junit.jupiter.api.Test;
 
 /** Tests the overlay's memory use. {@link io.pbft.checkpoint.store.StateStoreContract} covers its reads. */
@@ -19,7 +20,7 @@ class OverlayTest {
         }
 
         @Override
-        public void scan(Bytes first, StateTables.EntrySink sink) {
+        public void scan(Bytes prefix, Bytes first, BiPredicate<Bytes, Bytes> sink) {
             // Nothing is durable.
         }
     });

@@ -24,27 +24,27 @@ final class ReaderChild {
     public static void main(String[] arguments) throws IOException {
         Path signs = Path.of(arguments[1]);
         try (Env<ByteBuffer> env = Env.create(new LmdbBuffers())
-                .setMaxDbs(StateTables.Databases.COUNT)
+                .setMaxDbs(StateTables.TABLES_MAX)
                 .open(Path.of(arguments[0]).toFile(), EnvFlags.MDB_RDONLY_ENV, EnvFlags.MDB_NOTLS)) {
-            Dbi<ByteBuffer> entries = env.openDbi(StateCheck.ENTRIES);
-            read(env, entries, signs);
+            Dbi<ByteBuffer> blocks = env.openDbi(StateTables.BLOCKS);
+            read(env, blocks, signs);
         }
     }
 
-    private static void read(Env<ByteBuffer> env, Dbi<ByteBuffer> entries, Path signs) throws IOException {
+    private static void read(Env<ByteBuffer> env, Dbi<ByteBuffer> blocks, Path signs) throws IOException {
         try (Txn<ByteBuffer> txn = env.txnRead()) {
-            long before = sum(entries, txn);
+            long before = sum(blocks, txn);
             Files.createFile(signs.resolve(READING));
             while (!Files.exists(signs.resolve(GO_ON))) {
                 LockSupport.parkNanos(1_000_000);
             }
-            ChildProcess.reports().println(sum(entries, txn) == before ? "the same" : "something else");
+            ChildProcess.reports().println(sum(blocks, txn) == before ? "the same" : "something else");
         }
     }
 
-    private static long sum(Dbi<ByteBuffer> entries, Txn<ByteBuffer> txn) {
+    private static long sum(Dbi<ByteBuffer> blocks, Txn<ByteBuffer> txn) {
         LmdbHistory.Sum sum = new LmdbHistory.Sum();
-        entries.iterate(txn).forEach(record -> sum.check(StateCheck.ENTRIES, record.key(), record.val()));
+        blocks.iterate(txn).forEach(record -> sum.check(StateTables.BLOCKS, record.key(), record.val()));
         return sum.value();
     }
 }

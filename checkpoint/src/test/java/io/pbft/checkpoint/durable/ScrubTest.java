@@ -3,7 +3,6 @@ package io.pbft.checkpoint.durable;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.pbft.checkpoint.StateView;
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.checkpoint.io.CheckedFile;
 import io.pbft.checkpoint.journal.JournalEntry;
@@ -39,6 +38,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.LinkedBlockingQueue;
@@ -46,6 +46,8 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import org.lmdbjava.Txn;
 
 /** Tests that the scrub detects and repairs corruption while the replica is running. */
@@ -94,35 +96,9 @@ class ScrubTest {
         }
     }
 
-    /** Selects a copy by the byte before its key, which is 0 in an LMDB entry and the key size in a tree leaf. */
-    private enum In {
-        ENTRIES,
-        TREE
-    }
-
-    /**
-     * Corrupts a key's value in place, in every page of the open file including stale ones.
-     *
-     * @param in which of the two copies of a small value to corrupt; a large value exists only as an entry
-     */
-    private void flip(In in, int key) throws IOException {
-        byte[] bytes = Files.readAllBytes(data());
-        byte[] name = ("\u0001key " + key).getBytes(StandardCharsets.UTF_8);
-        byte[] value = text(key).getBytes(StandardCharsets.UTF_8);
-        byte before = (byte) (in == In.ENTRIES ? 0 : name.length);
-        int flipped = 0;
-        try (FileChannel channel = FileChannel.open(data(), StandardOpenOption.WRITE)) {
-            for (int i = 1; i + name.length + Integer.BYTES + value.length <= bytes.length; i++) {
-                int at = i + name.length + Integer.BYTES;
-                if (bytes[i - 1] == before
-                        && Arrays.equals(bytes, i, i + name.length, name, 0, name.length)
-                        && Arrays.equals(bytes, at, at + value.length, value, 0, value.length)) {
-                    channel.write(ByteBuffer.wrap(new byte[] {(byte) (bytes[at + 5] ^ 4)}), at + 5L);
-                    flipped++;
-                }
-            }
-        }
-        assertThat(flipped).isPositive();
+    /** Corrupts a key's value in place, in every page of the open file including stale ones. */
+    private void flip(int key) throws IOException {
+        flipAll(Bytes.utf8(text(key)), 5);
     }
 
     private void restoreFrom(StateStore other, LmdbStateStore store) throws InterruptedException {
@@ -189,13 +165,13 @@ class ScrubTest {
                 throw new IllegalStateException("a partial check must not call end()");
             }
         };
-        try (LmdbEnvironment env =
-                        LmdbEnvironment.open(folder.resolve("one/state"), "the state", 1 << 30, 4, new StateCheck());
+        try (LmdbEnvironment env = LmdbEnvironment.open(
+                        folder.resolve("one/state"), "the state", 1 << 30, StateTables.TABLES_MAX, new StateCheck());
                 Txn<ByteBuffer> txn = env.read();
                 CheckedFile file = CheckedFile.uncached(env.data())) {
             Optional<Bytes> next = Optional.of(Bytes.EMPTY);
             while (next.isPresent()) {
-                next = LmdbPages.checkSome(file, txn.getId(), StateCheck.ENTRIES, next.get(), 2, values)
+                next = LmdbPages.checkSome(file, txn.getId(), StateTables.KEYS, next.get(), 2, values)
                         .next();
             }
         }
@@ -203,61 +179,72 @@ class ScrubTest {
         assertThat(seen.values()).allMatch(times -> times == 1);
     }
 
-    @Test
-    void smallValueIsRepairedFromItsLeaf() throws Exception {
+    /** Execution cannot wait for a repair, so it must fail instead of returning a wrong value. */
+    @ParameterizedTest
+    @ValueSource(ints = {17, 40})
+    void readOfCorruptValueFails(int key) throws Exception {
+        try (LmdbStateStore store = open("one")) {
+            fill(store);
+            checkpoint(store);
+            flip(key);
+            assertThatThrownBy(() -> store.state().get(Bytes.utf8("key " + key)))
+                    .isInstanceOf(StorageFailure.class);
+            assertThatThrownBy(() -> store.state().scan(Bytes.EMPTY, Bytes.EMPTY, 2 * ENTRIES))
+                    .isInstanceOf(StorageFailure.class)
+                    .hasMessageContaining("restart this replica to fetch the state from its peers");
+        }
+        assertThat(LmdbStateStore.inspect(folder.resolve("one")).damages()).hasSize(1);
+    }
+
+    /** Peers cannot supply links, so the children of a node that lost them are fetched too. */
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void corruptInnerNodeIsRepairedWithOrWithoutItsLinks(boolean linksLost) throws Exception {
         LmdbStateStore store = open("one");
         fill(store);
         checkpoint(store);
-        flip(In.ENTRIES, 17);
-        pass(store);
-        while (store.repairs().repaired() < 1) {
-            Thread.onSpinWait();
+        try (LmdbStateStore other = open("other")) {
+            fill(other);
+            seq--;
+            checkpoint(other);
+            Bytes content = other.node(seq, Bytes.fromHex("03")).orElseThrow().content();
+            // The links follow the content, and each starts with an address.
+            flipAll(content, linksLost ? content.size() + 4 : 20);
+            pass(store);
+            checkpoint(store);
+            assertThat(store.lost().nodes().keySet()).containsExactly(Bytes.fromHex("03"));
+            restoreFrom(other, store);
+            assertThat(store.lost().nodes().isEmpty()).isEqualTo(!linksLost);
+            while (!store.lost().nodes().isEmpty()) {
+                restoreFrom(other, store);
+            }
+            assertThat(Trees.contents(store, 1)).as("an earlier checkpoint").isEqualTo(Trees.contents(other, 1));
         }
-        assertThat(store.repairs()).isEqualTo(new LmdbStateStore.Repairs(1, 1));
-        assertThat(store.lost().nodes()).isEmpty();
-        assertThat(store.state().get(Bytes.utf8("key 17"))).contains(Bytes.utf8(text(17)));
         assertWhole(store);
     }
 
-    /** Execution cannot wait for a repair, so the value is read from its copy in the leaf. */
+    /** Cleaning leaves a corrupt record in place, reports it, and continues after the repair. */
     @Test
-    void readOfCorruptSmallValueUsesLeafAndRepairsIt() throws Exception {
+    void cleaningReportsCorruptRecordsInsteadOfFailing() throws Exception {
         LmdbStateStore store = open("one");
         fill(store);
         checkpoint(store);
-        flip(In.ENTRIES, 17);
-        assertThat(store.state().get(Bytes.utf8("key 17"))).contains(Bytes.utf8(text(17)));
-        flip(In.ENTRIES, 40);
-        assertThatThrownBy(() -> store.state().get(Bytes.utf8("key 40"))).isInstanceOf(StorageFailure.class);
-        checkpoint(store);
-        assertThat(store.repairs()).isEqualTo(new LmdbStateStore.Repairs(1, 1));
-        store.close();
-        assertThat(LmdbStateStore.inspect(folder.resolve("one")).damages())
-                .singleElement()
-                .asString()
-                .contains(Bytes.utf8("key 40").toString());
-    }
-
-    /** The same applies to scans, for keys of any length. */
-    @Test
-    void aScanReadsDamagedSmallValuesFromTheirLeaves() throws Exception {
-        LmdbStateStore store = open("one");
-        fill(store);
-        Bytes longKey = Bytes.utf8("longer ".repeat(100));
-        store.state().put(longKey, Bytes.utf8(text(5)));
-        checkpoint(store);
-        List<StateView.Entry> whole = store.state().scan(Bytes.EMPTY, Bytes.EMPTY, 2 * ENTRIES);
-        flip(In.ENTRIES, 17);
-        flip(In.ENTRIES, 2_999);
-        flipBehind(longKey, text(5));
-        assertThat(store.state().scan(Bytes.EMPTY, Bytes.EMPTY, 2 * ENTRIES)).isEqualTo(whole);
-        checkpoint(store);
-        assertThat(store.repairs()).isEqualTo(new LmdbStateStore.Repairs(3, 3));
-        flip(In.ENTRIES, 40);
-        assertThatThrownBy(() -> store.state().scan(Bytes.EMPTY, Bytes.EMPTY, 2 * ENTRIES))
-                .isInstanceOf(StorageFailure.class)
-                .hasMessageContaining("restart this replica to fetch the state from its peers");
-        store.close();
+        try (LmdbStateStore other = open("other")) {
+            fill(other);
+            seq--;
+            checkpoint(other);
+            flip(17);
+            flip(40);
+            for (int round = 0; round < 12; round++) {
+                store.state().put(Bytes.utf8("key 0"), StateStoreContract.large(round, 200_000));
+                checkpoint(store);
+                store.release(seq, Set.of());
+            }
+            assertThat(store.lost().nodes().keySet()).containsExactlyInAnyOrder(leafOf(other, 17), valueOf(other, 40));
+            restoreFrom(other, store);
+            store.state().put(Bytes.utf8("key 0"), Bytes.utf8(text(0)));
+        }
+        assertWhole(store);
     }
 
     /** A corrupt node that a peer requests is repaired instead of served, and the replica does not halt. */
@@ -272,8 +259,8 @@ class ScrubTest {
             checkpoint(other);
             Bytes leaf = leafOf(other, 17);
             Bytes value = valueOf(other, 40);
-            flip(In.TREE, 17);
-            flip(In.ENTRIES, 40);
+            flip(17);
+            flip(40);
             for (Bytes path : List.of(leaf, value)) {
                 assertThat(store.node(store.seq(), path)).isEmpty();
                 assertThat(other.node(other.seq(), path)).isPresent();
@@ -317,9 +304,9 @@ class ScrubTest {
             seq--;
             checkpoint(other);
             assertThat(other.root()).isEqualTo(store.root());
-            flip(In.TREE, 17);
-            flip(In.TREE, 18);
-            flip(In.ENTRIES, 40);
+            flip(17);
+            flip(18);
+            flip(40);
             pass(store);
             checkpoint(store);
             assertThat(store.repairs()).isEqualTo(new LmdbStateStore.Repairs(3, 0));
@@ -346,7 +333,7 @@ class ScrubTest {
         checkpoint(store);
         try (LmdbStateStore other = open("other")) {
             fill(other);
-            flip(In.ENTRIES, 40);
+            flip(40);
             pass(store);
             checkpoint(store);
             Map<Bytes, Digest> before = store.lost().nodes();
@@ -370,7 +357,7 @@ class ScrubTest {
         LmdbStateStore store = open("one");
         fill(store);
         checkpoint(store);
-        flip(In.ENTRIES, 40);
+        flip(40);
         pass(store);
         checkpoint(store);
         assertThat(store.lost().nodes()).hasSize(1);
@@ -401,21 +388,16 @@ class ScrubTest {
             checkpoint(other);
             Bytes value = store.state().get(Bytes.utf8("key 40")).orElseThrow();
             flipDigestOf(value);
-            flip(In.ENTRIES, 40);
+            flip(40);
             pass(store);
             checkpoint(store);
-            assertThat(store.repairs().found()).isEqualTo(2);
             assertThat(store.lost().nodes()).hasSize(1);
             restoreFrom(other, store);
+            assertThat(store.repairs().found()).isEqualTo(2);
             assertThat(store.lost().nodes()).hasSize(1);
             restoreFrom(other, store);
         }
         assertWhole(store);
-    }
-
-    /** Corrupts a value that directly follows its key, as in the entry of a long key. */
-    private void flipBehind(Bytes key, String value) throws IOException {
-        flipAll(key.concat(Bytes.utf8(value)), key.size() + 3);
     }
 
     private void flipDigestOf(Bytes value) throws IOException {
@@ -430,7 +412,7 @@ class ScrubTest {
         try (FileChannel channel = FileChannel.open(data(), StandardOpenOption.WRITE)) {
             for (int i = 0; i + sought.length <= bytes.length; i++) {
                 if (Arrays.equals(bytes, i, i + sought.length, sought, 0, sought.length)) {
-                    channel.write(ByteBuffer.wrap(new byte[] {(byte) (bytes[i + at] ^ 1)}), i + (long) at);
+                    channel.write(ByteBuffer.wrap(new byte[] {(byte) (bytes[i + at] ^ 4)}), i + (long) at);
                     flipped++;
                 }
             }
@@ -525,13 +507,16 @@ class ScrubTest {
         checkpoint(store);
         SegmentJournal journal = SegmentJournal.open(folder.resolve("one"), Runnable::run, failures::add);
         try (Scrub scrub = Scrub.start(journal, store, Duration.ofMillis(20), failures::add)) {
-            flip(In.ENTRIES, 17);
+            StateNodes.Node leaf = store.node(seq, leafOf(store, 17)).orElseThrow();
+            flip(17);
             long passes = scrub.report().passes();
-            while (store.repairs().repaired() == 0 || scrub.report().passes() < passes + 2) {
+            while (store.lost().nodes().isEmpty() || scrub.report().passes() < passes + 2) {
                 StorageFailure failure = failures.poll(10, TimeUnit.MILLISECONDS);
                 assertThat(failure).isNull();
             }
             assertThat(scrub.report().journalDamages()).isEmpty();
+            store.restore(leaf);
+            checkpoint(store);
         }
         journal.close();
         assertWhole(store);

@@ -41,7 +41,7 @@ class SortedChangesTest {
             random.nextBytes(record);
             Optional<Bytes> change = random.nextInt(5) == 0 ? Optional.empty() : Optional.of(Bytes.wrap(record));
             if (model.putIfAbsent(Bytes.wrap(place), change) == null) {
-                change.ifPresentOrElse(r -> sorted.put(Bytes.wrap(place), r), () -> sorted.delete(Bytes.wrap(place)));
+                sorted.add(Bytes.wrap(place), change.orElse(null));
             }
         }
         return sorted;

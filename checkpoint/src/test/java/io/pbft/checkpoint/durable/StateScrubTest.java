@@ -1,46 +1,49 @@
 package io.pbft.checkpoint.durable;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.pbft.checkpoint.durable.StateRepair.Place;
+import io.pbft.checkpoint.StorageFailure;
 import io.pbft.checkpoint.lmdb.LmdbEnvironment;
 import io.pbft.checkpoint.tree.StateTree;
 import io.pbft.crypto.Bytes;
-import io.pbft.crypto.Digest;
-import io.pbft.protocol.message.StateNodes;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
-import java.util.Optional;
-import java.util.Random;
-import java.util.TreeMap;
+import java.util.concurrent.LinkedBlockingQueue;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Tests records that are missing, or that have valid checksums but do not match the tree. */
+/** Tests a key index whose pages are valid but whose keys do not match the tree. */
 class StateScrubTest {
     private static final int KEYS = 3_000;
-    private static final int VALUE_BYTES = 100;
 
     @TempDir
     private Path folder;
 
     private LmdbEnvironment env;
+    private StateTables.Databases databases;
     private StateTables tables;
 
     @BeforeEach
     void load() {
-        BulkLoad.load(folder, KEYS, VALUE_BYTES);
+        BulkLoad.load(folder, KEYS, 100);
         env = LmdbEnvironment.open(
                 folder.resolve("state"),
                 "the state",
                 LmdbStateStore.MAP_BYTES,
-                StateTables.Databases.COUNT,
+                StateTables.TABLES_MAX,
                 new StateCheck());
-        tables = new StateTables(StateTables.Databases.open(env));
+        databases = StateTables.Databases.open(env);
+        tables = new StateTables(databases);
     }
 
     @AfterEach
@@ -49,7 +52,7 @@ class StateScrubTest {
     }
 
     private List<Place> look() {
-        StateScrub scrub = new StateScrub(env, new StateTables(StateTables.Databases.open(env)));
+        StateScrub scrub = new StateScrub(env, new StateTables(databases));
         List<Place> found = new ArrayList<>(scrub.step());
         while (!scrub.isAtEnd()) {
             found.addAll(scrub.step());
@@ -57,49 +60,58 @@ class StateScrubTest {
         return found;
     }
 
-    private static Bytes place(int key) {
-        return StateTree.key(StateTree.APPLICATION, BulkLoad.key(key));
+    private static Bytes key(int number) {
+        return StateTree.key(StateTree.APPLICATION, BulkLoad.key(number));
     }
 
     @Test
-    void missingAndStaleEntriesAreRepaired() {
+    void missingKeyIsRepairedFromTheTree() {
         assertThat(look()).isEmpty();
-        env.write(txn -> {
-            tables.deleteEntry(txn, place(5));
-            tables.putEntry(txn, place(6), BulkLoad.value(new Random(1), VALUE_BYTES));
-        });
+        env.write(txn -> tables.keys().write(txn, key(5), null, false));
         List<Place> found = look();
-        assertThat(found).containsExactlyInAnyOrder(new Place(true, place(5)), new Place(true, place(6)));
-        StateRepair repair = new StateRepair(tables);
-        env.write(txn ->
-                found.forEach(place -> assertThat(repair.rewrite(txn, place)).isEmpty()));
+        assertThat(found).containsExactly(new Place(Place.Kind.ENTRY, key(5)));
+        DamagedRecords damaged = new DamagedRecords(env, tables, Runnable::run, () -> {});
+        damaged.found(found);
+        assertThat(damaged.repairs()).isEqualTo(new LmdbStateStore.Repairs(1, 1));
         assertThat(look()).isEmpty();
     }
 
+    /** Without a checksum, the scan would take the key for the end of its prefix and return too little. */
     @Test
-    void missingNodesAreRepairedFromPeers() {
-        Map<Bytes, Bytes> gone = new TreeMap<>();
-        env.write(txn -> {
-            for (Bytes path : List.of(Bytes.EMPTY, Bytes.fromHex("03"), Bytes.fromHex("0405"))) {
-                gone.put(path, Optional.ofNullable(tables.rawNode(txn, path)).orElseThrow());
-            }
-        });
-        for (Map.Entry<Bytes, Bytes> node : gone.entrySet()) {
-            env.write(txn -> tables.deleteNode(txn, node.getKey()));
-            StateScrub scrub = new StateScrub(env, new StateTables(StateTables.Databases.open(env)));
-            List<Place> found = scrub.step();
-            while (found.isEmpty() && !scrub.isAtEnd()) {
-                found = scrub.step();
-            }
-            assertThat(found).containsExactly(new Place(false, node.getKey()));
-            StateRepair repair = new StateRepair(new StateTables(StateTables.Databases.open(env)));
-            env.write(txn -> {
-                assertThat(repair.rewrite(txn, new Place(false, node.getKey())))
-                        .contains(new StateRepair.Wanted(node.getKey(), Digest.of(node.getValue())));
-                assertThat(repair.put(txn, new StateNodes.Node(node.getKey(), node.getValue())))
-                        .isTrue();
-            });
-            assertThat(look()).isEmpty();
+    void scanFailsOnAKeyWithAFlippedBit() throws IOException {
+        env.close();
+        try (LmdbStateStore store = BulkLoad.open(folder, new LinkedBlockingQueue<>());
+                FileChannel file = FileChannel.open(env.data(), StandardOpenOption.WRITE)) {
+            String bytes = Files.readString(env.data(), StandardCharsets.ISO_8859_1);
+            // In the index, the key follows its length in little-endian order.
+            int at = bytes.indexOf("\u000e\0\1user/00000005");
+            file.write(ByteBuffer.wrap(new byte[] {'w'}), at + 3L);
+            assertThatThrownBy(() -> store.state().scan(Bytes.utf8("user/"), Bytes.EMPTY, 100))
+                    .isInstanceOf(StorageFailure.class)
+                    .hasMessageContaining("key index");
         }
+    }
+
+    /** The number of keys is unchanged. */
+    @Test
+    void wrongKeyIsFoundByScrubScanAndStartup() {
+        env.write(txn -> {
+            tables.keys().write(txn, key(5), null, false);
+            tables.keys().add(txn, key(KEYS));
+        });
+        assertThatThrownBy(this::look).isInstanceOf(StorageFailure.class).hasMessageContaining("key index");
+
+        CurrentVersion current = new CurrentVersion(databases);
+        current.renew();
+        assertThatThrownBy(() -> current.scan(Bytes.EMPTY, key(0), (key, value) -> true))
+                .isInstanceOf(StorageFailure.class)
+                .hasMessageContaining("key index");
+        current.close();
+
+        env.close();
+        assertThat(LmdbStateStore.inspect(folder).damages())
+                .singleElement()
+                .asString()
+                .contains("key index");
     }
 }

@@ -85,6 +85,7 @@ class LmdbPagesTest {
     /** Any change to the header of a live page must be detected. */
     @Test
     void corruptLivePageHeaderIsDetected() throws IOException, LmdbPages.Damage {
+        BulkLoad.load(folder, 11_000, 1);
         work(1, 4);
         byte[] whole = Files.readAllBytes(data());
         // Identify live pages by overwriting each page, because unused and free pages may contain anything.
@@ -133,7 +134,7 @@ class LmdbPagesTest {
     /** A corrupt branch key would make LMDB search the wrong page and report a record as absent. */
     @Test
     void corruptBranchKeyIsDetected() throws IOException {
-        BulkLoad.load(folder, 3_000, 100);
+        BulkLoad.load(folder, 9_000, 1);
         byte[] whole = Files.readAllBytes(data());
         int tried = 0;
         for (int page = 2; page * PAGE_BYTES < whole.length; page++) {

@@ -12,7 +12,7 @@ import org.junit.jupiter.api.Test;
 class PackageOrderTest {
     /** For each parent package, its sub-packages. A sub-package may use only those that precede it. */
     private static final Map<String, String> ORDER = Map.of(
-            "io.pbft.checkpoint", "io journal tree store lmdb durable",
+            "io.pbft.checkpoint", "io journal tree store lmdb nodelog format1 durable",
             "io.pbft.replica.core", "replicated state execution checkpoint monitor ordering viewchange engine",
             "io.pbft.replica.server", "config net disk status doctor admin runtime",
             "io.pbft.cli",

@@ -65,7 +65,7 @@ class RepairTest {
 
     /** Causes corruption that halts a replica, and makes the replica encounter it. */
     enum Damage {
-        /** A large value, which is stored only once. */
+        /** A large value that a read needs. */
         LARGE_VALUE {
             @Override
             void strike(RepairTest test, TestCluster cluster) throws Exception {
@@ -73,8 +73,8 @@ class RepairTest {
                 cluster.run(new KvOperation.Get(key(1)).encode());
             }
         },
-        /** A small value and its copy in the tree's leaf, so that a scan finds neither. */
-        BOTH_COPIES {
+        /** A small value in a leaf that a scan needs. */
+        SMALL_VALUE {
             @Override
             void strike(RepairTest test, TestCluster cluster) throws Exception {
                 assertThat(test.flip(2)).isPositive();
@@ -165,13 +165,13 @@ class RepairTest {
             await(cluster, status -> status.disk().scrubs() > scrubbed + 1);
             assertThat(cluster.servers.get(ID).status().disk().damaged()).isZero();
 
-            // Large values are stored once, and small ones also in the leaves of the tree.
+            // These are four large values, and four small ones in three leaves.
             for (int i = 0; i < 8; i++) {
                 assertThat(flip(i)).isPositive();
             }
             await(
                     cluster,
-                    status -> status.disk().damaged() >= 8
+                    status -> status.disk().damaged() >= 7
                             && status.disk().repaired() == status.disk().damaged());
             ReplicaStatus repaired = cluster.servers.get(ID).status();
             assertThat(repaired.events().get("STATE_TRANSFER_STARTED")).isZero();

@@ -2,11 +2,9 @@ package io.pbft.checkpoint.durable;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.pbft.checkpoint.lmdb.LmdbEnvironment;
 import io.pbft.checkpoint.store.StateStore;
 import io.pbft.checkpoint.store.StateStoreContract;
 import io.pbft.checkpoint.tree.StateInstall;
-import io.pbft.checkpoint.tree.StateTree;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import java.io.IOException;
@@ -19,20 +17,15 @@ import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.Set;
-import java.util.TreeMap;
 import java.util.concurrent.LinkedBlockingQueue;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/**
- * Tests an undo log that is corrupt or that an older version left stale. {@link
- * io.pbft.checkpoint.store.HeldCheckpointsContract} covers normal use.
- */
+/** Tests a rollback to a corrupt checkpoint. {@link io.pbft.checkpoint.store.HeldCheckpointsContract} covers others. */
 @Timeout(120)
-class UndoLogTest {
+class RollbackTest {
     @TempDir
     Path folder;
 
@@ -54,43 +47,9 @@ class UndoLogTest {
         return root[0];
     }
 
-    /** Version 1 has only four tables and writes checkpoints without undo records. */
+    /** Only the earlier checkpoint is corrupt, and the current state is intact. */
     @Test
-    void staleUndoLogFromOlderVersionIsDiscarded() throws InterruptedException {
-        try (LmdbStateStore store = open("one")) {
-            checkpoint(store, 10, "first");
-            checkpoint(store, 20, "second");
-            assertThat(store.holds(10)).isTrue();
-        }
-        try (LmdbEnvironment env = LmdbEnvironment.open(
-                LmdbStateStore.folder(folder.resolve("one")), "the state", 1 << 30, 5, new StateCheck())) {
-            StateTables tables = new StateTables(StateTables.Databases.open(env));
-            env.write(txn -> {
-                Bytes key = StateTree.key(StateTree.APPLICATION, Bytes.utf8("k1"));
-                TreeMap<Bytes, Optional<Bytes>> change = new TreeMap<>(Map.of(key, Optional.of(Bytes.utf8("x"))));
-                StateTables.Head head = tables.head(txn).orElseThrow();
-                Digest root =
-                        tables.tree(txn).update(tables.root(txn, head), change).digest();
-                tables.putEntry(txn, key, Bytes.utf8("x"));
-                tables.putHead(txn, new StateTables.Head(30, root));
-            });
-        }
-        try (LmdbStateStore store = open("one")) {
-            assertThat(store.seq()).isEqualTo(30);
-            assertThat(store.holds(20)).isFalse();
-            assertThat(store.holds(10)).isFalse();
-            checkpoint(store, 40, "fourth");
-            assertThat(store.holds(30)).isTrue();
-        }
-        try (LmdbStateStore store = open("one")) {
-            assertThat(store.holds(30)).isTrue();
-            assertThat(store.node(30, Bytes.EMPTY)).isPresent();
-        }
-    }
-
-    /** Only the undo records are corrupt, and the current state is intact. */
-    @Test
-    void corruptUndoRecordFallsBackToFetching() throws IOException, InterruptedException {
+    void corruptEarlierCheckpointFallsBackToFetching() throws IOException, InterruptedException {
         Digest root;
         try (LmdbStateStore store = open("one");
                 LmdbStateStore other = open("other")) {
@@ -117,32 +76,6 @@ class UndoLogTest {
             assertThat(store.root()).isEqualTo(root);
             assertThat(store.state().get(Bytes.utf8("k7"))).contains(Bytes.utf8("the first value of 7"));
             assertThat(install.missing(Set.of(), 1)).isEmpty();
-        }
-    }
-
-    /** A step's records are unusable without its header, but the current state is unaffected. */
-    @Test
-    void corruptStepHidesOnlyEarlierCheckpoints() throws IOException, InterruptedException {
-        Digest first;
-        Digest second;
-        try (LmdbStateStore store = open("one")) {
-            first = checkpoint(store, 10, "first");
-            second = checkpoint(store, 20, "second");
-            checkpoint(store, 30, "third");
-            assertThat(store.holds(10)).isTrue();
-        }
-        flip(folder.resolve("one/state/data.mdb"), first.toBytes().toByteArray());
-        try (LmdbStateStore store = open("one")) {
-            assertThat(store.seq()).isEqualTo(30);
-            assertThat(store.holds(10)).isFalse();
-            assertThat(store.holds(20)).isTrue();
-        }
-        flip(folder.resolve("one/state/data.mdb"), second.toBytes().toByteArray());
-        try (LmdbStateStore store = open("one")) {
-            assertThat(store.holds(20)).isFalse();
-            assertThat(store.state().get(Bytes.utf8("k7"))).contains(Bytes.utf8("third7"));
-            checkpoint(store, 40, "fourth");
-            assertThat(store.holds(30)).isTrue();
         }
     }
 

@@ -1,0 +1,104 @@
+package io.pbft.checkpoint.durable;
+
+import io.pbft.checkpoint.lmdb.LmdbEnvironment;
+import io.pbft.checkpoint.lmdb.LmdbEnvironment.PartSize;
+import io.pbft.checkpoint.nodelog.Cleaning;
+import io.pbft.checkpoint.nodelog.CorruptRecord;
+import io.pbft.checkpoint.nodelog.LogWriter;
+import io.pbft.checkpoint.nodelog.NodeRef;
+import io.pbft.checkpoint.nodelog.TreeUpdate;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import org.lmdbjava.Txn;
+
+/**
+ * Writes checkpoints. It appends the changed nodes to the log, and then commits the key index and the new root in one
+ * transaction. A crash before that commit leaves only unreferenced blocks. Confined to the writer thread.
+ */
+final class CheckpointWriter {
+    /** LMDB buffers a transaction in native memory, so a large checkpoint commits its blocks in parts. */
+    private static final PartSize PART = new PartSize(8 << 20, () -> {});
+
+    /** An estimate of the log bytes that a change needs besides its key and value. */
+    private static final int NODE_BYTES_PER_CHANGE = 700;
+
+    private record IndexChange(Bytes lmdbKey, @Nullable Bytes record) {}
+
+    private final LmdbEnvironment env;
+    private final StateTables tables;
+    private final Consumer<Runnable> grow;
+
+    /** @param grow enlarges the map while no read transaction is open */
+    CheckpointWriter(LmdbEnvironment env, StateTables tables, Consumer<Runnable> grow) {
+        this.env = env;
+        this.tables = tables;
+        this.grow = grow;
+    }
+
+    /**
+     * Writes a checkpoint and returns its root.
+     *
+     * @param firstKept the checkpoints before this sequence number are discarded
+     * @param onCorrupt receives corrupt records that the checkpoint did not need
+     */
+    Digest write(long seq, List<Overlay.Change> changes, long firstKept, Consumer<CorruptRecord> onCorrupt) {
+        List<TreeUpdate.Change> sorted = changes.stream()
+                .map(change ->
+                        TreeUpdate.Change.of(change.place(), change.value().orElse(null)))
+                .sorted()
+                .toList();
+        Digest[] root = new Digest[1];
+        env.writeInParts(
+                PART,
+                parts -> {
+                    try (Txn<ByteBuffer> old = env.read()) {
+                        Versions before = tables.versions(old);
+                        Version next = update(parts, old, before.current(), seq, sorted, onCorrupt);
+                        tables.putVersions(parts.txn(), before.from(firstKept).then(next));
+                        root[0] = next.root().digest();
+                    } catch (CorruptRecord corrupt) {
+                        throw env.damaged(corrupt.getMessage());
+                    }
+                },
+                grow);
+        return root[0];
+    }
+
+    private Version update(
+            LmdbEnvironment.Parts parts,
+            Txn<ByteBuffer> old,
+            Version before,
+            long seq,
+            List<TreeUpdate.Change> changes,
+            Consumer<CorruptRecord> onCorrupt) {
+        Cleaning cleaning = tables.log().cleaning(old, before.root(), before.liveBytes(), estimateBytes(changes));
+        List<IndexChange> keys = new ArrayList<>();
+        LogWriter log = new LogWriter(tables.log(), parts);
+        TreeUpdate update = new TreeUpdate(
+                tables.tree(old),
+                log,
+                cleaning,
+                KeyIndex.changes((key, record) -> keys.add(new IndexChange(key, record))),
+                onCorrupt);
+        NodeRef root = update.apply(before.root(), changes);
+        log.flush();
+        keys.sort(Comparator.comparing(IndexChange::lmdbKey));
+        keys.forEach(key -> tables.keys().write(parts.txn(), key.lmdbKey(), key.record(), false));
+        return new Version(seq, root, before.liveBytes() + update.liveBytesAdded());
+    }
+
+    private static long estimateBytes(List<TreeUpdate.Change> changes) {
+        long bytes = 0;
+        for (TreeUpdate.Change change : changes) {
+            Bytes value = change.value();
+            bytes += NODE_BYTES_PER_CHANGE + change.key().size() + (value == null ? 0 : value.size());
+        }
+        return bytes;
+    }
+}

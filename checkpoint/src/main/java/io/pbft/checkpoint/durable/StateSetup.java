@@ -1,0 +1,144 @@
+package io.pbft.checkpoint.durable;
+
+import io.pbft.checkpoint.StorageFailure;
+import io.pbft.checkpoint.format1.Format1State;
+import io.pbft.checkpoint.lmdb.LmdbEnvironment;
+import io.pbft.checkpoint.lmdb.LmdbEnvironment.PartSize;
+import io.pbft.checkpoint.nodelog.KeyChanges;
+import io.pbft.checkpoint.nodelog.LogWriter;
+import io.pbft.checkpoint.nodelog.NodeRef;
+import io.pbft.checkpoint.nodelog.TreeDifference;
+import io.pbft.checkpoint.nodelog.TreeImport;
+import io.pbft.checkpoint.tree.CheckpointId;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+import org.lmdbjava.Txn;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Prepares a state file for use: creates an empty state, converts format 1, or completes an interrupted install.
+ *
+ * <p>The conversion copies every retained checkpoint into new tables of the same file. Its last transaction changes the
+ * format and deletes the old tables. Until then the old state is intact, so an interrupted conversion starts again.
+ */
+final class StateSetup {
+    private static final Logger LOG = LoggerFactory.getLogger(StateSetup.class);
+    private static final KeyChanges IGNORED = KeyIndex.changes((key, record) -> {});
+
+    private final LmdbEnvironment env;
+    private final StateTables tables;
+    private final PartSize part;
+    private final StateInstalls installs;
+
+    private StateSetup(StateTables.Databases databases, PartSize part) {
+        this.env = databases.env();
+        this.tables = new StateTables(databases);
+        this.part = part;
+        this.installs = new StateInstalls(env, tables, part, Runnable::run, () -> {});
+    }
+
+    /** @param check the check that the file passed before LMDB opened it */
+    static StateTables.Databases prepare(LmdbEnvironment env, StateCheck check, PartSize part) {
+        Optional<Integer> format = StateTables.format(env);
+        StateTables.Databases databases = StateTables.Databases.open(env);
+        StateSetup setup = new StateSetup(databases, part);
+        if (format.isEmpty()) {
+            setup.create();
+        } else if (format.get() == Format1State.FORMAT) {
+            setup.convert();
+        } else {
+            check.verifyTree(databases);
+            setup.installs.finish();
+        }
+        return databases;
+    }
+
+    private void create() {
+        NodeRef[] root = new NodeRef[1];
+        PartSize whole = new PartSize(Long.MAX_VALUE, () -> {});
+        env.writeInParts(
+                whole,
+                parts -> {
+                    LogWriter log = new LogWriter(tables.log(), parts);
+                    root[0] = log.appendEmptyTree();
+                    log.flush();
+                    tables.putFormat(parts.txn());
+                    tables.putVersions(parts.txn(), Versions.only(new Version(0, root[0], LogWriter.EMPTY_TREE_BYTES)));
+                },
+                Runnable::run);
+    }
+
+    private void convert() {
+        LOG.info("{}: converting the state from format 1, which earlier releases can then no longer open", env.data());
+        Format1State old = new Format1State(env);
+        installs.discardAfter(0);
+        Versions versions;
+        try {
+            versions = copy(old);
+        } catch (StorageFailure failure) {
+            // Return the space to the earlier release, which would never free it.
+            try {
+                installs.discardAfter(0);
+            } catch (StorageFailure too) {
+                failure.addSuppressed(too);
+            }
+            throw failure;
+        }
+        // Deleting a table closes its handle even if the transaction fails, so this one must not be repeated.
+        env.reserve(2, Runnable::run);
+        env.write(txn -> {
+            tables.putVersions(txn, versions);
+            tables.putFormat(txn);
+            old.delete(txn);
+        });
+    }
+
+    /** Fills the log and the key index. */
+    private Versions copy(Format1State old) {
+        Versions versions = importAll(old);
+        env.writeInParts(
+                part,
+                parts -> {
+                    try (SortedChanges keys = new SortedChanges(env.file(StateInstalls.SORT_FILE))) {
+                        installs.compare(null, versions.current().root(), keys);
+                        tables.keys().clear(parts.txn());
+                        installs.writeKeys(parts, keys);
+                    }
+                },
+                Runnable::run);
+        return versions;
+    }
+
+    private Versions importAll(Format1State old) {
+        List<CheckpointId> checkpoints;
+        try (Txn<ByteBuffer> txn = env.read()) {
+            checkpoints = old.checkpoints(txn);
+        }
+        List<Version> versions = new ArrayList<>();
+        for (int i = 0; i < checkpoints.size(); i++) {
+            CheckpointId id = checkpoints.get(i);
+            try {
+                versions.add(importOne(old, id, versions.isEmpty() ? null : versions.get(versions.size() - 1)));
+            } catch (TreeImport.SourceIncomplete e) {
+                if (i == checkpoints.size() - 1) {
+                    throw env.damaged("checkpoint " + id.seq(), String.valueOf(e.getMessage()));
+                }
+                LOG.warn("{}: discarding the earlier checkpoint {}: {}", env.data(), id.seq(), e.getMessage());
+            }
+        }
+        return new Versions(versions);
+    }
+
+    private Version importOne(Format1State old, CheckpointId id, @Nullable Version previous) {
+        NodeRef local = previous == null ? null : previous.root();
+        NodeRef root = installs.importTree(local, id.root(), old::source);
+        try (Txn<ByteBuffer> txn = env.read()) {
+            long added = new TreeDifference(tables.tree(txn), IGNORED, () -> {}).compare(local, root);
+            return new Version(id.seq(), root, added + (previous == null ? 0 : previous.liveBytes()));
+        }
+    }
+}

@@ -1,0 +1,189 @@
+package io.pbft.checkpoint.format1;
+
+import io.pbft.checkpoint.lmdb.CheckedRecords;
+import io.pbft.checkpoint.lmdb.LmdbEnvironment;
+import io.pbft.checkpoint.lmdb.LongKeys;
+import io.pbft.checkpoint.tree.CheckpointId;
+import io.pbft.checkpoint.tree.TreeNode;
+import io.pbft.checkpoint.tree.TreeSource;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Predicate;
+import java.util.function.UnaryOperator;
+import org.jspecify.annotations.Nullable;
+import org.lmdbjava.Cursor;
+import org.lmdbjava.Dbi;
+import org.lmdbjava.SeekOp;
+import org.lmdbjava.Txn;
+
+/**
+ * Reads a state of format 1. Not thread-safe.
+ *
+ * <pre>
+ * meta     "checkpoint" -> CRC-32C, seq (8), root (32); "installing" -> the same for an interrupted install, step (1)
+ * entries  {@link LongKeys#lmdbKey} -> CRC-32C, for a long key its size (2) and the key, value
+ * nodes    0x6e, path -> content of the node
+ * staging  0x6e, path -> node or large value from an unfinished transfer
+ * former   an undo log, which release 0.1.0 neither creates nor updates:
+ *          step (8), 00 -> CRC-32C, 01, the checkpoints before and after the step (40 each), record count (8)
+ *          step (8), 01, LMDB key of an entry -> CRC-32C, 00 if there was no entry, or 01 and its record
+ *          step (8), 02, path -> CRC-32C, 00 if there was no node, or 01 and its content
+ * </pre>
+ *
+ * <p>Every lookup has an expected digest, so it tries each table until the digest matches. The same lookup serves
+ * earlier checkpoints and an interrupted install.
+ */
+public final class Format1State {
+    public static final int FORMAT = 1;
+
+    static final String ENTRIES = "entries";
+    static final String NODES = "nodes";
+    static final Bytes CHECKPOINT = Bytes.utf8("checkpoint");
+    static final Bytes INSTALLING = Bytes.utf8("installing");
+    static final Bytes NODE_PREFIX = Bytes.utf8("n");
+
+    static final byte UNDO_STEP = 0;
+    static final byte UNDO_ENTRY = 1;
+    static final byte UNDO_NODE = 2;
+    static final int UNDO_HEADER_BYTES = Integer.BYTES + 1;
+
+    private final LmdbEnvironment env;
+    private final LmdbEnvironment.KeyBuffer buffer = new LmdbEnvironment.KeyBuffer();
+    private final Dbi<ByteBuffer> meta;
+    private final Dbi<ByteBuffer> entries;
+    private final Dbi<ByteBuffer> nodes;
+    private final Dbi<ByteBuffer> staging;
+    private final @Nullable Dbi<ByteBuffer> former;
+
+    public Format1State(LmdbEnvironment env) {
+        this.env = env;
+        this.meta = env.database("meta");
+        this.entries = env.database(ENTRIES);
+        this.nodes = env.database(NODES);
+        this.staging = env.database("staging");
+        this.former = env.existingDatabase("former");
+    }
+
+    private @Nullable Bytes get(Txn<ByteBuffer> txn, @Nullable Dbi<ByteBuffer> table, Bytes key) {
+        ByteBuffer record = table == null ? null : table.get(txn, buffer.of(key));
+        return record == null ? null : LmdbEnvironment.copy(record);
+    }
+
+    private @Nullable Bytes checked(Txn<ByteBuffer> txn, @Nullable Dbi<ByteBuffer> table, Bytes key) {
+        Bytes record = get(txn, table, key);
+        return record == null ? null : CheckedRecords.decode(key, record);
+    }
+
+    /** Returns the readable checkpoints, oldest first. After an interrupted install, that is only its target. */
+    public List<CheckpointId> checkpoints(Txn<ByteBuffer> txn) {
+        Bytes target = checked(txn, meta, INSTALLING);
+        if (target != null) {
+            return List.of(CheckpointId.read(target, 0));
+        }
+        Bytes current = checked(txn, meta, CHECKPOINT);
+        if (current == null) {
+            throw env.damaged("the record of the checkpoint", "it is missing");
+        }
+        List<CheckpointId> found = new ArrayList<>(List.of(CheckpointId.read(current, 0)));
+        for (long number = lastStep(txn); number > 0; number--) {
+            Bytes step = checked(txn, former, undoKey(number, UNDO_STEP, Bytes.EMPTY));
+            if (step == null || !CheckpointId.read(step, 1 + CheckpointId.BYTES).equals(found.get(0))) {
+                break;
+            }
+            found.add(0, CheckpointId.read(step, 1));
+        }
+        return found;
+    }
+
+    private long lastStep(Txn<ByteBuffer> txn) {
+        if (former == null) {
+            return 0;
+        }
+        try (Cursor<ByteBuffer> cursor = former.openCursor(txn)) {
+            return cursor.seek(SeekOp.MDB_LAST) ? cursor.key().getLong(0) : 0;
+        }
+    }
+
+    private static Bytes undoKey(long step, byte kind, Bytes key) {
+        return Bytes.wrap(ByteBuffer.allocate(Long.BYTES + 1)
+                        .putLong(step)
+                        .put(kind)
+                        .array())
+                .concat(key);
+    }
+
+    /** Returns the content of all {@link #checkpoints}. */
+    public TreeSource source(Txn<ByteBuffer> txn) {
+        return new Source(txn, lastStep(txn), checkpoints(txn).size() - 1);
+    }
+
+    /** Deletes the tables and records of this format. Staged nodes stay, unless an install has consumed them. */
+    public void delete(Txn<ByteBuffer> txn) {
+        meta.delete(txn, buffer.of(CHECKPOINT));
+        if (meta.delete(txn, buffer.of(INSTALLING))) {
+            staging.drop(txn, false);
+        }
+        entries.drop(txn, true);
+        nodes.drop(txn, true);
+        if (former != null) {
+            former.drop(txn, true);
+        }
+    }
+
+    private static Bytes skip(Bytes record, int bytes) {
+        return record.view(Math.min(bytes, record.size()), record.size());
+    }
+
+    private final class Source implements TreeSource {
+        private final Txn<ByteBuffer> txn;
+        private final long lastStep;
+        private final int steps;
+
+        Source(Txn<ByteBuffer> txn, long lastStep, int steps) {
+            this.txn = txn;
+            this.lastStep = lastStep;
+            this.steps = steps;
+        }
+
+        @Override
+        public @Nullable Bytes node(Bytes path, Digest digest) {
+            Predicate<Bytes> matches = content -> Digest.of(content).equals(digest);
+            Bytes found = find(get(txn, nodes, NODE_PREFIX.concat(path)), UNDO_NODE, path, record -> record, matches);
+            return found != null ? found : staged(path, matches);
+        }
+
+        @Override
+        public @Nullable Bytes value(Bytes path, Bytes key, Digest digest) {
+            Predicate<Bytes> matches = value -> TreeNode.digestOfValue(value).equals(digest);
+            int header = Integer.BYTES + (LongKeys.isLong(key) ? Short.BYTES + key.size() : 0);
+            Bytes lmdbKey = LongKeys.lmdbKey(key);
+            Bytes found =
+                    find(get(txn, entries, lmdbKey), UNDO_ENTRY, lmdbKey, record -> skip(record, header), matches);
+            return found != null ? found : staged(path, matches);
+        }
+
+        /** Tries the current record, and then the earlier ones in the undo log. */
+        private @Nullable Bytes find(
+                @Nullable Bytes current, byte kind, Bytes key, UnaryOperator<Bytes> content, Predicate<Bytes> matches) {
+            if (current != null && matches.test(content.apply(current))) {
+                return content.apply(current);
+            }
+            for (int back = 0; back < steps; back++) {
+                Bytes undo = get(txn, former, undoKey(lastStep - back, kind, key));
+                Bytes earlier = undo == null ? null : content.apply(skip(undo, UNDO_HEADER_BYTES));
+                if (earlier != null && matches.test(earlier)) {
+                    return earlier;
+                }
+            }
+            return null;
+        }
+
+        private @Nullable Bytes staged(Bytes path, Predicate<Bytes> matches) {
+            Bytes content = get(txn, staging, NODE_PREFIX.concat(path));
+            return content != null && matches.test(content) ? content : null;
+        }
+    }
+}

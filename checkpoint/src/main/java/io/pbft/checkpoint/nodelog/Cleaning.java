@@ -1,0 +1,41 @@
+package io.pbft.checkpoint.nodelog;
+
+/**
+ * The policy for reclaiming log space. Once the log is too large for the live data, each checkpoint moves the records
+ * that it still needs out of the oldest blocks. Every link states the oldest block of its subtree, so these records are
+ * found without reading the others. The blocks are deleted when no retained checkpoint needs them.
+ *
+ * <p>The work of one checkpoint is proportional to its own changes, so there is no compaction pause. Addresses are not
+ * hashed, so replicas may clean differently.
+ *
+ * @param requiredBefore the new tree must not use earlier blocks
+ * @param preferredBefore records in earlier blocks must move soon, so they are rewritten now if that is cheap
+ */
+public record Cleaning(long requiredBefore, long preferredBefore) {
+    /** Cleaning starts when the log has this size, in percent of the live data. A larger log needs fewer moves. */
+    private static final int LOG_PERCENT = 180;
+
+    /**
+     * Beyond this size, each checkpoint frees half of the excess. That bounds the log if changes write far more than
+     * their own size, as small changes to leaves with long keys do.
+     */
+    private static final int LOG_PERCENT_MAX = 250;
+
+    /** Keeps small states from cleaning at every checkpoint. */
+    private static final long SLACK_BYTES = 256 << 10;
+
+    /** The bytes freed for each byte of changes. It exceeds 1, so that the log shrinks after many deletions. */
+    private static final int PACE = 3;
+
+    /** The oldest quarter of the log counts as due soon. */
+    private static final int SOON_DIVISOR = 4;
+
+    static long bytesToFree(long logBytes, long liveBytes, long changedBytes) {
+        long paced = Math.min(logBytes - liveBytes * LOG_PERCENT / 100 - SLACK_BYTES, PACE * changedBytes);
+        return Math.max(paced, (logBytes - liveBytes * LOG_PERCENT_MAX / 100 - SLACK_BYTES) / 2);
+    }
+
+    static Cleaning upTo(long block, long nextBlock) {
+        return new Cleaning(block, block + (nextBlock - block) / SOON_DIVISOR);
+    }
+}

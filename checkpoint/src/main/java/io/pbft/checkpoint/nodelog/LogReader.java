@@ -1,0 +1,79 @@
+package io.pbft.checkpoint.nodelog;
+
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import java.nio.ByteBuffer;
+import org.jspecify.annotations.Nullable;
+import org.lmdbjava.Txn;
+
+/** Reads records from the {@link NodeLog}. It is valid as long as its transaction, which must be read-only. */
+final class LogReader {
+    /** Looking up a block in LMDB costs more than reading a node from it. */
+    private static final int CACHED_BLOCKS = 4096;
+
+    private final NodeLog log;
+    private final Txn<ByteBuffer> txn;
+    private final long[] numbers = new long[CACHED_BLOCKS];
+    private final @Nullable ByteBuffer[] blocks = new ByteBuffer[CACHED_BLOCKS];
+
+    LogReader(NodeLog log, Txn<ByteBuffer> txn) {
+        this.log = log;
+        this.txn = txn;
+    }
+
+    private @Nullable LogRecord record(long address) {
+        long number = NodeLog.block(address);
+        int slot = (int) (number % CACHED_BLOCKS);
+        if (numbers[slot] != number) {
+            blocks[slot] = log.get(txn, number);
+            numbers[slot] = number;
+        }
+        ByteBuffer block = blocks[slot];
+        return block == null ? null : LogRecord.read(block, NodeLog.offset(address));
+    }
+
+    /** Returns the node with this digest, or null if it is missing or corrupt. */
+    @Nullable
+    StoredNode node(long address, Digest digest) {
+        LogRecord record = record(address);
+        StoredNode node = record == null ? null : node(address, record);
+        return record != null
+                        && node != null
+                        && LogRecord.checksum(node.body(), node.links(), digest) == record.checksum()
+                ? node
+                : null;
+    }
+
+    /** Returns what remains of a corrupt node's body, or null. */
+    byte @Nullable [] unverifiedBody(long address) {
+        LogRecord record = record(address);
+        StoredNode node = record == null ? null : node(address, record);
+        return node == null ? null : node.body();
+    }
+
+    private @Nullable StoredNode node(long address, LogRecord record) {
+        if (record.kind() == LogRecord.NODE) {
+            return new StoredNode(record.payload(), record.links(), new StoredNode.Base(address, record.payload()));
+        }
+        long baseAddress = Patch.baseAddress(record.payload());
+        LogRecord base = record.kind() == LogRecord.PATCH && baseAddress >= 0 ? record(baseAddress) : null;
+        if (base == null || base.kind() != LogRecord.NODE) {
+            return null;
+        }
+        return new StoredNode(
+                Patch.apply(base.payload(), record.payload()),
+                record.links(),
+                new StoredNode.Base(baseAddress, base.payload()));
+    }
+
+    /** Returns the large value with this digest, or null if it is missing or corrupt. */
+    @Nullable
+    Bytes value(long address, Digest digest) {
+        LogRecord record = record(address);
+        return record != null
+                        && record.kind() == LogRecord.VALUE
+                        && LogRecord.checksum(record.payload(), 0, digest) == record.checksum()
+                ? Bytes.wrap(record.payload())
+                : null;
+    }
+}

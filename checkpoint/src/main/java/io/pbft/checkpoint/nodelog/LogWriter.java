@@ -1,0 +1,85 @@
+package io.pbft.checkpoint.nodelog;
+
+import io.pbft.checkpoint.lmdb.LmdbEnvironment;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import java.nio.ByteBuffer;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Appends records to the {@link NodeLog}. Call {@link #flush} after the last one. The blocks may be committed in
+ * several transactions, because they have no effect until a checkpoint references them.
+ */
+public final class LogWriter {
+    /** The live size of the tree without entries. */
+    public static final long EMPTY_TREE_BYTES = StoredNode.leaf(List.of()).liveBytes();
+
+    private static final int BLOCK_HEADER_BYTES = LogRecord.HEADER_BYTES + Long.BYTES;
+
+    private final NodeLog log;
+    private final LmdbEnvironment.Parts parts;
+    private final ByteBuffer usual = ByteBuffer.allocate(NodeLog.BLOCK_BYTES);
+    private ByteBuffer buffer = usual;
+    private long block;
+
+    public LogWriter(NodeLog log, LmdbEnvironment.Parts parts) {
+        this.log = log;
+        this.parts = parts;
+        this.block = log.nextBlock(parts.txn());
+    }
+
+    /** Appends the tree without entries. */
+    public NodeRef appendEmptyTree() {
+        return append(StoredNode.leaf(List.of()), null);
+    }
+
+    /** Appends a node, as a patch to {@code base} if that is given and the patch is small. */
+    NodeRef append(StoredNode node, StoredNode.@Nullable Base base) {
+        Digest digest = Digest.of(node.content());
+        int checksum = LogRecord.checksum(node.body(), node.links(), digest);
+        byte[] patch = base == null ? null : Patch.between(base.address(), base.body(), node.body());
+        if (base != null && patch != null) {
+            long address = append(new LogRecord(LogRecord.PATCH, node.links(), checksum, patch));
+            return new NodeRef(address, node.oldestBlockFrom(base.address()), node.count(), digest);
+        }
+        long address = append(new LogRecord(LogRecord.NODE, node.links(), checksum, node.body()));
+        return new NodeRef(address, node.oldestBlockFrom(address), node.count(), digest);
+    }
+
+    /** Appends a large value and returns its address. */
+    long appendValue(Bytes value, Digest digest) {
+        byte[] payload = value.toByteArray();
+        return append(new LogRecord(LogRecord.VALUE, 0, LogRecord.checksum(payload, 0, digest), payload));
+    }
+
+    private long append(LogRecord record) {
+        if (record.bytes() > buffer.remaining()) {
+            flush();
+        }
+        if (buffer.position() == 0) {
+            int needed = BLOCK_HEADER_BYTES + record.bytes();
+            buffer = needed > usual.capacity() ? ByteBuffer.allocate(needed) : usual;
+            byte[] number = ByteBuffer.allocate(Long.BYTES).putLong(block).array();
+            new LogRecord(LogRecord.BLOCK, 0, LogRecord.checksum(number, 0, Digest.ZERO), number).write(buffer);
+        }
+        long address = NodeLog.address(block, buffer.position());
+        record.write(buffer);
+        return address;
+    }
+
+    /** Returns the block that the next record may go to. */
+    long block() {
+        return block;
+    }
+
+    /** Ends the current block. */
+    public void flush() {
+        int bytes = buffer.position();
+        if (bytes > 0) {
+            log.append(parts.txn(), block++, buffer.flip());
+            buffer = usual.clear();
+            parts.wrote(0, bytes);
+        }
+    }
+}

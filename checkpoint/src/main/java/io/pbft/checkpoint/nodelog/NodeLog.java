@@ -1,0 +1,115 @@
+package io.pbft.checkpoint.nodelog;
+
+import io.pbft.checkpoint.lmdb.LmdbEnvironment;
+import io.pbft.crypto.Bytes;
+import java.nio.ByteBuffer;
+import org.jspecify.annotations.Nullable;
+import org.lmdbjava.Cursor;
+import org.lmdbjava.Dbi;
+import org.lmdbjava.PutFlags;
+import org.lmdbjava.SeekOp;
+import org.lmdbjava.Stat;
+import org.lmdbjava.Txn;
+
+/**
+ * The LMDB table that holds the log: block number (8) to a sequence of {@link LogRecord}s.
+ *
+ * <p>A block has at most 64 KiB, unless it holds one larger record. LMDB stores it in consecutive pages and never
+ * rewrites it, so the bytes written follow the size of the records and not the number of changed keys. The
+ * <em>address</em> of a record is its block number followed by a 16-bit offset. Keeping the log in LMDB makes a
+ * checkpoint atomic, and protects readers in other processes from the reuse of space.
+ */
+public final class NodeLog {
+    /** With LMDB's header, a full block fills its pages exactly. */
+    static final int BLOCK_BYTES = (64 << 10) - 16;
+
+    private static final int OFFSET_BITS = 16;
+
+    private final Dbi<ByteBuffer> table;
+    private final ByteBuffer key = ByteBuffer.allocateDirect(Long.BYTES);
+
+    public NodeLog(Dbi<ByteBuffer> table) {
+        this.table = table;
+    }
+
+    static long address(long block, int offset) {
+        return block << OFFSET_BITS | offset;
+    }
+
+    static long block(long address) {
+        return address >>> OFFSET_BITS;
+    }
+
+    static int offset(long address) {
+        return (char) address;
+    }
+
+    private ByteBuffer key(long block) {
+        return key.putLong(0, block);
+    }
+
+    public @Nullable ByteBuffer get(Txn<ByteBuffer> txn, long block) {
+        return table.get(txn, key(block));
+    }
+
+    void append(Txn<ByteBuffer> txn, long block, ByteBuffer content) {
+        table.reserve(txn, key(block), content.remaining(), PutFlags.MDB_APPEND).put(content);
+    }
+
+    /** Writes a block to new pages, if it still exists. This repairs the disk if the page cache is intact. */
+    public void rewrite(Txn<ByteBuffer> txn, long block) {
+        ByteBuffer stored = get(txn, block);
+        if (stored != null) {
+            Bytes content = LmdbEnvironment.copy(stored);
+            table.reserve(txn, key(block), content.size()).put(content.asReadOnlyBuffer());
+        }
+    }
+
+    /** Returns the number of the next block. The first block is 1, so no record has the address 0. */
+    public long nextBlock(Txn<ByteBuffer> txn) {
+        try (Cursor<ByteBuffer> cursor = table.openCursor(txn)) {
+            return cursor.seek(SeekOp.MDB_LAST) ? cursor.key().getLong(0) + 1 : 1;
+        }
+    }
+
+    /** Deletes the blocks before {@code block}. LMDB reuses their pages once no reader can see them. */
+    public void dropBefore(Txn<ByteBuffer> txn, long block) {
+        try (Cursor<ByteBuffer> cursor = table.openCursor(txn)) {
+            while (cursor.seek(SeekOp.MDB_FIRST) && cursor.key().getLong(0) < block) {
+                cursor.delete();
+            }
+        }
+    }
+
+    /** Deletes the blocks after the one that contains {@code address}, and returns whether there were any. */
+    public boolean dropAfter(Txn<ByteBuffer> txn, long address) {
+        boolean dropped = false;
+        try (Cursor<ByteBuffer> cursor = table.openCursor(txn)) {
+            while (cursor.seek(SeekOp.MDB_LAST) && cursor.key().getLong(0) > block(address)) {
+                cursor.delete();
+                dropped = true;
+            }
+        }
+        return dropped;
+    }
+
+    /** Decides what a checkpoint with about {@code changedBytes} of new records should move; see {@link Cleaning}. */
+    public Cleaning cleaning(Txn<ByteBuffer> txn, NodeRef root, long liveBytes, long changedBytes) {
+        Stat stat = table.stat(txn);
+        long logBytes = (stat.leafPages + stat.overflowPages) * stat.pageSize;
+        long end = root.oldestBlock();
+        try (Cursor<ByteBuffer> cursor = table.openCursor(txn)) {
+            boolean found = cursor.seek(SeekOp.MDB_FIRST);
+            // Only earlier checkpoints need these blocks.
+            for (; found && cursor.key().getLong(0) < root.oldestBlock(); found = cursor.next()) {
+                logBytes -= cursor.val().remaining();
+            }
+            long left = Cleaning.bytesToFree(logBytes, liveBytes, changedBytes);
+            for (; found && left > 0; found = cursor.next()) {
+                left -= cursor.val().remaining();
+                end = cursor.key().getLong(0) + 1;
+            }
+        }
+        return Cleaning.upTo(end, nextBlock(txn));
+    }
+}

@@ -1,0 +1,243 @@
+package io.pbft.checkpoint.nodelog;
+
+import io.pbft.checkpoint.tree.StateTree;
+import io.pbft.checkpoint.tree.TreeNode;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A tree node in its stored form, which is read in place. The links are local to this replica and are not hashed.
+ *
+ * <pre>
+ * body   the encoding of the {@link TreeNode} | one link for each child or large value, in order
+ * link   address (8) | number of blocks from the oldest record of the subtree to that address (4)
+ * </pre>
+ */
+final class StoredNode {
+    static final int LINK_BYTES = Long.BYTES + Integer.BYTES;
+
+    private static final byte INNER_TAG = 1;
+    private static final int INNER_HEADER_BYTES = 3;
+    private static final int LEAF_HEADER_BYTES = 2;
+    private static final int CHILD_BYTES = Long.BYTES + Digest.SIZE;
+
+    /** The complete record that a stored node was read from, or that its patch refers to. */
+    @SuppressWarnings("ArrayRecordComponent") // Bases are never compared.
+    record Base(long address, byte[] body) {}
+
+    private final byte[] body;
+    private final Bytes view;
+    private final int links;
+    private final @Nullable Base base;
+
+    /** @param base null if the node is not stored yet */
+    StoredNode(byte[] body, int links, @Nullable Base base) {
+        this.body = body;
+        this.view = Bytes.wrap(body);
+        this.links = links;
+        this.base = base;
+    }
+
+    static StoredNode leaf(List<LeafItem> items) {
+        int size = LEAF_HEADER_BYTES;
+        int links = 0;
+        for (LeafItem item : items) {
+            size += item.encoded().size();
+            links += item.isLarge() ? 1 : 0;
+        }
+        StoredNode leaf = new StoredNode(new byte[size + links * LINK_BYTES], links, null);
+        leaf.body[1] = (byte) items.size();
+        int at = LEAF_HEADER_BYTES;
+        int link = 0;
+        for (LeafItem item : items) {
+            item.encoded().copyTo(leaf.body, at);
+            at += item.encoded().size();
+            if (link < links && item.isLarge()) {
+                leaf.setLink(link++, item.valueAddress(), NodeLog.block(item.valueAddress()));
+            }
+        }
+        return leaf;
+    }
+
+    /** Returns an inner node with the given children, indexed by step. */
+    static StoredNode inner(@Nullable NodeRef[] children) {
+        StoredNode empty = new StoredNode(new byte[] {INNER_TAG, 0, 0}, 0, null);
+        return empty.withChildren((1 << StateTree.FANOUT) - 1, children);
+    }
+
+    /** Returns a copy of this inner node that takes the steps in the bit set {@code replaced} from {@code children}. */
+    StoredNode withChildren(int replaced, @Nullable NodeRef[] children) {
+        int bitmap = bitmap() & ~replaced;
+        for (int step = 0; step < StateTree.FANOUT; step++) {
+            bitmap |= children[step] == null ? 0 : 1 << step;
+        }
+        int count = Integer.bitCount(bitmap);
+        StoredNode node = new StoredNode(new byte[childAt(count) + count * LINK_BYTES], count, null);
+        ByteBuffer out = ByteBuffer.wrap(node.body).put(INNER_TAG).putShort((short) bitmap);
+        for (int i = 0; i < count; i++, bitmap &= bitmap - 1) {
+            int step = Integer.numberOfTrailingZeros(bitmap);
+            NodeRef child = children[step];
+            if (child == null) {
+                int old = linkOf(step);
+                System.arraycopy(body, childAt(old), node.body, childAt(i), CHILD_BYTES);
+                System.arraycopy(body, linkAt(old), node.body, node.linkAt(i), LINK_BYTES);
+            } else {
+                out.putLong(childAt(i), child.count());
+                child.digest().copyTo(node.body, childAt(i) + Long.BYTES);
+                node.setLink(i, child.address(), child.oldestBlock());
+            }
+        }
+        return node;
+    }
+
+    StoredNode withLink(int link, long address, long oldestBlock) {
+        StoredNode node = new StoredNode(body.clone(), links, null);
+        node.setLink(link, address, oldestBlock);
+        return node;
+    }
+
+    private void setLink(int link, long address, long oldestBlock) {
+        ByteBuffer.wrap(body, linkAt(link), LINK_BYTES)
+                .putLong(address)
+                .putInt(Math.toIntExact(NodeLog.block(address) - oldestBlock));
+    }
+
+    byte[] body() {
+        return body;
+    }
+
+    int links() {
+        return links;
+    }
+
+    @Nullable
+    Base base() {
+        return base;
+    }
+
+    /** Returns the encoding of the {@link TreeNode}. */
+    Bytes content() {
+        return view.view(0, linkAt(0));
+    }
+
+    boolean isLeaf() {
+        return body[0] != INNER_TAG;
+    }
+
+    long count() {
+        if (isLeaf()) {
+            return body[1];
+        }
+        long count = 0;
+        for (int link = 0; link < links; link++) {
+            count += count(link);
+        }
+        return count;
+    }
+
+    /** Returns the size of the complete records of this node and its large values. */
+    long liveBytes() {
+        long bytes = (long) LogRecord.HEADER_BYTES + body.length;
+        if (isLeaf() && links > 0) {
+            for (LeafItem item : items()) {
+                bytes += item.isLarge() ? LogRecord.HEADER_BYTES + item.valueBytes() : 0;
+            }
+        }
+        return bytes;
+    }
+
+    /** Returns the oldest block that this subtree needs, if the node's complete record is at {@code baseAddress}. */
+    long oldestBlockFrom(long baseAddress) {
+        long oldest = NodeLog.block(baseAddress);
+        for (int link = 0; link < links; link++) {
+            oldest = Math.min(oldest, oldestBlock(link));
+        }
+        return oldest;
+    }
+
+    private int linkAt(int link) {
+        return body.length - (links - link) * LINK_BYTES;
+    }
+
+    long address(int link) {
+        return view.getLong(linkAt(link));
+    }
+
+    long oldestBlock(int link) {
+        return NodeLog.block(address(link)) - view.getInt(linkAt(link) + Long.BYTES);
+    }
+
+    // Inner nodes.
+
+    private static int childAt(int link) {
+        return INNER_HEADER_BYTES + link * CHILD_BYTES;
+    }
+
+    private int bitmap() {
+        return (body[1] & 0xff) << 8 | (body[2] & 0xff);
+    }
+
+    /** Returns the link to the child at {@code step}, or -1 if there is no such child. */
+    int linkOf(int step) {
+        int bitmap = bitmap();
+        return (bitmap >> step & 1) == 0 ? -1 : Integer.bitCount(bitmap & ((1 << step) - 1));
+    }
+
+    long count(int link) {
+        return view.getLong(childAt(link));
+    }
+
+    @Nullable
+    NodeRef child(int step) {
+        int link = linkOf(step);
+        return link < 0
+                ? null
+                : new NodeRef(
+                        address(link),
+                        oldestBlock(link),
+                        count(link),
+                        Digest.copyOf(body, childAt(link) + Long.BYTES, Digest.SIZE));
+    }
+
+    // Leaves.
+
+    List<LeafItem> items() {
+        List<LeafItem> items = new ArrayList<>(body[1]);
+        int link = 0;
+        for (int at = LEAF_HEADER_BYTES, contentEnd = linkAt(0); at < contentEnd; ) {
+            int valueBytes = view.getInt(keyEnd(at));
+            int end = itemEnd(at, valueBytes);
+            items.add(new LeafItem(view.view(at, end), LeafItem.isLarge(valueBytes) ? address(link++) : 0));
+            at = end;
+        }
+        return items;
+    }
+
+    @Nullable
+    LeafItem find(byte[] key) {
+        int link = 0;
+        for (int at = LEAF_HEADER_BYTES, contentEnd = linkAt(0); at < contentEnd; ) {
+            int valueBytes = view.getInt(keyEnd(at));
+            int end = itemEnd(at, valueBytes);
+            if (Arrays.equals(body, at + Short.BYTES, keyEnd(at), key, 0, key.length)) {
+                return new LeafItem(view.view(at, end), LeafItem.isLarge(valueBytes) ? address(link) : 0);
+            }
+            link += LeafItem.isLarge(valueBytes) ? 1 : 0;
+            at = end;
+        }
+        return null;
+    }
+
+    private int keyEnd(int at) {
+        return at + Short.BYTES + (view.getInt(at) >>> Short.SIZE);
+    }
+
+    private int itemEnd(int at, int valueBytes) {
+        return keyEnd(at) + Integer.BYTES + (LeafItem.isLarge(valueBytes) ? Digest.SIZE : valueBytes);
+    }
+}

@@ -1,0 +1,189 @@
+package io.pbft.checkpoint.nodelog;
+
+import io.pbft.checkpoint.tree.StateTree;
+import io.pbft.checkpoint.tree.TreeNode;
+import io.pbft.checkpoint.tree.TreeSource;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import java.nio.ByteBuffer;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+import org.lmdbjava.Txn;
+
+/**
+ * Reads the trees in the {@link NodeLog} through one read-only transaction. Keys include their keyspace prefix. All
+ * methods throw {@link CorruptRecord} for the first corrupt record on their way.
+ */
+public final class StoredTree {
+    /** Every lookup passes through the top of the tree, so those nodes are cached. */
+    private static final int CACHED_DEPTH_MAX = 2;
+
+    private static final int CACHED_NODES = 1024;
+    private static final int CACHED_BODY_BYTES_MAX = 2048;
+
+    private record Found(StoredNode leaf, int depth, LeafItem item) {}
+
+    private final LogReader log;
+    private final long[] cachedAddresses = new long[CACHED_NODES];
+    private final @Nullable StoredNode[] cachedNodes = new StoredNode[CACHED_NODES];
+
+    public StoredTree(NodeLog log, Txn<ByteBuffer> txn) {
+        this.log = new LogReader(log, txn);
+    }
+
+    LogReader log() {
+        return log;
+    }
+
+    /** Returns the value of a key, or null if there is none. */
+    public @Nullable Bytes get(NodeRef root, Bytes key) {
+        Found found = find(root, key);
+        if (found == null) {
+            return null;
+        }
+        LeafItem item = found.item();
+        if (!item.isLarge()) {
+            return item.smallValue();
+        }
+        Bytes value = log.value(item.valueAddress(), item.valueDigest());
+        if (value == null) {
+            throw new CorruptRecord(pathOf(found), item.valueDigest(), key);
+        }
+        return value;
+    }
+
+    /** Returns the path of a key's large value or else of its leaf, or null if the tree does not contain the key. */
+    public @Nullable Bytes pathOf(NodeRef root, Bytes key) {
+        Found found = find(root, key);
+        return found == null ? null : pathOf(found);
+    }
+
+    private static Bytes pathOf(Found found) {
+        Bytes leaf = path(Digest.of(found.item().key()).toBytes(), found.depth());
+        return found.item().isLarge()
+                ? StateTree.valuePath(leaf, found.leaf().items().indexOf(found.item()))
+                : leaf;
+    }
+
+    @Nullable
+    LeafItem item(NodeRef root, Bytes key) {
+        Found found = find(root, key);
+        return found == null ? null : found.item();
+    }
+
+    private @Nullable Found find(NodeRef root, Bytes key) {
+        Bytes hash = Digest.of(key).toBytes();
+        NodeRef ref = root;
+        for (int depth = 0; ref != null; depth++) {
+            StoredNode node = cached(ref, depth);
+            if (node == null) {
+                throw new CorruptRecord(path(hash, depth), ref.digest(), null);
+            }
+            if (node.isLeaf()) {
+                LeafItem item = node.find(key.toByteArray());
+                return item == null ? null : new Found(node, depth, item);
+            }
+            ref = node.child(StateTree.step(hash, depth));
+        }
+        return null;
+    }
+
+    private static Bytes path(Bytes hash, int depth) {
+        byte[] path = new byte[depth];
+        for (int i = 0; i < depth; i++) {
+            path[i] = (byte) StateTree.step(hash, i);
+        }
+        return Bytes.wrap(path);
+    }
+
+    private @Nullable StoredNode cached(NodeRef ref, int depth) {
+        int slot = ref.digest().hashCode() & (CACHED_NODES - 1);
+        if (cachedAddresses[slot] == ref.address()) {
+            return cachedNodes[slot];
+        }
+        StoredNode node = log.node(ref.address(), ref.digest());
+        if (node != null && depth <= CACHED_DEPTH_MAX && node.body().length <= CACHED_BODY_BYTES_MAX) {
+            cachedAddresses[slot] = ref.address();
+            cachedNodes[slot] = node;
+        }
+        return node;
+    }
+
+    /**
+     * Returns the content of the node or large value at {@code path}, or null if there is none. Peers and backups
+     * receive it, so it is verified by its digest and not just by its checksum.
+     */
+    public @Nullable Bytes content(NodeRef root, Bytes path) {
+        boolean isValue = StateTree.isValuePath(path);
+        Bytes nodePath = isValue ? path.view(0, path.size() - 2) : path;
+        NodeRef ref = descend(root, nodePath);
+        if (ref == null) {
+            return null;
+        }
+        StoredNode node = verified(ref, nodePath);
+        if (!isValue) {
+            return node.content();
+        }
+        List<LeafItem> items = node.isLeaf() ? node.items() : List.of();
+        int index = path.get(path.size() - 1);
+        return index >= 0 && index < items.size() && items.get(index).isLarge()
+                ? verifiedValue(items.get(index), path)
+                : null;
+    }
+
+    /** Returns the tree at {@code root} as a source that reports corrupt content as missing. */
+    public TreeSource source(NodeRef root) {
+        return new TreeSource() {
+            @Override
+            public @Nullable Bytes node(Bytes path, Digest digest) {
+                try {
+                    return content(root, path);
+                } catch (CorruptRecord corrupt) {
+                    return null;
+                }
+            }
+
+            @Override
+            public @Nullable Bytes value(Bytes path, Bytes key, Digest digest) {
+                return node(path, digest);
+            }
+        };
+    }
+
+    private @Nullable NodeRef descend(NodeRef root, Bytes path) {
+        NodeRef ref = root;
+        for (int depth = 0; ref != null && depth < path.size(); depth++) {
+            StoredNode node = cached(ref, depth);
+            if (node == null) {
+                throw new CorruptRecord(path.slice(0, depth), ref.digest(), null);
+            }
+            int step = path.get(depth);
+            ref = node.isLeaf() || step < 0 || step >= StateTree.FANOUT ? null : node.child(step);
+        }
+        return ref;
+    }
+
+    StoredNode load(NodeRef ref, Bytes path) {
+        StoredNode node = log.node(ref.address(), ref.digest());
+        if (node == null) {
+            throw new CorruptRecord(path, ref.digest(), null);
+        }
+        return node;
+    }
+
+    StoredNode verified(NodeRef ref, Bytes path) {
+        StoredNode node = load(ref, path);
+        if (!Digest.of(node.content()).equals(ref.digest())) {
+            throw new CorruptRecord(path, ref.digest(), null);
+        }
+        return node;
+    }
+
+    Bytes verifiedValue(LeafItem item, Bytes path) {
+        Bytes value = log.value(item.valueAddress(), item.valueDigest());
+        if (value == null || !TreeNode.digestOfValue(value).equals(item.valueDigest())) {
+            throw new CorruptRecord(path, item.valueDigest(), item.key().compact());
+        }
+        return value;
+    }
+}

@@ -1,0 +1,280 @@
+package io.pbft.checkpoint.nodelog;
+
+import io.pbft.checkpoint.tree.StateTree;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Applies the changes of one checkpoint to a stored tree, and moves the records that {@link Cleaning} selects. It
+ * produces the same nodes as {@link StateTree#update}, which is the readable definition, but works on their encoding.
+ * The walk is depth-first and writes children before their parent, so it holds only one path in memory. Single use.
+ */
+public final class TreeUpdate {
+    /** Cleaning moves leaves of up to this many entries along with their siblings, to share the parent's rewrite. */
+    private static final int TINY_LEAF_ENTRIES = 4;
+
+    private static final StoredNode EMPTY = StoredNode.leaf(List.of());
+
+    /** The new value of a key, or null for a deletion. Changes sort in tree order. */
+    public record Change(
+            long hashPrefix,
+            Bytes hash,
+            Bytes key,
+            @Nullable Bytes value) implements Comparable<Change> {
+        public static Change of(Bytes key, @Nullable Bytes value) {
+            Bytes hash = Digest.of(key).toBytes();
+            return new Change(hash.getLong(0), hash, key, value);
+        }
+
+        @Override
+        public int compareTo(Change other) {
+            int order = Long.compareUnsigned(hashPrefix, other.hashPrefix);
+            return order != 0 ? order : hash.compareTo(other.hash);
+        }
+    }
+
+    /** A node that is not written yet, because its parent may still absorb it, and the record that it replaces. */
+    private record Draft(StoredNode node, StoredNode.@Nullable Base base) {}
+
+    private final StoredTree tree;
+    private final LogWriter log;
+    private final Cleaning cleaning;
+    private final KeyChanges keys;
+    private final Consumer<CorruptRecord> onCorrupt;
+    private final byte[] path = new byte[2 * Digest.SIZE];
+    private long liveBytesAdded;
+
+    /** @param onCorrupt receives corrupt records that cleaning left in place. Other corruption fails the update */
+    public TreeUpdate(
+            StoredTree tree, LogWriter log, Cleaning cleaning, KeyChanges keys, Consumer<CorruptRecord> onCorrupt) {
+        this.tree = tree;
+        this.log = log;
+        this.cleaning = cleaning;
+        this.keys = keys;
+        this.onCorrupt = onCorrupt;
+    }
+
+    /** Returns the new root. The changes must be sorted and have distinct keys. */
+    public NodeRef apply(NodeRef root, List<Change> changes) {
+        Draft draft = visit(root, 0, changes, cleaning.requiredBefore());
+        return draft == null ? root : write(draft);
+    }
+
+    /** Returns by how much the complete records of the new tree are larger than those of the old one. */
+    public long liveBytesAdded() {
+        return liveBytesAdded;
+    }
+
+    /** Returns the replacement of a subtree, or null if it stays. Records in blocks before {@code moveBefore} move. */
+    private @Nullable Draft visit(@Nullable NodeRef ref, int depth, List<Change> changes, long moveBefore) {
+        StoredNode node = ref == null ? EMPTY : tree.log().node(ref.address(), ref.digest());
+        if (node == null) {
+            CorruptRecord corrupt =
+                    new CorruptRecord(path(depth), Objects.requireNonNull(ref).digest(), null);
+            if (!changes.isEmpty()) {
+                throw corrupt;
+            }
+            onCorrupt.accept(corrupt);
+            return null;
+        }
+        StoredNode.Base base = node.base();
+        boolean cleans = ref != null && ref.oldestBlock() < moveBefore;
+        // After a repair, a link may protect more blocks than its subtree needs. Rewriting the node corrects it.
+        boolean mustMove = cleans
+                && base != null
+                && (NodeLog.block(base.address()) < moveBefore || node.oldestBlockFrom(base.address()) >= moveBefore);
+        StoredNode updated =
+                node.isLeaf() ? updateLeaf(node, depth, changes, cleans) : updateInner(node, depth, changes, cleans);
+        if (updated == null && !mustMove) {
+            return null;
+        }
+        liveBytesAdded -= ref == null ? 0 : node.liveBytes();
+        boolean patchable = base != null && NodeLog.block(base.address()) >= cleaning.preferredBefore();
+        return new Draft(updated == null ? node : updated, patchable ? base : null);
+    }
+
+    private Bytes path(int depth) {
+        return Bytes.copyOf(path, 0, depth);
+    }
+
+    private NodeRef write(Draft draft) {
+        liveBytesAdded += draft.node().liveBytes();
+        return log.append(draft.node(), draft.base());
+    }
+
+    private @Nullable StoredNode updateInner(StoredNode node, int depth, List<Change> changes, boolean cleans) {
+        @Nullable Draft[] drafts = new Draft[StateTree.FANOUT];
+        int replaced = 0;
+        long count = node.count();
+        for (int step = 0, from = 0; step < StateTree.FANOUT; step++) {
+            int to = from;
+            while (to < changes.size() && StateTree.step(changes.get(to).hash(), depth) == step) {
+                to++;
+            }
+            int link = node.linkOf(step);
+            boolean tiny = cleans && link >= 0 && node.count(link) <= TINY_LEAF_ENTRIES;
+            long moveBefore = tiny ? cleaning.preferredBefore() : cleaning.requiredBefore();
+            if (to > from || (cleans && link >= 0 && node.oldestBlock(link) < moveBefore)) {
+                path[depth] = (byte) step;
+                Draft draft = visit(node.child(step), depth + 1, changes.subList(from, to), moveBefore);
+                if (draft != null) {
+                    drafts[step] = draft;
+                    replaced |= 1 << step;
+                    count += draft.node().count() - (link < 0 ? 0 : node.count(link));
+                }
+            }
+            from = to;
+        }
+        if (replaced == 0) {
+            return null;
+        }
+        if (count <= StateTree.LEAF_ENTRIES_MAX) {
+            return collapse(node, depth, drafts);
+        }
+        @Nullable NodeRef[] children = new NodeRef[StateTree.FANOUT];
+        for (int step = 0; step < StateTree.FANOUT; step++) {
+            Draft draft = drafts[step];
+            children[step] = draft == null || draft.node().count() == 0 ? null : write(draft);
+        }
+        return node.withChildren(replaced, children);
+    }
+
+    /** Merges the children into one leaf. The shape rule guarantees that children this small are leaves. */
+    private StoredNode collapse(StoredNode node, int depth, @Nullable Draft[] drafts) {
+        List<LeafItem> items = new ArrayList<>();
+        for (int step = 0; step < StateTree.FANOUT; step++) {
+            Draft draft = drafts[step];
+            NodeRef child = node.child(step);
+            if (draft != null) {
+                items.addAll(draft.node().items());
+            } else if (child != null) {
+                StoredNode leaf = tree.load(child, StateTree.childPath(path(depth), step));
+                liveBytesAdded -= leaf.liveBytes();
+                items.addAll(leaf.items());
+            }
+        }
+        return StoredNode.leaf(items);
+    }
+
+    private @Nullable StoredNode updateLeaf(StoredNode leaf, int depth, List<Change> changes, boolean cleans) {
+        List<LeafItem> items = leaf.items();
+        boolean changed = cleans && leaf.links() > 0 && moveValues(items, depth, changes);
+        List<Change> inserted = new ArrayList<>();
+        for (Change change : changes) {
+            int index = indexOf(items, change.key());
+            if (index >= 0) {
+                changed |= replace(items, index, change);
+            } else if (change.value() != null) {
+                inserted.add(change);
+            }
+        }
+        if (inserted.isEmpty()) {
+            return changed ? StoredNode.leaf(items) : null;
+        }
+        return build(insert(items, inserted), depth);
+    }
+
+    private static int indexOf(List<LeafItem> items, Bytes key) {
+        for (int i = 0; i < items.size(); i++) {
+            if (items.get(i).key().equals(key)) {
+                return i;
+            }
+        }
+        return -1;
+    }
+
+    /** Overwrites or deletes an entry, and returns whether that changed it. */
+    private boolean replace(List<LeafItem> items, int index, Change change) {
+        Bytes value = change.value();
+        if (value == null) {
+            items.remove(index);
+            keys.removed(change.key());
+            return true;
+        }
+        LeafItem item = LeafItem.of(change.key(), value);
+        // An equal large value is written again, because moveValues has skipped it and it may be corrupt.
+        if (!item.isLarge() && item.encoded().equals(items.get(index).encoded())) {
+            return false;
+        }
+        items.set(index, withValue(item, value));
+        return true;
+    }
+
+    private LeafItem withValue(LeafItem item, Bytes value) {
+        return item.isLarge() ? item.at(log.appendValue(value, item.valueDigest())) : item;
+    }
+
+    /** Moves the old large values that are not about to change, and returns whether there were any. */
+    private boolean moveValues(List<LeafItem> items, int depth, List<Change> changes) {
+        boolean moved = false;
+        for (int i = 0; i < items.size(); i++) {
+            LeafItem item = items.get(i);
+            if (!item.isLarge()
+                    || NodeLog.block(item.valueAddress()) >= cleaning.requiredBefore()
+                    || changes.stream().anyMatch(change -> change.key().equals(item.key()))) {
+                continue;
+            }
+            Bytes value = tree.log().value(item.valueAddress(), item.valueDigest());
+            if (value == null) {
+                onCorrupt.accept(new CorruptRecord(
+                        StateTree.valuePath(path(depth), i),
+                        item.valueDigest(),
+                        item.key().compact()));
+            } else {
+                items.set(i, withValue(item, value));
+                moved = true;
+            }
+        }
+        return moved;
+    }
+
+    /** Merges new entries into a leaf's entries. A binary search avoids hashing most of the existing keys. */
+    private List<LeafItem> insert(List<LeafItem> items, List<Change> inserted) {
+        List<LeafItem> merged = new ArrayList<>(items.size() + inserted.size());
+        int next = 0;
+        for (Change change : inserted) {
+            int low = next;
+            for (int high = items.size(); low < high; ) {
+                int middle = (low + high) >>> 1;
+                if (hash(items.get(middle)).compareTo(change.hash()) < 0) {
+                    low = middle + 1;
+                } else {
+                    high = middle;
+                }
+            }
+            while (next < low) {
+                merged.add(items.get(next++));
+            }
+            Bytes value = Objects.requireNonNull(change.value());
+            merged.add(withValue(LeafItem.of(change.key(), value), value));
+            keys.added(change.key());
+        }
+        merged.addAll(items.subList(next, items.size()));
+        return merged;
+    }
+
+    private static Bytes hash(LeafItem item) {
+        return Digest.of(item.key()).toBytes();
+    }
+
+    /** Builds the subtree for entries in hash order, and writes all of it except its root. */
+    private StoredNode build(List<LeafItem> items, int depth) {
+        if (items.size() <= StateTree.LEAF_ENTRIES_MAX) {
+            return StoredNode.leaf(items);
+        }
+        int[] counts = new int[StateTree.FANOUT];
+        items.forEach(item -> counts[StateTree.step(hash(item), depth)]++);
+        @Nullable NodeRef[] children = new NodeRef[StateTree.FANOUT];
+        for (int step = 0, from = 0; step < StateTree.FANOUT; from += counts[step++]) {
+            if (counts[step] > 0) {
+                children[step] = write(new Draft(build(items.subList(from, from + counts[step]), depth + 1), null));
+            }
+        }
+        return StoredNode.inner(children);
+    }
+}
