@@ -103,6 +103,7 @@ final class FaultSchedule {
             case PAUSE -> replica(fault)::pause;
             case FAIL_DISK -> () -> replica(fault).health().failing(true);
             case SLOW_DISK -> () -> replica(fault).health().slow(true);
+            case STALL_STATE -> () -> replica(fault).health().stallState(fault.untilMicros());
             case LOSE_DISK ->
                 () -> {
                     processes.goes(replica(fault), replica(fault)::loseDisk);
@@ -141,6 +142,8 @@ final class FaultSchedule {
         return switch (fault.kind()) {
             case PAUSE -> replica(fault)::resume;
             case SLOW_DISK -> () -> replica(fault).health().slow(false);
+            // The stalled writes are already scheduled for this moment.
+            case STALL_STATE -> () -> {};
             case FAIL_DISK ->
                 () -> {
                     replica(fault).health().failing(false);

@@ -77,6 +77,8 @@ public record NodeFault(Kind kind, int replica, long atMicros, long untilMicros,
         FAIL_DISK("--fail-disk", Of.REPLICA, Form.SPAN, Harm.NONE),
         /** Makes writes 10 to 100 times slower. */
         SLOW_DISK("--slow-disk", Of.REPLICA, Form.SPAN, Harm.NONE),
+        /** Delays the writes of the state store until the fault ends. The journal is not affected. */
+        STALL_STATE("--stall-state", Of.REPLICA, Form.SPAN, Harm.NONE),
         /** Steps the replica's clock forward or backward. */
         STEP_CLOCK("--step-clock", Of.REPLICA, Form.STEP, Harm.NONE),
         /**

@@ -540,6 +540,9 @@ public final class Swarm {
         for (long i = between(1, 3); i > 0; i--) {
             long from = upTo(horizonMicros);
             NodeFault.Kind kind = chance(60) ? NodeFault.Kind.FAIL_DISK : NodeFault.Kind.SLOW_DISK;
+            if (kind == NodeFault.Kind.SLOW_DISK && chance(50)) {
+                kind = NodeFault.Kind.STALL_STATE;
+            }
             options.fault(kind, replica(), from, from + between(1, 400) * 1_000);
         }
         if (style != Style.NETWORK && faulty.size() < faultyMax && chance(30)) {

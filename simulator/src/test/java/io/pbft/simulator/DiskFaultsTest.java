@@ -69,6 +69,18 @@ class DiskFaultsTest {
                 .isGreaterThan(executed);
     }
 
+    /** The load would fill the window within the first second of the stall. */
+    @ParameterizedTest
+    @ValueSource(strings = {"0 1 2 3", "1 2", "0 3", "3"})
+    void stalledCheckpointsCauseNoViewChange(String replicas) {
+        String stalls = replicas.replaceAll("(\\d)", "--stall-state $1@0..8s");
+        SimResult result = run(
+                "--seed 25 --gst 0ms --clients 1 --ops 300 --think 0ms --parameters checkpointInterval=64,window=256,"
+                        + "requestTimeoutMillis=1000,fairnessTimeoutMillis=4000,batchOperationsMax=1 " + stalls);
+        ok(result);
+        assertThat(lines(result, "REQUEST_TIMED_OUT")).isEmpty();
+    }
+
     @Test
     void diskCorruptionPreventsStartup() {
         SimResult result = run("--seed 24 --corrupt-disk 1@50 --crash 1@200 --restart 1@300");

@@ -75,6 +75,7 @@ import picocli.CommandLine.Spec;
             "Disks:",
             "  --lose-disk I@T --corrupt-disk I@T --misdirect-disk I@T",
             "  --fail-disk I@T1..T2 --slow-disk I@T1..T2 --disk-latency MIN..MAX",
+            "  --stall-state I@T1..T2",
             "Clocks:",
             "  --clock-skew I=MS --clock-drift PPM",
             "  --step-clock I@T=STEP --step-client-clock J@T=STEP     such as -1500ms",

@@ -162,10 +162,24 @@ public final class Checks implements Watch {
                 && options.byzantineClients().values().stream()
                         .flatMap(List::stream)
                         .allMatch(lie -> lie.name().startsWith("partial-"))
-                && options.faults().stream().allMatch(fault -> fault.kind().isAdministered())
                 && !options.has(NodeFault.Kind.BREAK_IN)
+                && areHarmless(options.faults(), options.parameters())
                 && options.flip() == 0
                 && options.net().topology() == io.pbft.simulator.world.Topology.LAN;
+    }
+
+    /** Administration is harmless, and so are stalls of backups that the write throttle must absorb (rule: write throttle). */
+    private static boolean areHarmless(List<NodeFault> faults, ProtocolParameters parameters) {
+        List<NodeFault> others =
+                faults.stream().filter(fault -> !fault.kind().isAdministered()).toList();
+        long firstMicros = others.stream().mapToLong(NodeFault::atMicros).min().orElse(0);
+        long absorbedMicros = parameters.window() < 4 * parameters.checkpointInterval()
+                ? 0
+                : 1_000L * parameters.requestTimeoutMillis() * parameters.checkpointInterval() / 16;
+        return others.stream()
+                .allMatch(fault -> fault.kind() == NodeFault.Kind.STALL_STATE
+                        && fault.replica() != 0
+                        && fault.untilMicros() - firstMicros <= absorbedMicros);
     }
 
     private Certificates certificates(Members members, CheckpointCertificate base, ProtocolParameters parameters) {

@@ -39,7 +39,7 @@ public final class MemoryStores {
         SimOptions.Disk latency = world.options().disk();
         long micros = health.writeMicros(
                 world.keyed(), ~key, writes++, latency.latencyMinMicros(), latency.latencyMaxMicros());
-        lastWriteEnds = Math.max(lastWriteEnds, world.now() + micros);
+        lastWriteEnds = Math.max(lastWriteEnds, Math.max(world.now(), health.stateStalledUntilMicros()) + micros);
         world.events().at(lastWriteEnds, () -> {
             if (by != opened) {
                 return;

@@ -10,6 +10,7 @@ public final class DiskHealth {
 
     private boolean failing;
     private boolean slow;
+    private long stateStalledUntilMicros;
 
     public boolean isFailing() {
         return failing;
@@ -21,6 +22,15 @@ public final class DiskHealth {
 
     public void slow(boolean value) {
         slow = value;
+    }
+
+    /** Keeps the writes of the state store from finishing before the given virtual time. */
+    public void stallState(long untilMicros) {
+        stateStalledUntilMicros = Math.max(stateStalledUntilMicros, untilMicros);
+    }
+
+    public long stateStalledUntilMicros() {
+        return stateStalledUntilMicros;
     }
 
     /** Returns the latency of write {@code number} on the disk identified by {@code key}, in virtual microseconds. */

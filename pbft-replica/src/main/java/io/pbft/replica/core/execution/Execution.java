@@ -66,21 +66,21 @@ public final class Execution {
     /** The roots of the local checkpoints at or above the stable checkpoint. */
     public final TreeMap<Long, Digest> roots = new TreeMap<>();
 
-    /** The checkpoints whose snapshots are not durable yet. */
-    private final TreeSet<Long> snapshots = new TreeSet<>();
+    private final WriteThrottle throttle;
 
     public Execution(ReplicaState state, Replies replies) {
         this.state = state;
         this.replies = replies;
         this.keyChanges = new ClientKeyChanges(state);
+        this.throttle = new WriteThrottle(state);
     }
 
     public boolean takesSnapshots() {
-        return !snapshots.isEmpty();
+        return throttle.isWriting();
     }
 
     public void snapshotTaken(long seq) {
-        snapshots.remove(seq);
+        throttle.written(seq);
     }
 
     public boolean isRunning() {
@@ -113,6 +113,10 @@ public final class Execution {
         Batch batch = slot.executable();
         CommitCertificate committed = slot.committed();
         if (batch == null || committed == null) {
+            return;
+        }
+        // Null requests write nothing and hurry to a checkpoint, so they are not delayed.
+        if (!batch.requests().isEmpty() && !throttle.admit()) {
             return;
         }
         // The agreed time never decreases. A null request or an earlier timestamp leaves it unchanged.
@@ -260,7 +264,7 @@ public final class Execution {
         state.registry.drain(seq, changes);
         state.events.drain(changes);
         changes.put(TIME_KEY, Optional.of(ClientTable.numbers(state.agreedTimeMillis)));
-        snapshots.add(seq);
+        throttle.started(seq);
         out.add(new Effect.TakeSnapshot(seq, changes));
     }
 
@@ -302,7 +306,7 @@ public final class Execution {
     /** Resets execution to the checkpoint at {@code seq}, regardless of what was executed before. */
     public void restart(long seq, Digest root, List<StateView.Entry> system) {
         InvariantViolation.check(running == null, "nothing runs while the state is replaced");
-        snapshots.clear();
+        throttle.clear();
         state.lastExecuted = seq;
         state.progressTick = state.tick;
         state.clients.load(system);
