@@ -10,6 +10,7 @@ import io.pbft.benchmarks.compare.ServeCommand;
 import io.pbft.benchmarks.compare.SessionsCommand;
 import io.pbft.benchmarks.containers.ContainersCommand;
 import io.pbft.benchmarks.etcd.EtcdCommand;
+import io.pbft.benchmarks.guestcpu.GuestCpuCommand;
 import io.pbft.benchmarks.kafka.KafkaCommand;
 import io.pbft.benchmarks.kernel.LocalGuestCommand;
 import io.pbft.benchmarks.kernel.SystemCallsCommand;
@@ -42,6 +43,7 @@ import picocli.CommandLine.Command;
             SessionsCommand.class,
             ZookeeperCommand.class,
             EtcdCommand.class,
+            GuestCpuCommand.class,
             SuiteCommand.class,
             WatchesCommand.class,
             LocalGuestCommand.class,
