@@ -1,0 +1,181 @@
+package io.pbft.etcd.core;
+
+import static io.pbft.crypto.Bytes.utf8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.tuple;
+
+import io.pbft.crypto.Bytes;
+import io.pbft.etcd.api.EtcdError;
+import io.pbft.etcd.api.Kv.DeleteRangeRequest;
+import io.pbft.etcd.api.Watch.WatchCancelRequest;
+import io.pbft.etcd.api.Watch.WatchCreateRequest;
+import io.pbft.etcd.api.Watch.WatchProgressRequest;
+import io.pbft.etcd.api.Watch.WatchResponse;
+import io.pbft.etcd.store.EtcdMachine;
+import java.util.List;
+import java.util.stream.LongStream;
+import org.junit.jupiter.api.Test;
+
+class WatchTest {
+    private static final int WINDOW_BYTES = 50_000;
+    private static final WatchCreateRequest ALL = WatchCreateRequest.of(utf8("k"), utf8("l"), 0);
+
+    private final LocalCluster cluster =
+            new LocalCluster(new EtcdMachine(), LocalCluster.settings(1, 200_000, WINDOW_BYTES));
+    private final LocalCluster.Client client = cluster.watch();
+
+    private static WatchCreateRequest create(long id, boolean progress, boolean previous, boolean fragment) {
+        return new WatchCreateRequest(utf8("k"), utf8("l"), 0, progress, List.of(), previous, id, fragment);
+    }
+
+    private static long revision(WatchResponse response) {
+        return response.header().revision();
+    }
+
+    @Test
+    void idsAreAssignedAndRejectedAsInEtcd() {
+        client.stream.send(create(1, false, false, false));
+        client.stream.send(ALL);
+        client.stream.send(ALL);
+        client.stream.send(create(2, false, false, false));
+        client.stream.send(WatchCreateRequest.of(utf8("b"), utf8("a"), 0));
+        client.stream.send(new WatchCancelRequest(9));
+        assertThat(client.send(new WatchCancelRequest(1)))
+                .extracting(
+                        WatchResponse::watchId,
+                        WatchResponse::created,
+                        WatchResponse::canceled,
+                        WatchResponse::cancelReason)
+                .containsExactly(
+                        tuple(1L, true, false, ""),
+                        tuple(0L, true, false, ""),
+                        tuple(2L, true, false, ""),
+                        tuple(-1L, true, true, "mvcc: duplicate watch ID provided on the WatchStream"),
+                        tuple(-1L, true, true, "mvcc: watcher range is empty"),
+                        tuple(1L, false, true, ""));
+        cluster.put("k", "v");
+        assertThat(client.drain()).extracting(WatchResponse::watchId).containsExactly(0L, 2L);
+    }
+
+    @Test
+    void watchersShareOneReadOfEachRevision() {
+        for (int i = 0; i < 50; i++) {
+            client.send(ALL);
+        }
+        int before = cluster.commands;
+        cluster.put("k", "v");
+        assertThat(client.events()).hasSize(50);
+        assertThat(cluster.commands - before).isEqualTo(2);
+    }
+
+    @Test
+    void watcherFromAFutureRevisionSkipsEarlierEvents() {
+        client.send(WatchCreateRequest.of(utf8("k"), Bytes.EMPTY, 4));
+        List.of("2", "3", "4").forEach(value -> cluster.put("k", value));
+        assertThat(client.events()).extracting(event -> event.kv().value()).containsExactly(utf8("4"));
+    }
+
+    @Test
+    void slowWatcherUsesBoundedMemoryAndMissesNothing() {
+        LocalCluster.Client fast = cluster.watch();
+        fast.send(ALL);
+        client.send(ALL);
+        for (int i = 0; i < 500; i++) {
+            cluster.put("k", "v".repeat(10_000));
+            assertThat(fast.events()).hasSize(1);
+        }
+        assertThat(client.unread).hasSize(WINDOW_BYTES / 10_000);
+        client.stream.send(new WatchProgressRequest());
+        List<WatchResponse> responses = client.drain();
+        assertThat(responses.stream()
+                        .flatMap(response -> response.events().stream())
+                        .map(event -> event.kv().modRevision()))
+                .isEqualTo(LongStream.rangeClosed(2, 501).boxed().toList());
+        assertThat(responses.stream().filter(response -> response.watchId() == -1))
+                .containsExactly(responses.get(responses.size() - 1))
+                .extracting(WatchTest::revision)
+                .containsExactly(501L);
+    }
+
+    @Test
+    void slowWatcherIsCanceledOnceItsEventsAreGone() {
+        client.send(ALL);
+        for (int i = 0; i < 100; i++) {
+            cluster.put("k", "v".repeat(10_000));
+        }
+        cluster.compact(101);
+        cluster.advance(5_000);
+        List<WatchResponse> responses = client.drain();
+        assertThat(responses).hasSize(WINDOW_BYTES / 10_000 + 1);
+        assertThat(responses.get(responses.size() - 1))
+                .extracting(WatchResponse::canceled, WatchResponse::compactRevision)
+                .containsExactly(true, 101L);
+    }
+
+    @Test
+    void compactionDoesNotOvertakeAWatcherThatKeepsUp() {
+        client.send(ALL);
+        cluster.held = command -> command.mode() == Effects.Mode.STALE;
+        cluster.put("k", "1");
+        cluster.compact(cluster.put("k", "2"));
+        cluster.advance(1_000);
+        cluster.held = command -> false;
+        assertThat(client.events()).hasSize(2);
+    }
+
+    @Test
+    void requestedProgressFollowsAllEventsUpToTheLatestReturnedRevision() {
+        assertThat(client.send(new WatchProgressRequest())).isEmpty();
+        client.send(ALL);
+        cluster.held = command -> command.mode() == Effects.Mode.STALE;
+        cluster.put("k", "v");
+        long revision = cluster.put("other", "v");
+        assertThat(client.send(new WatchProgressRequest())).isEmpty();
+        cluster.held = command -> false;
+        assertThat(client.drain())
+                .extracting(WatchResponse::watchId, WatchTest::revision)
+                .containsExactly(tuple(0L, revision - 1), tuple(-1L, revision));
+    }
+
+    @Test
+    void periodicProgressReachesOnlyIdleWatchersThatRequestedIt() {
+        client.send(create(1, false, false, false));
+        client.send(create(2, true, false, false));
+        cluster.put("k", "v");
+        cluster.advance(5_000);
+        assertThat(client.drain()).allMatch(response -> response.events().size() == 1);
+        long revision = cluster.put("other", "v");
+        cluster.advance(5_000);
+        assertThat(client.drain())
+                .extracting(WatchResponse::watchId, WatchTest::revision)
+                .containsExactly(tuple(2L, revision));
+    }
+
+    @Test
+    void revisionLargerThanTheBufferIsSplitOnlyIntoAllowedFragments() {
+        cluster.fill(400, 10_000, 0);
+        client.send(create(1, false, true, false));
+        client.send(create(2, false, true, true));
+        cluster.txn(List.of(new DeleteRangeRequest(utf8("k"), utf8("l"), false)));
+        List<WatchResponse> responses = client.drain();
+        assertThat(responses)
+                .extracting(WatchResponse::watchId, WatchResponse::fragment)
+                .containsExactly(tuple(1L, false), tuple(2L, true), tuple(2L, true), tuple(2L, false));
+        assertThat(responses.stream()
+                        .skip(1)
+                        .flatMap(response -> response.events().stream())
+                        .toList())
+                .isEqualTo(responses.get(0).events())
+                .hasSize(400)
+                .allMatch(event -> event.prevKv().value().size() == 10_000);
+    }
+
+    @Test
+    void streamEndsIfTheClientSendsRequestsWithoutReadingResponses() {
+        for (int i = 0; i < 1_000 && client.errors.isEmpty(); i++) {
+            client.stream.send(WatchCreateRequest.of(Bytes.wrap(new byte[50_000]), Bytes.EMPTY, 0));
+            cluster.settle();
+        }
+        assertThat(client.errors).containsExactly(EtcdError.TOO_MANY_REQUESTS);
+    }
+}

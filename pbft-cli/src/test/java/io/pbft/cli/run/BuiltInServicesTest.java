@@ -1,0 +1,72 @@
+package io.pbft.cli.run;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.catchThrowable;
+
+import io.pbft.checkpoint.State;
+import io.pbft.checkpoint.StateView;
+import io.pbft.checkpoint.store.MemoryStateStore;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.etcd.codec.Call;
+import io.pbft.etcd.codec.CallCodec;
+import io.pbft.etcd.codec.Command;
+import io.pbft.etcd.codec.Result;
+import io.pbft.etcd.codec.ResultCodec;
+import io.pbft.etcd.store.EtcdMachine;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.service.Service;
+import io.pbft.replica.Operation;
+import io.pbft.replica.StateMachine;
+import io.pbft.replica.VersionedService;
+import io.pbft.replica.server.NewCluster;
+import java.nio.file.Path;
+import java.util.List;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class BuiltInServicesTest {
+    private static final Operation GRANT = Operation.of(Service.prefix(EtcdMachine.SERVICE)
+            .concat(Command.batch(List.of(CallCodec.encode(new Call.Grant(7, 60))))));
+
+    private final State state = new MemoryStateStore(new MemoryStateStore.Disk()).state();
+    private ClusterConfig created;
+
+    @BeforeEach
+    void createCluster(@TempDir Path directory) {
+        created = NewCluster.local(4).in(directory);
+    }
+
+    private Result grant(StateMachine machine) {
+        return ResultCodec.decode(machine.apply(GRANT, state)).get(0);
+    }
+
+    @Test
+    void newClusterServesEtcdWithoutAnActivation() {
+        assertThat(grant(BuiltInServices.of(created))).isInstanceOf(Result.LeaseState.class);
+    }
+
+    @Test
+    void olderClusterBehavesLikeRelease020UntilEtcdIsActivated() {
+        StateMachine machine = BuiltInServices.of(new ClusterConfig(
+                Digest.of(Bytes.utf8("an entirely random ID")),
+                created.replicas(),
+                created.clients(),
+                created.parameters()));
+        assertThat(List.of(catchThrowable(() -> grant(machine)), catchThrowable(() -> machine.query(GRANT, state))))
+                .allSatisfy(failure -> assertThat(failure)
+                        .isExactlyInstanceOf(IllegalArgumentException.class)
+                        .hasMessage("this cluster has no service of that name"));
+        assertThat(entries()).isEmpty();
+
+        VersionedService.find(machine, EtcdMachine.SERVICE).activation().activate(1, 2, state);
+        assertThat(grant(machine)).isInstanceOf(Result.LeaseState.class);
+        // A restore gives the state a new cluster ID.
+        assertThat(grant(BuiltInServices.of(created))).isInstanceOf(Result.Failed.class);
+    }
+
+    private List<StateView.Entry> entries() {
+        return state.scan(Bytes.EMPTY, Bytes.EMPTY, 10);
+    }
+}
