@@ -115,8 +115,7 @@ public final class TarReader {
     }
 
     private static IllegalArgumentException corrupt() {
-        return new IllegalArgumentException(
-                "it is not a tar file, or is corrupt. If it is compressed with a program other than gzip, decompress it");
+        return new IllegalArgumentException("it is not a tar file, or is corrupt. Only gzip compression is supported");
     }
 
     private static long octal(byte[] header, int offset, int length) {
