@@ -54,7 +54,7 @@ public sealed interface GuestRequest {
      *
      * @param session a random number that identifies the session, or 0 to run the guest without connections
      * @param number the position of this step in the session, starting at 0. The first step has no inputs
-     * @param inputs at most one input per connection, in ascending order
+     * @param inputs at most one input per connection, in the order of their arrival
      * @param blocked the connections whose clients cannot receive more output now
      * @param last whether to end the session and close its connections
      */
@@ -63,10 +63,8 @@ public sealed interface GuestRequest {
         public Step {
             inputs = List.copyOf(inputs);
             blocked = List.copyOf(blocked);
-            for (int i = 1; i < inputs.size(); i++) {
-                if (inputs.get(i - 1).connection() >= inputs.get(i).connection()) {
-                    throw new IllegalArgumentException("The inputs of a step must be in ascending order");
-                }
+            if (inputs.stream().mapToInt(SocketInput::connection).distinct().count() < inputs.size()) {
+                throw new IllegalArgumentException("A step has at most one input per connection");
             }
             if (inputs.stream().mapToLong(input -> input.data().size()).sum() > GuestLimits.STEP_BYTES_MAX) {
                 throw new IllegalArgumentException("A step carries at most " + GuestLimits.STEP_BYTES_MAX + " bytes");

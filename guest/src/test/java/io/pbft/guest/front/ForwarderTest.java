@@ -27,6 +27,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -70,6 +71,7 @@ class ForwarderTest {
     }
 
     @Test
+    @Tag("slow")
     void outputLargerThanAllBuffersArrivesCompletelyAfterAHalfClose() throws Exception {
         int count = 100_000;
         start("bulk");

@@ -15,6 +15,9 @@ final class Connection {
     /** The last capacity that the guest reported. It is a hint, because the guest reports what it has accepted. */
     private int capacity = BUFFER_BYTES;
 
+    /** Orders the connections of a step, so that the guest sees input in the order in which it arrived. */
+    long arrival;
+
     private boolean opened;
     private boolean inputEnded;
     private boolean shutdownDelivered;

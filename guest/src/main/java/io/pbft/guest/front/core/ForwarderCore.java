@@ -7,7 +7,6 @@ import io.pbft.guest.wire.SocketInput;
 import io.pbft.guest.wire.SocketOutput;
 import io.pbft.guest.wire.StepResult;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.List;
 import java.util.NavigableMap;
 import java.util.NavigableSet;
@@ -39,6 +38,7 @@ public final class ForwarderCore {
     private final NavigableSet<Integer> active = new TreeSet<>();
 
     private final NavigableSet<Integer> blocked = new TreeSet<>();
+    private long arrivals;
     private long session;
     private long nextStep;
 
@@ -77,7 +77,9 @@ public final class ForwarderCore {
         if (connections.size() >= GuestLimits.CONNECTIONS_MAX) {
             return false;
         }
-        connections.put(connection, new Connection(connection));
+        Connection added = new Connection(connection);
+        added.arrival = ++arrivals;
+        connections.put(connection, added);
         active.add(connection);
         return true;
     }
@@ -108,6 +110,7 @@ public final class ForwarderCore {
     private @Nullable Connection activate(int connection) {
         Connection known = connections.get(connection);
         if (known != null) {
+            known.arrival = known.hasInput() ? known.arrival : ++arrivals;
             active.add(connection);
         }
         return known;
@@ -170,7 +173,7 @@ public final class ForwarderCore {
     private List<SocketInput> takeInputs() {
         List<Integer> candidates = new ArrayList<>(active.tailSet(cursor, false));
         candidates.addAll(active.headSet(cursor, true));
-        List<SocketInput> inputs = new ArrayList<>();
+        NavigableMap<Long, SocketInput> inputs = new TreeMap<>();
         int space = GuestLimits.STEP_BYTES_MAX;
         for (int number : candidates) {
             Connection connection = connections.get(number);
@@ -182,15 +185,14 @@ public final class ForwarderCore {
                 break;
             }
             SocketInput input = connection.next(port, space);
-            inputs.add(input);
+            inputs.put(connection.arrival, input);
             space -= input.data().size();
             cursor = number;
             if (input.end() == SocketInput.End.CLOSE) {
                 forget(number);
             }
         }
-        inputs.sort(Comparator.comparingInt(SocketInput::connection));
-        return inputs;
+        return List.copyOf(inputs.values());
     }
 
     /** Reports the result of the outstanding step, as confirmed by f + 1 replicas. */

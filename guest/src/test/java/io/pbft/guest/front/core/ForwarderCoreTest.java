@@ -46,6 +46,14 @@ class ForwarderCoreTest {
     }
 
     @Test
+    void inputsKeepTheOrderOfTheirArrival() {
+        core.connected(2);
+        core.received(1, Bytes.utf8("a"));
+        core.received(2, Bytes.utf8("b"));
+        assertThat(next().inputs()).extracting(SocketInput::connection).containsExactly(2, 1);
+    }
+
+    @Test
     void unacceptedInputIsSentAgainBeforeTheShutdown() {
         core.received(1, Bytes.utf8("abc"));
         core.inputEnded(1);
