@@ -11,6 +11,9 @@ import java.util.List;
  * Operation#timeMillis()} instead of a clock and {@link Operation#seed()} for randomness. Do not use threads, keep
  * state in fields, or depend on the iteration order of a hash table.
  *
+ * <p>A field may cache data of the state only if every call validates it against the state, for example with a stored
+ * digest. A rollback or a state transfer changes the state without notice, and the cache must never affect a result.
+ *
  * <p>If a method throws an exception, the operation is rolled back and the client receives the outcome FAILED with the
  * exception's message. That message must therefore be deterministic too. For JDK exceptions other than {@link
  * IllegalArgumentException} and {@link IllegalStateException}, the client receives only the class name, because their
