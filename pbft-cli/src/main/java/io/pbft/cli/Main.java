@@ -3,6 +3,7 @@ package io.pbft.cli;
 import io.pbft.cli.cluster.PackCommand;
 import io.pbft.cli.cluster.ProvisionCommand;
 import io.pbft.cli.diagnose.DoctorCommand;
+import io.pbft.cli.guest.GuestCommand;
 import io.pbft.cli.support.Environment;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Failures;
@@ -68,6 +69,7 @@ public final class Main {
         command.addSubcommand(new DoctorCommand());
         command.addSubcommand(new PackCommand());
         command.addSubcommand(new ProvisionCommand());
+        command.addSubcommand(new GuestCommand());
         command.setDefaultValueProvider(new Environment(System::getenv));
         // The simulator parses its own options.
         Objects.requireNonNull(command.getSubcommands().get("sim")).setUnmatchedArgumentsAllowed(true);

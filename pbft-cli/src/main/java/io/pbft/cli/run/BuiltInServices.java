@@ -4,6 +4,8 @@ import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
 import io.pbft.etcd.store.EtcdMachine;
+import io.pbft.guest.GuestService;
+import io.pbft.guest.wire.GuestRequest;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.membership.ClusterIds;
 import io.pbft.replica.Operation;
@@ -20,9 +22,15 @@ public final class BuiltInServices {
 
     /** Returns the state machine for a replica of the given cluster. */
     public static Services of(ClusterConfig cluster) {
+        return of(cluster, GuestService.create());
+    }
+
+    /** Like {@link #of(ClusterConfig)}, with a different implementation of the guest service for fault injection. */
+    public static Services of(ClusterConfig cluster, StateMachine guests) {
         return Services.of(new KvStateMachine())
                 .with(TreeRequest.SERVICE, new TreeMachine())
-                .with(EtcdMachine.SERVICE, added(cluster, 1, EtcdMachine.SERVICE, new EtcdMachine()));
+                .with(EtcdMachine.SERVICE, added(cluster, 1, EtcdMachine.SERVICE, new EtcdMachine()))
+                .with(GuestRequest.SERVICE, added(cluster, 1, GuestRequest.SERVICE, guests));
     }
 
     /**

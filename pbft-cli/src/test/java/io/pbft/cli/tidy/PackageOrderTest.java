@@ -17,7 +17,7 @@ class PackageOrderTest {
             "io.pbft.replica.server", "config net disk status doctor admin runtime",
             "io.pbft.cli",
                     "text support probe load service container cluster kv diagnose admin recover backup sim run"
-                            + " bench demo");
+                            + " bench demo guest");
 
     private static final List<Source> MAIN = Repository.open().sources().stream()
             .filter(source -> source.path().contains("/src/main/"))

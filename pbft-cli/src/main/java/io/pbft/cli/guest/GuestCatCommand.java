@@ -1,0 +1,30 @@
+package io.pbft.cli.guest;
+
+import io.pbft.cli.support.Exit;
+import io.pbft.cli.text.Words;
+import io.pbft.guest.front.GuestClient;
+import java.io.PrintWriter;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Parameters;
+
+/** {@code pbft guest cat}: prints a file of a guest. */
+@Command(
+        name = "cat",
+        description = {
+            "Print a file of a guest.",
+            "A file above 200 KiB is read in parts, between which the guest may change it."
+        },
+        footer = {"Examples:", "  pbft guest cat --dir D cache /dump.rdb > dump.rdb"})
+final class GuestCatCommand extends GuestClientCommand {
+    @Parameters(index = "0", paramLabel = "NAME", description = "The guest's name.")
+    private String name;
+
+    @Parameters(index = "1", paramLabel = "PATH", description = "The file's absolute path in the guest.")
+    private String path;
+
+    @Override
+    int run(GuestClient guests, PrintWriter out) {
+        guests.readFile(checked(name), Words.shown(path), part -> out.print(Words.of(part)));
+        return Exit.OK;
+    }
+}

@@ -1,0 +1,91 @@
+package io.pbft.cli.guest;
+
+import io.pbft.cli.cluster.ClientIdentity;
+import io.pbft.cli.support.CliException;
+import io.pbft.client.ClientConfig;
+import io.pbft.client.NotSentException;
+import io.pbft.client.OperationFailedException;
+import io.pbft.client.OutcomeUnknownException;
+import io.pbft.client.PbftClient;
+import io.pbft.guest.front.GuestClient;
+import io.pbft.guest.wire.GuestLimits;
+import java.io.PrintWriter;
+import java.time.Duration;
+import java.util.concurrent.Callable;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Spec;
+
+/** Base class of the commands that send requests to the guest service. */
+abstract class GuestClientCommand implements Callable<Integer> {
+    /** How long a guest has to exit after SIGTERM. */
+    static final Duration GRACE = Duration.ofSeconds(10);
+
+    private static final Duration CLOSE_TIMEOUT = Duration.ofMillis(200);
+
+    @Spec
+    private CommandSpec spec;
+
+    @Mixin
+    private ClientIdentity identity;
+
+    /** Performs the command, and returns its exit code. */
+    abstract int run(GuestClient guests, PrintWriter out) throws Exception;
+
+    /** Runs before the connection to the cluster is opened. */
+    void prepare() {}
+
+    ClientIdentity identity() {
+        return identity;
+    }
+
+    PrintWriter err() {
+        return spec.commandLine().getErr();
+    }
+
+    static String checked(String name) {
+        try {
+            return GuestLimits.requireName(name);
+        } catch (IllegalArgumentException e) {
+            throw CliException.usage(String.valueOf(e.getMessage()), e);
+        }
+    }
+
+    @Override
+    public final Integer call() throws Exception {
+        prepare();
+        PrintWriter out = spec.commandLine().getOut();
+        ClientConfig config = identity.config().withCloseTimeout(CLOSE_TIMEOUT);
+        String activate = "pbft upgrade activate --dir " + identity.folder().path();
+        if (!config.cluster().administrators().exist()) {
+            // Replicas of release 0.1.0 may remain. They would reject the request differently, and so diverge.
+            throw CliException.usage("Guests need protocol version 2, and cluster.json shows that it is not active."
+                    + " Upgrade all replicas and run " + activate + ", or copy the current cluster.json");
+        }
+        try (PbftClient client = PbftClient.connect(config)) {
+            return run(new GuestClient(client), out);
+        } catch (OperationFailedException e) {
+            if (String.valueOf(e.getMessage()).contains("no service of that name")) {
+                throw CliException.failed("The guest service is not active in this cluster. Upgrade all replicas and"
+                        + " run " + activate + " --service guest=2");
+            }
+            throw e;
+        } catch (NotSentException | OutcomeUnknownException e) {
+            throw CliException.unreachable(
+                    "The cluster did not respond in time, so the command may or may not have taken effect."
+                            + identity.silence().map(why -> " " + why + ".").orElse("") + " See: pbft status --dir "
+                            + identity.folder().path(),
+                    e);
+        } finally {
+            out.flush();
+        }
+    }
+
+    /** Asks the guest's process to exit, and warns if it does not. */
+    void stop(GuestClient guests, String name) throws InterruptedException {
+        if (!guests.stop(name, GRACE)) {
+            err().println("pbft: " + name + " did not exit within " + GRACE.toSeconds()
+                    + " s after SIGTERM and is killed");
+        }
+    }
+}

@@ -1,0 +1,42 @@
+package io.pbft.cli.guest;
+
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.ParameterException;
+import picocli.CommandLine.Spec;
+
+/** {@code pbft guest}: groups the commands for guests. */
+@Command(
+        name = "guest",
+        description = {
+            "Run an unmodified Linux server on the cluster (experimental).",
+            "Every replica runs the server's riscv64 binary in a deterministic emulator. These commands and the data"
+                    + " of guests may change incompatibly in any release."
+        },
+        footer = {
+            "Examples:",
+            "  pbft guest image valkey-server --output valkey.tar",
+            "  pbft guest start --dir D cache --image valkey.tar -- /usr/bin/valkey-server",
+            "  pbft guest forward --dir D cache 6379"
+        },
+        subcommands = {
+            GuestImageCommand.class,
+            GuestStartCommand.class,
+            GuestForwardCommand.class,
+            GuestStatusCommand.class,
+            GuestLogCommand.class,
+            GuestCatCommand.class,
+            GuestRestartCommand.class,
+            GuestRemoveCommand.class
+        })
+public final class GuestCommand implements Runnable {
+    @Spec
+    private CommandSpec spec;
+
+    @Override
+    public void run() {
+        throw new ParameterException(
+                spec.commandLine(),
+                "missing command: expected image, start, forward, status, log, cat, restart or remove");
+    }
+}

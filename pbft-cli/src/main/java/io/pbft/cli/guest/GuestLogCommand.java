@@ -1,0 +1,24 @@
+package io.pbft.cli.guest;
+
+import io.pbft.cli.support.Exit;
+import io.pbft.cli.text.Words;
+import io.pbft.guest.front.GuestClient;
+import java.io.PrintWriter;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Parameters;
+
+/** {@code pbft guest log}: prints a guest's output. */
+@Command(
+        name = "log",
+        description = "Print the last 64 KiB of a guest's standard output and error.",
+        footer = {"Examples:", "  pbft guest log --dir D cache"})
+final class GuestLogCommand extends GuestClientCommand {
+    @Parameters(paramLabel = "NAME", description = "The guest's name.")
+    private String name;
+
+    @Override
+    int run(GuestClient guests, PrintWriter out) {
+        out.print(Words.of(guests.log(checked(name))));
+        return Exit.OK;
+    }
+}

@@ -1,0 +1,44 @@
+package io.pbft.cli.guest;
+
+import io.pbft.cli.support.CliException;
+import io.pbft.cli.support.Exit;
+import io.pbft.guest.front.GuestClient;
+import io.pbft.guest.wire.Launch;
+import java.io.PrintWriter;
+import java.util.Optional;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+
+/** {@code pbft guest restart}: replaces a guest's process. */
+@Command(
+        name = "restart",
+        description = {
+            "Restart a guest, optionally with a new image or command.",
+            "The program gets SIGTERM and 10 seconds to exit. It loses its memory and connections, and keeps the files"
+                    + " that it has written. Settings that you omit stay as they are."
+        },
+        footer = {"Examples:", "  pbft guest restart --dir D cache --image valkey-new.tar"})
+final class GuestRestartCommand extends GuestClientCommand {
+    @Mixin
+    private LaunchOptions options;
+
+    @Option(names = "--force", description = "Kill the program without sending SIGTERM.")
+    private boolean force;
+
+    @Override
+    int run(GuestClient guests, PrintWriter out) throws InterruptedException {
+        String name = options.name();
+        Launch changes = options.upload(guests, guests.status(name).launch().argv());
+        if (!force) {
+            stop(guests, name);
+        }
+        guests.restart(name, changes);
+        Optional<String> failure = options.await(guests, out, err());
+        if (failure.isPresent()) {
+            throw CliException.failed(
+                    failure.get() + ". The guest's files are retained. Restart it with a working image and command");
+        }
+        return Exit.OK;
+    }
+}

@@ -1,0 +1,47 @@
+package io.pbft.cli.guest;
+
+import io.pbft.cli.support.CliException;
+import io.pbft.cli.support.Exit;
+import io.pbft.guest.front.GuestClient;
+import java.io.PrintWriter;
+import java.util.List;
+import java.util.Optional;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+
+/** {@code pbft guest start}: uploads an image and starts a program from it. */
+@Command(
+        name = "start",
+        description = {
+            "Upload an image and start a program from it.",
+            "The client that starts a guest becomes its owner. If the program ends during its start, the command"
+                    + " prints its output and removes the guest."
+        },
+        footer = {
+            "Examples:",
+            "  pbft guest start --dir D cache --image valkey.tar -- \\",
+            "      /usr/bin/valkey-server --save ''"
+        })
+final class GuestStartCommand extends GuestClientCommand {
+    @Mixin
+    private LaunchOptions options;
+
+    @Override
+    int run(GuestClient guests, PrintWriter out) throws InterruptedException {
+        String name = options.name();
+        if (!options.hasImageAndCommand()) {
+            throw CliException.usage("A new guest needs an image and a command: --image FILE -- /path/to/program");
+        }
+        if (guests.names().contains(name)) {
+            throw CliException.failed(
+                    "A guest named " + name + " already exists. Use pbft guest restart, or a different name");
+        }
+        guests.start(name, options.upload(guests, List.of()));
+        Optional<String> failure = options.await(guests, out, err());
+        if (failure.isPresent()) {
+            guests.remove(name);
+            throw CliException.failed(failure.get() + ". The guest was removed");
+        }
+        return Exit.OK;
+    }
+}
