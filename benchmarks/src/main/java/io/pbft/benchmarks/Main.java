@@ -21,6 +21,7 @@ import io.pbft.benchmarks.zookeeper.SuiteCommand;
 import io.pbft.benchmarks.zookeeper.WatchesCommand;
 import io.pbft.benchmarks.zookeeper.ZookeeperCommand;
 import java.util.Objects;
+import io.pbft.benchmarks.guest.GuestsCommand;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 
@@ -41,6 +42,7 @@ import picocli.CommandLine.Command;
             TrialReplicaCommand.class,
             RogueCommand.class,
             SessionsCommand.class,
+            GuestsCommand.class,
             ZookeeperCommand.class,
             EtcdCommand.class,
             GuestCpuCommand.class,
