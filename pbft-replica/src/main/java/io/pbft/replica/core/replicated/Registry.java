@@ -79,6 +79,9 @@ public final class Registry {
     /** The initial values of the registrations that have changed since. */
     private final TreeMap<Integer, Registration> first = new TreeMap<>();
 
+    /** Every key that a changed registration has ever had, including those that {@link #byKey} has dropped. */
+    private final TreeSet<Bytes> keysOfChanged = new TreeSet<>();
+
     private final TreeMap<Long, Bytes> history = new TreeMap<>();
 
     /** For each changed node, the numbers of the configurations that changed it. */
@@ -425,9 +428,14 @@ public final class Registry {
 
     private AdminResult.Verdict judgeRenewal(int replica, Plan.Approved approved, long timeMillis) {
         AdminResult.Verdict verdict = plans.judgeRenewal(replica, approved, timeMillis);
-        return verdict == AdminResult.Verdict.DONE && hasRegisteredKey(approved.plan())
-                ? AdminResult.Verdict.KEY_IN_USE
-                : verdict;
+        if (verdict != AdminResult.Verdict.DONE) {
+            return verdict;
+        }
+        // A cluster.json may still list a former key. Its node could not enter an era in which a replica has that key.
+        boolean reusesKey = approved.plan().replicas().stream()
+                .anyMatch(one -> one.id() == replica
+                        && keysOfChanged.contains(one.publicKey().encoded()));
+        return reusesKey || hasRegisteredKey(approved.plan()) ? AdminResult.Verdict.KEY_IN_USE : verdict;
     }
 
     /** Returns whether the plan gives a client's or administrator's key to a replica or recovery agent. */
@@ -491,7 +499,9 @@ public final class Registry {
         Registration founder = byId.get(next.id());
         if (founder != null && founder.number() == GenesisRegistry.FIRST_NUMBER) {
             first.put(next.id(), founder);
+            keysOfChanged.add(founder.key().encoded());
         }
+        keysOfChanged.add(next.key().encoded());
         PublicKey before = key(next.id());
         remember(new AdminOperation.Make(approved).encode());
         put(since(next, number));
@@ -614,6 +624,7 @@ public final class Registry {
         byId.clear();
         byKey.clear();
         first.clear();
+        keysOfChanged.clear();
         history.clear();
         changesOf.clear();
         changed.clear();
@@ -643,9 +654,11 @@ public final class Registry {
                     changesOf
                             .computeIfAbsent(change.next().id(), none -> new TreeSet<>())
                             .add(made);
+                    keysOfChanged.add(change.next().key().encoded());
                 }
             }
         }
+        first.values().forEach(founder -> keysOfChanged.add(founder.key().encoded()));
         plans.load(entries);
         if (!found) {
             begin();

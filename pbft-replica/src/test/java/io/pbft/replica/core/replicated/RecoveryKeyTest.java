@@ -12,14 +12,17 @@ import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Era;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.ProtocolParameters;
+import io.pbft.protocol.Rights;
 import io.pbft.protocol.Sealer;
 import io.pbft.protocol.Verifier;
 import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.AdminResult.Verdict;
+import io.pbft.protocol.membership.Change;
 import io.pbft.protocol.membership.Plan;
 import io.pbft.protocol.membership.RecoveryAgents;
 import io.pbft.protocol.membership.RecoveryPolicy;
+import io.pbft.protocol.membership.Registration;
 import io.pbft.protocol.membership.Renewal;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.client.Request;
@@ -32,6 +35,8 @@ import java.util.Optional;
 import java.util.TreeMap;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests the limits of a recovery key that the simulator's thief does not probe. */
 class RecoveryKeyTest {
@@ -77,7 +82,10 @@ class RecoveryKeyTest {
 
     /** Returns the registry at the start of the era in which recovery is enabled. */
     private Registry enabled() {
-        Registry before = registry(first.era());
+        return enabled(registry(first.era()));
+    }
+
+    private Registry enabled(Registry before) {
         assertThat(execute(before, Administrators.FIRST_ID, adopt(enabling, administrator)))
                 .isEqualTo(Verdict.DONE);
         Map<Bytes, Optional<Bytes>> changes = new TreeMap<>();
@@ -135,6 +143,30 @@ class RecoveryKeyTest {
         assertThat(execute(registry, Administrators.FIRST_ID, renewal("next", 0, NOW)))
                 .isEqualTo(Verdict.NOT_APPROVED);
         assertThat(execute(registry, AGENT, renewal("next", 0, NOW))).isEqualTo(Verdict.DONE);
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void renewalCannotTakeAFormerKeyOfAClient(boolean loadedFromCheckpoint) {
+        Registry registry = loadedFromCheckpoint
+                ? enabled(rotateClientTwice(registry(first.era()), GenesisRegistry.FIRST_NUMBER + 1))
+                : rotateClientTwice(enabled(), GenesisRegistry.FIRST_NUMBER + 2);
+
+        assertThat(execute(registry, AGENT, renewal("client", 0, NOW))).isEqualTo(Verdict.KEY_IN_USE);
+        assertThat(execute(registry, AGENT, renewal("second", 0, NOW))).isEqualTo(Verdict.KEY_IN_USE);
+        assertThat(execute(registry, AGENT, renewal("next", 0, NOW))).isEqualTo(Verdict.DONE);
+    }
+
+    private Registry rotateClientTwice(Registry registry, long nextNumber) {
+        rotateClient(registry, "second", GenesisRegistry.FIRST_NUMBER);
+        rotateClient(registry, "third", nextNumber);
+        return registry;
+    }
+
+    private void rotateClient(Registry registry, String key, long replaced) {
+        Change change = new Change(new Registration(0, signer(key).publicKey(), "", Rights.ALL, true, replaced), NOW);
+        AdminOperation make = new AdminOperation.Make(change.approve(first.clusterId(), List.of(administrator)));
+        assertThat(execute(registry, Administrators.FIRST_ID, make)).isEqualTo(Verdict.DONE);
     }
 
     @Test
