@@ -37,14 +37,15 @@ public final class PeerJars {
      * Creates the comparison for one era.
      *
      * @param faulty the number of faulty replicas that the cluster tolerates
-     * @param emptyState returns whether this replica has no checkpoint yet. The earliest version in a jar then
-     *     becomes the active one, so it must be the same on all replicas
+     * @param era the current era. After era 0, a replica without a state fetches one and never executes on an empty one
+     * @param emptyState returns whether this replica has no checkpoint yet. In era 0, the earliest version in a jar
+     *     then becomes the active one, so it must be the same on all replicas
      */
-    public PeerJars(int self, int faulty, List<ServiceBuild> own, BooleanSupplier emptyState) {
+    public PeerJars(int self, int faulty, long era, List<ServiceBuild> own, BooleanSupplier emptyState) {
         this.self = self;
         this.faulty = faulty;
         this.own = List.copyOf(own);
-        this.emptyState = emptyState;
+        this.emptyState = era == 0 ? emptyState : () -> false;
     }
 
     /**

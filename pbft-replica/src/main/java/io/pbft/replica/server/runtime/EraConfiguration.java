@@ -63,7 +63,7 @@ final class EraConfiguration {
     /** Checks the service jars against the recovered state, and returns their comparison with those of the peers. */
     PeerJars adoptJars(State state, BooleanSupplier emptyState) {
         services.adopt(folder, state);
-        return new PeerJars(id, cluster.quorum().faulty(), services.builds(), emptyState);
+        return new PeerJars(id, cluster.quorum().faulty(), cluster.era().number(), services.builds(), emptyState);
     }
 
     Config coreConfig(KeptEras eras) {

@@ -35,7 +35,7 @@ class PeerJarsTest {
 
     @Test
     void replicaHaltsOnlyWhileMoreThanFPeersAreIncompatible() {
-        PeerJars peers = new PeerJars(0, 1, OWN, () -> false);
+        PeerJars peers = new PeerJars(0, 1, 0, OWN, () -> false);
         assertThat(peers.heard(1, Bytes.EMPTY)).isEmpty();
         assertThat(peers.heard(1, Bytes.EMPTY)).isEmpty();
         assertThat(peers.heard(1, greeting("jars=bank SAME 1 2"))).isEmpty();
@@ -46,7 +46,7 @@ class PeerJarsTest {
 
     @Test
     void replicaWithoutJarsAcceptsAPeerOfAnEarlierRelease() {
-        PeerJars peers = new PeerJars(0, 1, List.of(), () -> true);
+        PeerJars peers = new PeerJars(0, 1, 0, List.of(), () -> true);
         assertThat(peers.heard(1, Bytes.EMPTY)).isEmpty();
         assertThat(peers.ignores(1)).isFalse();
     }
@@ -54,15 +54,23 @@ class PeerJarsTest {
     @Test
     void peerWithoutTheFirstVersionIsAcceptedAfterTheFirstCheckpoint() {
         AtomicBoolean emptyState = new AtomicBoolean(true);
-        PeerJars peers = new PeerJars(0, 1, OWN, emptyState::get);
+        PeerJars peers = new PeerJars(0, 1, 0, OWN, emptyState::get);
         assertThat(peers.heard(1, greeting("jars=bank OTHER 2"))).isEmpty();
         assertThat(peers.ignores(1)).isTrue();
         emptyState.set(false);
         assertThat(peers.ignores(1)).isFalse();
     }
 
+    @Test
+    void recoveredReplicaAcceptsPeersThatHaveDroppedTheFirstVersion() {
+        PeerJars peers = new PeerJars(0, 1, 2, OWN, () -> true);
+        assertThat(peers.heard(1, greeting("jars=bank OTHER 2 3"))).isEmpty();
+        assertThat(peers.heard(2, greeting("jars=bank OTHER 2 3"))).isEmpty();
+        assertThat(peers.ignores(1)).isFalse();
+    }
+
     private static boolean ignores(String greeting, boolean emptyState) {
-        PeerJars peers = new PeerJars(0, 1, OWN, () -> emptyState);
+        PeerJars peers = new PeerJars(0, 1, 0, OWN, () -> emptyState);
         assertThat(peers.heard(1, greeting(greeting))).isEmpty();
         return peers.ignores(1);
     }
