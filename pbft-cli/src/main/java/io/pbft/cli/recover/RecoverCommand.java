@@ -110,6 +110,10 @@ public final class RecoverCommand implements Runnable {
                     throw CliException.usage("a recovery replaces all replica data in " + data.path()
                             + ", which also contains " + data.neighbors().get(0) + ". Give each replica its own --dir");
                 }
+                if (data.isStoredElsewhere()) {
+                    throw CliException.usage(replica.path() + " is a symbolic link or mount point, which a recovery"
+                            + " cannot replace. Put all of " + data.path() + " on that disk instead");
+                }
                 key = target.agent().create(cluster, replica);
             } catch (IOException e) {
                 throw CliException.usage("cannot create " + target.agentDir + ": " + Failures.reason(e), e);

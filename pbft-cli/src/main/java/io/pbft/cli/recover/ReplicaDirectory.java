@@ -6,19 +6,21 @@ import io.pbft.protocol.ClusterConfig;
 import io.pbft.replica.server.DurableFile;
 import io.pbft.replica.server.ReplicaFolder;
 import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.DirectoryIteratorException;
 import java.nio.file.DirectoryStream;
+import java.nio.file.FileVisitResult;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
+import java.nio.file.SimpleFileVisitor;
+import java.nio.file.attribute.BasicFileAttributes;
 import java.nio.file.attribute.PosixFileAttributeView;
 import java.nio.file.attribute.PosixFileAttributes;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.List;
-import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Rebuilds the cluster directory of a stopped replica. An intruder may have written anything there, so this class never
@@ -34,16 +36,15 @@ record ReplicaDirectory(Path path, int id) {
 
     /** Deletes the data that earlier recoveries quarantined. Anything that belongs to a different replica is retained. */
     void deleteQuarantined() throws IOException {
-        for (Path quarantine : list(path, QUARANTINE + "*")) {
+        String own = "{" + CONFIG + "*,replica-" + id + ",replica-" + id + ".pack}";
+        forEach(path, QUARANTINE + "*", quarantine -> {
             if (Files.isDirectory(quarantine, LinkOption.NOFOLLOW_LINKS)) {
-                for (Path own : list(quarantine, "{" + CONFIG + "*,replica-" + id + ",replica-" + id + ".pack}")) {
-                    deleteTree(own);
-                }
-                if (list(quarantine, "*").isEmpty()) {
+                forEach(quarantine, own, ReplicaDirectory::deleteTree);
+                if (isEmpty(quarantine)) {
                     Files.delete(quarantine);
                 }
             }
-        }
+        });
     }
 
     /**
@@ -54,9 +55,10 @@ record ReplicaDirectory(Path path, int id) {
         Path quarantine =
                 Files.createTempDirectory(path, QUARANTINE + cluster.era().number() + "-");
         // A replica also adopts a later era from the directories of its neighbors, so those must go as well.
-        for (Path entry : list(path, "{" + CONFIG + "*,replica-*}")) {
-            Files.move(entry, quarantine.resolve(entry.getFileName()));
-        }
+        forEach(
+                path,
+                "{" + CONFIG + "*,replica-*}",
+                entry -> Files.move(entry, quarantine.resolve(entry.getFileName())));
         ReplicaFolder replica = replica();
         Files.createDirectory(
                 replica.path(), PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
@@ -99,21 +101,56 @@ record ReplicaDirectory(Path path, int id) {
                 .toList();
     }
 
+    /** Returns whether the data directory is a symbolic link or mount point, which a recovery cannot replace in place. */
+    boolean isStoredElsewhere() throws IOException {
+        Path data = replica().path();
+        return Files.isSymbolicLink(data) || !Files.getFileStore(data).equals(Files.getFileStore(path));
+    }
+
     private static List<Path> list(Path directory, String glob) throws IOException {
         List<Path> found = new ArrayList<>();
-        try (DirectoryStream<Path> entries = Files.newDirectoryStream(directory, glob)) {
-            entries.forEach(found::add);
-        }
+        forEach(directory, glob, found::add);
         return found;
     }
 
-    private static void deleteTree(Path root) throws IOException {
-        try (Stream<Path> tree = Files.walk(root)) {
-            for (Path entry : tree.sorted(Comparator.reverseOrder()).toList()) {
-                Files.delete(entry);
+    private interface EntryAction {
+        void accept(Path entry) throws IOException;
+    }
+
+    /** Visits one entry at a time, because an intruder can create more files than fit in the agent's heap. */
+    private static void forEach(Path directory, String glob, EntryAction action) throws IOException {
+        try (DirectoryStream<Path> entries = Files.newDirectoryStream(directory, glob)) {
+            for (Path entry : entries) {
+                action.accept(entry);
             }
-        } catch (UncheckedIOException e) {
+        } catch (DirectoryIteratorException e) {
             throw new IOException(e.getMessage(), e);
         }
+    }
+
+    private static boolean isEmpty(Path directory) throws IOException {
+        try (DirectoryStream<Path> entries = Files.newDirectoryStream(directory)) {
+            return !entries.iterator().hasNext();
+        }
+    }
+
+    private static void deleteTree(Path root) throws IOException {
+        Files.walkFileTree(root, new SimpleFileVisitor<>() {
+            @Override
+            public FileVisitResult visitFile(Path file, BasicFileAttributes attributes) throws IOException {
+                Files.delete(file);
+                return FileVisitResult.CONTINUE;
+            }
+
+            @Override
+            public FileVisitResult postVisitDirectory(Path directory, @Nullable IOException failure)
+                    throws IOException {
+                if (failure != null) {
+                    throw failure;
+                }
+                Files.delete(directory);
+                return FileVisitResult.CONTINUE;
+            }
+        });
     }
 }

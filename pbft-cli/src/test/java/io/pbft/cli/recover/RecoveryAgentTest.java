@@ -31,6 +31,7 @@ import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -124,6 +125,20 @@ class RecoveryAgentTest {
         assertThat(calls).containsExactly("stop", "start", "stop", "start");
         assertThat(data.resolve("replica-9")).doesNotExist();
         assertThat(outside).hasContent("precious");
+        try (Stream<Path> files = Files.walk(data)) {
+            assertThat(files).noneMatch(file -> file.endsWith("votes"));
+        }
+    }
+
+    @Test
+    void linkedDataDirectoryIsDetected() throws Exception {
+        create(4);
+        ReplicaDirectory data = new ReplicaDirectory(temporary.resolve("data"), 0);
+        assertThat(data.isStoredElsewhere()).isFalse();
+
+        Files.createSymbolicLink(replica.path(), Files.move(replica.path(), temporary.resolve("disk")));
+
+        assertThat(data.isStoredElsewhere()).isTrue();
     }
 
     @ParameterizedTest
