@@ -12,7 +12,7 @@ import java.util.List;
 public sealed interface Command {
     /**
      * Runs independent calls in order. If the result or the work budget is used up, there are fewer results than calls.
-     * The remaining calls have not run, and the front end sends them again. The first call always runs.
+     * The remaining calls have not run, and the front end sends them again.
      */
     record Batch(List<Call> calls) implements Command {}
 

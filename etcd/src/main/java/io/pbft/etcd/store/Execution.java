@@ -29,6 +29,15 @@ import java.util.List;
 
 /** The execution of one command. A call that fails with an etcd error has changed nothing. Not thread-safe. */
 final class Execution {
+    /**
+     * A small command can write much more than its size, by deleting a range or copying a value. Replicas keep writes in
+     * memory until the next checkpoint, so such bytes count as a debt that each sequence number reduces. Above this
+     * debt, calls that change keys do not run, and the front end sends them again.
+     */
+    static final long DEBT_MAX = 4 << 20;
+
+    private static final long DEBT_PER_SEQ = 512 << 10;
+
     private final Operation operation;
     private final State state;
     private final long quotaBytes;
@@ -49,19 +58,22 @@ final class Execution {
     }
 
     Bytes run(Command command) {
+        long elapsed = Math.max(0, Math.min(Integer.MAX_VALUE, operation.seq() - meta.debtSeq));
+        meta.debt = Math.max(0, meta.debt - elapsed * DEBT_PER_SEQ);
+        meta.debtSeq = operation.seq();
         if (command instanceof Command.Batch batch) {
-            return run(batch.calls());
+            return run(batch.calls(), operation.payloadView().size());
         }
         if (command instanceof Command.Part part) {
             upload(part.speaker()).add(part.index(), part.content());
-            return run(List.of(new Call.Status()));
+            return run(List.of(new Call.Status()), 0);
         }
         Command.Whole whole = (Command.Whole) command;
         Bytes uploaded = upload(whole.speaker()).end(whole.parts());
         if (!Digest.of(uploaded).equals(whole.digest())) {
             throw new IllegalArgumentException("the uploaded parts belong to a different request");
         }
-        return run(List.of(CallCodec.decode(uploaded)));
+        return run(List.of(CallCodec.decode(uploaded)), uploaded.size());
     }
 
     private Upload upload(long speaker) {
@@ -75,10 +87,13 @@ final class Execution {
         return new SessionClock(state, Keys.SPEAKERS, meta.clock);
     }
 
-    private Bytes run(List<Call> calls) {
+    private Bytes run(List<Call> calls, int commandBytes) {
+        long debtBefore = meta.debt;
         WireWriter out = new WireWriter();
         for (Call call : calls) {
-            if (budget.isExhausted() || !budget.reserve(minimumSpace(call))) {
+            boolean postponed = meta.debt > DEBT_MAX
+                    && (call instanceof Call.Revoke || (call instanceof Call.Txn && !call.isReadOnly()));
+            if (postponed || budget.isExhausted() || !budget.reserve(minimumSpace(call))) {
                 break;
             }
             Result result;
@@ -89,6 +104,7 @@ final class Execution {
             }
             ResultCodec.write(out, result);
         }
+        meta.debt = Math.max(debtBefore, meta.debt - 2L * commandBytes);
         return out.toBytes();
     }
 

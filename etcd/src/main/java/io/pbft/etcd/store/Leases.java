@@ -33,7 +33,7 @@ final class Leases {
 
     private static final int CHUNK = 256;
 
-    /** A stored lease and the number of its keys. */
+    /** A stored lease and the total {@link Revision#weight} of its keys. */
     record Lease(long id, long ttl, long deadlineMillis, int keys) {
         static Lease decode(long id, Bytes encoded) {
             WireReader in = new WireReader(encoded);
@@ -121,11 +121,11 @@ final class Leases {
     void move(State state, Bytes key, long from, long to) {
         if (from != to && from != 0) {
             state.delete(Keys.attachments(from).concat(key));
-            addKeys(state, from, -1);
+            addKeys(state, from, -Revision.weight(key));
         }
         if (from != to && to != 0) {
             state.put(Keys.attachments(to).concat(key), Bytes.EMPTY);
-            addKeys(state, to, 1);
+            addKeys(state, to, Revision.weight(key));
         }
     }
 
@@ -168,7 +168,7 @@ final class Leases {
             if (Keys.number(next.key(), 0) > meta.clock.millis()) {
                 break;
             }
-            if (budget.isExhausted()) {
+            if (budget.isExhausted() || meta.debt > Execution.DEBT_MAX) {
                 return true;
             }
             revoke(state, Keys.number(next.key(), 1));

@@ -31,6 +31,11 @@ final class Meta {
     /** The number of lease IDs that the store has generated. */
     long generatedIds;
 
+    /** The bytes written recently beyond the size of their commands, as of a sequence number; see {@link Execution}. */
+    long debt;
+
+    long debtSeq;
+
     SessionClock.Counters clock = new SessionClock.Counters();
 
     static Meta read(StateView state) {
@@ -48,6 +53,8 @@ final class Meta {
         meta.cleaned = in.i64("cleaned");
         meta.bytes = in.i64("bytes");
         meta.generatedIds = in.i64("generatedIds");
+        meta.debt = in.i64("debt");
+        meta.debtSeq = in.i64("debtSeq");
         meta.clock = SessionClock.Counters.read(in);
         return meta;
     }
@@ -62,6 +69,8 @@ final class Meta {
         out.i64(cleaned);
         out.i64(bytes);
         out.i64(generatedIds);
+        out.i64(debt);
+        out.i64(debtSeq);
         clock.write(out);
         return out.toBytes();
     }

@@ -30,6 +30,11 @@ final class Revision {
         return CHANGE_BYTES + 2L * key.size() + valueBytes;
     }
 
+    /** Returns how many times a key counts against the limits on keys, which thereby also bound their total size. */
+    static int weight(Bytes key) {
+        return 1 + key.size() / 256;
+    }
+
     /** Returns the position of the next change, which is also the view that contains all changes so far. */
     long position() {
         return Position.of(meta.revision + 1, changes);
@@ -58,7 +63,8 @@ final class Revision {
         state.put(Keys.head(item.key()), Version.encodeHead(item));
         leases.move(state, item.key(), head == null ? 0 : head.lease(), item.lease());
         meta.bytes += cost(item.key(), item.size());
-        budget.charge(item.size());
+        meta.debt += cost(item.key(), item.size());
+        budget.charge(item.key().size() + item.size());
         changes++;
     }
 

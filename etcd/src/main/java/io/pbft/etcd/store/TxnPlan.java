@@ -30,7 +30,7 @@ final class TxnPlan {
     private static final int WORK_MAX = 400_000;
 
     /** The total size of the values that puts with {@code ignoreValue} copy. */
-    private static final int COPIED_BYTES_MAX = 16 << 20;
+    private static final int COPIED_BYTES_MAX = EtcdLimits.REQUEST_BYTES_MAX;
 
     private final History history;
     private final Leases leases;
@@ -134,7 +134,8 @@ final class TxnPlan {
             head = heads.next();
             require(budget.work() <= workMax, EtcdError.TOO_MANY_KEYS);
         } while (head != null && head.isDelete());
-        require(head == null || ++keys <= EtcdLimits.KEYS_MAX, EtcdError.TOO_MANY_KEYS);
+        keys += head == null ? 0 : Revision.weight(head.key());
+        require(keys <= EtcdLimits.KEYS_MAX, EtcdError.TOO_MANY_KEYS);
         return head;
     }
 
@@ -156,7 +157,9 @@ final class TxnPlan {
         if (attaches) {
             int before = leases.require(put.lease()).keys();
             int added = leaseKeys.merge(
-                    put.lease(), current != null && current.lease() == put.lease() ? 0 : 1, Integer::sum);
+                    put.lease(),
+                    current != null && current.lease() == put.lease() ? 0 : Revision.weight(put.key()),
+                    Integer::sum);
             require(before + added <= EtcdLimits.KEYS_MAX, EtcdError.TOO_MANY_LEASE_KEYS);
         }
         int valueBytes = put.value().size();

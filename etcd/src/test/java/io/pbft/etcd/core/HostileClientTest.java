@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
+import io.pbft.etcd.api.Kv.DeleteRangeRequest;
 import io.pbft.etcd.api.Kv.PutRequest;
 import io.pbft.etcd.api.Kv.RangeRequest;
 import io.pbft.etcd.api.Kv.RequestOp;
@@ -75,8 +76,9 @@ class HostileClientTest {
         Random random = new Random(1);
         int rejected = 0;
         for (int i = 0; i < 20_000; i++) {
-            Operation operation =
-                    Operation.of(corrupt(randomCommand(random), random)).withTimeMillis(i * 100L);
+            Operation operation = Operation.of(corrupt(randomCommand(random), random))
+                    .withTimeMillis(i * 100L)
+                    .withSeq(i);
             try {
                 ResultCodec.decode(cluster.state.apply(machine, operation));
             } catch (MalformedMessage e) {
@@ -139,6 +141,31 @@ class HostileClientTest {
         apply(Command.whole(1, 1, Digest.of(call)));
         assertThatThrownBy(() -> apply(Command.whole(1, 1, Digest.of(call)))).hasMessageContaining("part");
         assertThat(cluster.get("k").kvs().get(0).version()).isOne();
+    }
+
+    @Test
+    void smallCommandsCannotWriteUnboundedBytesInOneCheckpointInterval() {
+        cluster.put("k", "v".repeat(1_000_000));
+        PutRequest copy = new PutRequest(utf8("k"), Bytes.EMPTY, 0, false, true, false);
+        Operation operation = Operation.of(command(txn(List.of(copy))));
+        for (int i = 0; i < 640; i++) {
+            cluster.state.apply(machine, operation.withSeq(100 + i / 10));
+        }
+        assertThat(cluster.status().dbSize()).isBetween(30L << 20, 40L << 20);
+        assertThat(cluster.put("other", "v")).isPositive();
+    }
+
+    @Test
+    void longKeysCountSeveralTimesAgainstTheLimits() {
+        apply(command(new Call.Grant(7, 60)));
+        String prefix = "k".repeat(3_990);
+        for (int i = 0; i < 1_250; i++) {
+            cluster.put(prefix + i, Bytes.EMPTY, 7);
+        }
+        assertThatThrownBy(() -> cluster.put(prefix, Bytes.EMPTY, 7)).hasMessageContaining("a lease may have");
+        cluster.put(prefix, "");
+        assertThatThrownBy(() -> cluster.txn(List.of(new DeleteRangeRequest(utf8("k"), utf8("l"), false))))
+                .hasMessageContaining("may delete or compare");
     }
 
     @Test

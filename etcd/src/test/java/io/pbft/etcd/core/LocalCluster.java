@@ -83,7 +83,8 @@ final class LocalCluster {
     Bytes execute(Sent command) {
         assertThat(command.command().size()).isLessThan(Limits.OPERATION_BYTES_MAX - 64);
         commands++;
-        Operation operation = Operation.of(command.command()).withTimeMillis(nowMillis + agreedOffsetMillis);
+        Operation operation =
+                Operation.of(command.command()).withSeq(commands).withTimeMillis(nowMillis + agreedOffsetMillis);
         return switch (command.mode()) {
             case ORDERED -> state.apply(machine, operation);
             case FAST -> state.query(machine, operation);
