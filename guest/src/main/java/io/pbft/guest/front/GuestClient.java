@@ -28,6 +28,7 @@ public final class GuestClient {
     static final Bytes PREFIX = Service.prefix(GuestRequest.SERVICE);
 
     private static final int UPLOADS_OUTSTANDING = 16;
+    private static final int LAUNCH_ATTEMPTS_MAX = 2_000;
     private static final long IDLE_MILLIS = 50;
 
     private final PbftClient client;
@@ -58,7 +59,7 @@ public final class GuestClient {
 
     /** Creates a guest. It runs only while a {@link Forwarder} or {@link #awaitListening} sends steps. */
     public void start(String name, Launch launch) {
-        call(new GuestRequest.Start(name, launch));
+        launch(new GuestRequest.Start(name, launch));
     }
 
     /** Runs a guest until it listens on a port and is idle, its process has ended, or the time is up. */
@@ -94,7 +95,7 @@ public final class GuestClient {
 
     /** Replaces a guest's process immediately. Its memory is lost, and its writable files are retained. */
     public void restart(String name, Launch changes) {
-        call(new GuestRequest.Restart(name, changes));
+        launch(new GuestRequest.Restart(name, changes));
         collect();
     }
 
@@ -102,6 +103,16 @@ public final class GuestClient {
     public void remove(String name) {
         call(new GuestRequest.Remove(name));
         collect();
+    }
+
+    /** The rate limit counts batches, so each attempt shortens the wait. */
+    private void launch(GuestRequest request) {
+        for (int attempt = 1; !flag(request); attempt++) {
+            if (attempt == LAUNCH_ATTEMPTS_MAX) {
+                throw new IllegalStateException("Cannot start the guest, because running guests are changing too much"
+                        + " memory. Reduce their load and retry");
+            }
+        }
     }
 
     private void collect() {

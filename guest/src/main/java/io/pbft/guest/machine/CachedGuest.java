@@ -48,6 +48,13 @@ final class CachedGuest {
         cacheBytes = bytes;
     }
 
+    /** Evicts the unchanged pages if they exceed their share of the heap, even if the guest is idle. */
+    void trim() {
+        if (guest != null && guest.memory().cachedBytes() > cacheBytes) {
+            guest.memory().evictCleanPages();
+        }
+    }
+
     /** Returns the guest that {@code head} describes. The caller may only inspect it. */
     Guest load(Head head) {
         if (digest == null || !digest.equals(head.chain)) {

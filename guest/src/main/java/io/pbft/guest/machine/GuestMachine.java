@@ -71,15 +71,13 @@ public final class GuestMachine implements StateMachine {
         } else if (request instanceof GuestRequest.Upload upload) {
             images.upload(upload);
         } else if (request instanceof GuestRequest.Start start) {
-            start(start, operation, state, images);
+            return launch(operation, state, () -> start(start, operation, state, images));
         } else if (request instanceof GuestRequest.Stop stop) {
             owned(stop.name(), operation, state);
             supervisor(stop.name(), operation, state).stop();
         } else if (request instanceof GuestRequest.Restart restart) {
             Definition old = owned(restart.name(), operation, state);
-            supervisor(restart.name(), operation, state)
-                    .start(define(operation, old.space(), restart.changes().or(old.launch()), images));
-            images.release(old.launch().image());
+            return launch(operation, state, () -> restart(restart, old, operation, state, images));
         } else if (request instanceof GuestRequest.Remove remove) {
             remove(remove.name(), operation, state, images);
         } else if (request instanceof GuestRequest.Collect) {
@@ -110,6 +108,22 @@ public final class GuestMachine implements StateMachine {
         }
         List<String> names = List.copyOf(Definition.all(state).keySet());
         return Fields.encode(out -> Fields.putWords(out, names));
+    }
+
+    /** Runs a start or restart if the gate is open, and returns whether it did. */
+    private static Bytes launch(Operation operation, State state, Runnable action) {
+        boolean open = LaunchGate.isOpen(state, operation.seq());
+        if (open) {
+            action.run();
+        }
+        return Fields.encode(out -> out.bool(open));
+    }
+
+    private void restart(
+            GuestRequest.Restart restart, Definition old, Operation operation, State state, Images images) {
+        Definition changed = define(operation, old.space(), restart.changes().or(old.launch()), images);
+        supervisor(restart.name(), operation, state).start(changed);
+        images.release(old.launch().image());
     }
 
     private void start(GuestRequest.Start start, Operation operation, State state, Images images) {
@@ -177,6 +191,9 @@ public final class GuestMachine implements StateMachine {
     }
 
     private void detach() {
-        caches.values().forEach(cache -> cache.attach(null, cacheBytes / caches.size()));
+        for (CachedGuest cache : caches.values()) {
+            cache.attach(null, cacheBytes / caches.size());
+            cache.trim();
+        }
     }
 }

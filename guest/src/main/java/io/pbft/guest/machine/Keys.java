@@ -13,6 +13,7 @@ final class Keys {
     static final Bytes BUDGET = Bytes.utf8("b");
     static final Bytes DEFINITIONS = Bytes.utf8("d");
     static final Bytes IMAGES = Bytes.utf8("i");
+    static final Bytes LAUNCH_GATE = Bytes.utf8("l");
     static final Bytes NEXT_SPACE = Bytes.utf8("n");
     static final Bytes GARBAGE = Bytes.utf8("x");
 

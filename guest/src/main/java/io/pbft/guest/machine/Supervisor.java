@@ -60,6 +60,7 @@ final class Supervisor {
         head.stopping = false;
         head.lastExit = "";
         boot(definition);
+        LaunchGate.close(state, operation.seq(), 1);
         cache.commit(head);
     }
 
@@ -162,6 +163,7 @@ final class Supervisor {
 
     private void snapshot() {
         long bytes = cache.snapshot(head);
+        LaunchGate.close(state, operation.seq(), policy.batchesAfter(bytes, 1));
         head.snapshotSeq = operation.seq();
         head.snapshotBatches = policy.batchesAfter(bytes, Definition.all(state).size());
     }

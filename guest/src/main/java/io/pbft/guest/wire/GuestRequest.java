@@ -39,7 +39,10 @@ public sealed interface GuestRequest {
         }
     }
 
-    /** Creates a guest that the caller owns. */
+    /**
+     * Creates a guest that the caller owns. The result is a flag. If it is not set, a rate limit has prevented the start,
+     * and the request should be sent again.
+     */
     record Start(String name, Launch launch) implements GuestRequest {
         @Override
         public void put(WireWriter out) {
@@ -109,7 +112,10 @@ public sealed interface GuestRequest {
         }
     }
 
-    /** Replaces the process immediately. It loses its memory and keeps its writable files. Only for the owner. */
+    /**
+     * Replaces the process without warning. It loses its memory and keeps its writable files. Only for the owner. The
+     * result is the same flag as for {@link Start}.
+     */
     record Restart(String name, Launch changes) implements GuestRequest {
         @Override
         public void put(WireWriter out) {

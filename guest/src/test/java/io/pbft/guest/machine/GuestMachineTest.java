@@ -171,7 +171,9 @@ class GuestMachineTest {
 
         replica.call(new GuestRequest.Remove(NAME));
         collect();
-        assertThat(replica.entries()).extracting(StateView.Entry::key).containsExactly(Keys.BUDGET, Keys.NEXT_SPACE);
+        assertThat(replica.entries())
+                .extracting(StateView.Entry::key)
+                .containsExactly(Keys.BUDGET, Keys.LAUNCH_GATE, Keys.NEXT_SPACE);
         assertThatThrownBy(() -> replica.idle(NAME)).hasMessage("There is no guest named counter");
     }
 
@@ -181,6 +183,22 @@ class GuestMachineTest {
             operations++;
         }
         return operations;
+    }
+
+    @Test
+    void onlyOneStartOrRestartIsExecutedPerBatch() {
+        Launch launch = replica.status(NAME).launch();
+        replica.sameBatch = true;
+        assertThat(replica.call(new GuestRequest.Start("first", launch)).get(0)).isOne();
+        replica.call(new GuestRequest.Remove("first"));
+        Digest root = replica.root();
+        assertThat(replica.call(new GuestRequest.Start("second", launch)).get(0))
+                .isZero();
+        GuestRequest restart = new GuestRequest.Restart(NAME, Launch.UNCHANGED);
+        assertThat(replica.call(restart).get(0)).isZero();
+        assertThat(replica.root()).isEqualTo(root);
+        replica.sameBatch = false;
+        assertThat(replica.call(restart).get(0)).isOne();
     }
 
     @Test

@@ -26,7 +26,10 @@ import org.jspecify.annotations.Nullable;
 public final class ForwarderCore {
     static final long HEARTBEAT_MILLIS = 1_000;
     static final long TIMER_MILLIS_MIN = 50;
-    static final long RETRY_MILLIS = 100;
+
+    /** Long, because a step that the replicas had to undo makes each of them reload the guest. */
+    static final long RETRY_MILLIS = 1_000;
+
     static final long WARNING_MILLIS = 10_000;
 
     private final String guest;
