@@ -1,0 +1,123 @@
+package io.pbft.etcd;
+
+import static io.pbft.crypto.Bytes.utf8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.pbft.client.ClientConfig;
+import io.pbft.crypto.Bytes;
+import io.pbft.etcd.api.EtcdError;
+import io.pbft.etcd.api.EtcdException;
+import io.pbft.etcd.api.Kv.PutRequest;
+import io.pbft.etcd.api.Kv.RangeRequest;
+import io.pbft.etcd.api.Watch;
+import io.pbft.etcd.api.Watch.WatchResponse;
+import io.pbft.etcd.store.EtcdMachine;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.ConfigException;
+import io.pbft.replica.Releases;
+import io.pbft.replica.kv.KvStateMachine;
+import io.pbft.replica.service.Services;
+import io.pbft.testing.TestCluster;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executors;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
+
+/** Runs front ends on a real cluster in which one replica sends false replies, reads and events. */
+class ClusterEtcdTest {
+    private static TestCluster cluster;
+    private static ScheduledExecutorService loop;
+
+    @BeforeAll
+    static void start() {
+        loop = Executors.newSingleThreadScheduledExecutor();
+        // Version 1 has no etcd service, so it rejects the front end in the same way as an inactive service.
+        cluster = TestCluster.of(() -> Releases.of("all", 1, Services.of(new KvStateMachine()))
+                        .with(
+                                2,
+                                Services.of(new KvStateMachine()).with(EtcdMachine.SERVICE, new EtcdMachine()),
+                                state -> {}))
+                .withClients(2)
+                .withLiar(3, "lie-reply,lie-read,lie-events")
+                .start();
+    }
+
+    @AfterAll
+    static void stop() {
+        cluster.close();
+        loop.shutdown();
+    }
+
+    private static ClusterEtcd frontEnd(ClientConfig config) {
+        return ClusterEtcd.start(config, loop, ClusterEtcd.Options.DEFAULT);
+    }
+
+    private static <T> T await(CompletableFuture<T> future) throws Exception {
+        return future.get(60, TimeUnit.SECONDS);
+    }
+
+    @Test
+    void frontEndsShareTheStoreOnceTheServiceIsActive() throws Exception {
+        Bytes key = utf8("k");
+        Bytes value = utf8("0123456".repeat(100_000));
+        Responses responses = new Responses();
+        try (ClusterEtcd writer = frontEnd(cluster.clientConfig(0))) {
+            assertThatThrownBy(() -> await(writer.ready())).hasMessageContaining("upgrade activate --service etcd=2");
+            cluster.activate("all", 2);
+            ClusterEtcd reader = frontEnd(cluster.clientConfig(1));
+            try (reader) {
+                await(reader.ready());
+                reader.watch(responses).send(Watch.WatchCreateRequest.of(key, Bytes.EMPTY, 0));
+                assertThat(responses.next().created()).isTrue();
+                assertThat(await(writer.put(PutRequest.of(key, value, 0)))
+                                .header()
+                                .revision())
+                        .isEqualTo(2);
+                assertThat(await(reader.range(RangeRequest.of(key)))
+                                .kvs()
+                                .get(0)
+                                .value())
+                        .isEqualTo(value);
+                assertThat(responses.next().events().get(0).kv().value()).isEqualTo(value);
+            }
+            assertThat(await(responses.error)).isEqualTo(EtcdError.STOPPED);
+            assertThatThrownBy(() -> await(reader.status())).hasMessageContaining(EtcdError.STOPPED.text());
+        }
+    }
+
+    @Test
+    void clusterThatMayContainRelease010IsRejected() {
+        ClusterConfig now = cluster.config();
+        ClusterConfig first = new ClusterConfig(now.clusterId(), now.replicas(), now.clients(), now.parameters());
+        ClientConfig config = ClientConfig.of(
+                first, 0, cluster.directory().resolve("client-0").resolve("key.pem"));
+        assertThatThrownBy(() -> frontEnd(config))
+                .isInstanceOf(ConfigException.class)
+                .hasMessageContaining("protocol version 2");
+    }
+
+    private static final class Responses implements Watch.Listener {
+        final CompletableFuture<EtcdError> error = new CompletableFuture<>();
+        private final BlockingQueue<WatchResponse> queue = new LinkedBlockingQueue<>();
+
+        @Override
+        public void onResponse(WatchResponse response) {
+            queue.add(response);
+        }
+
+        @Override
+        public void onError(EtcdException cause) {
+            error.complete(cause.error());
+        }
+
+        WatchResponse next() throws InterruptedException {
+            return queue.poll(60, TimeUnit.SECONDS);
+        }
+    }
+}
