@@ -41,6 +41,8 @@ public final class Memory {
 
     /** The number of clean pages that count as recently read, and that the cache must therefore retain. */
     static final int RECENT_PAGES_MAX = 8192;
+    /** The size by which fetched instructions can exceed the cache limit, so that a small limit does not slow programs. */
+    static final long CODE_RESERVE_BYTES = 16L << 20;
 
     private static final int PAGE_SHIFT = 12;
     private static final int OFFSET_MASK = PAGE_SIZE - 1;
@@ -277,13 +279,13 @@ public final class Memory {
 
     /**
      * Sets the size above which clean pages are evicted. The cache can exceed it by 32 MiB of recently read pages and by
-     * the executable pages in use. The guest cannot observe the limit.
+     * 16 MiB of executable pages. The guest cannot observe the limit.
      */
     public void limitCache(long bytes) {
         cacheLimit = bytes;
     }
 
-    /** Evicts only here, so that the guest is charged for every page that must be loaded again. */
+    /** Evicts recently read pages only here, so that the guest is charged for every read that must load one again. */
     private void resetRecentPages() {
         pages.recent.clear();
         if (cachedBytes() > cacheLimit) {
@@ -495,11 +497,21 @@ public final class Memory {
         int slot = slot(address) & (CODE_TLB_SIZE - 1);
         long page = address & -PAGE_SIZE;
         if (codeTags[slot] != page) {
+            makeRoomForCode();
             codeTlb[slot] = pages.forReading(page, require(address, EXECUTE));
             // A write replaces the shared page of zeros, but changes any other page in place.
             codeTags[slot] = codeTlb[slot] == Pages.ZEROS ? NO_PAGE : page;
         }
         return (short) SHORT.get(codeTlb[slot], offset(address)) & 0xffff;
+    }
+
+    /** Keeps the recently read pages. They are the only clean pages in the data TLB, which therefore remains valid. */
+    private void makeRoomForCode() {
+        long recentBytes = (long) pages.recent.size() * PAGE_SIZE;
+        if (cachedBytes() - recentBytes - CODE_RESERVE_BYTES >= cacheLimit) {
+            pages.evictAllButRecent();
+            Arrays.fill(codeTags, NO_PAGE);
+        }
     }
 
     private Mapping require(long address, int anyOf) {

@@ -123,6 +123,10 @@ final class Pages {
         clean.subMap(start, end).clear();
     }
 
+    void evictAllButRecent() {
+        clean.keySet().retainAll(recent);
+    }
+
     /** Compares the next loaded clean page with its source. Returns false if it differed and was repaired. */
     boolean verifyNext(Mappings mappings) {
         Map.Entry<Long, byte[]> entry = clean.ceilingEntry(nextToVerify);

@@ -112,6 +112,39 @@ class MemoryTest {
     }
 
     @Test
+    void fetchingInstructionsKeepsTheCacheBoundedAndChangesNoCharge() {
+        long limit = 1 << 20;
+        memory.map(0, Memory.EXECUTABLE_BYTES_MAX, READ | EXECUTE, 0, 0);
+        memory.limitCache(limit);
+        memory.readByte(PAGE);
+        memory.takeCharge();
+        long peak = 0;
+        for (long pc = 0; pc < Memory.EXECUTABLE_BYTES_MAX; pc += PAGE) {
+            memory.fetch(pc);
+            peak = Math.max(peak, memory.cachedBytes());
+        }
+        assertThat(peak).isEqualTo(limit + Memory.CODE_RESERVE_BYTES + PAGE);
+        assertThat(memory.fetch(0)).isEqualTo(0x0101);
+        assertThat(memory.readByte(PAGE)).isEqualTo((byte) 2);
+        assertThat(memory.takeCharge()).isZero();
+    }
+
+    @Test
+    void fetchSeesAWriteToAPageThatAnotherFetchEvicted() {
+        memory.map(0, 2 * Memory.CODE_RESERVE_BYTES, WRITE | EXECUTE, 0, 0);
+        memory.limitCache(0);
+        for (long pc = PAGE; pc < Memory.CODE_RESERVE_BYTES; pc += PAGE) {
+            memory.fetch(pc);
+        }
+        assertThat(memory.fetch(0)).isEqualTo(0x0101);
+        memory.fetch(Memory.CODE_RESERVE_BYTES + PAGE);
+        assertThat(memory.cachedBytes()).isEqualTo(PAGE);
+
+        memory.writeShort(0, (short) 0x0505);
+        assertThat(memory.fetch(0)).isEqualTo(0x0505);
+    }
+
+    @Test
     void verificationRepairsAFlippedBit() {
         memory.map(0, PAGE, READ, 0, 0);
         memory.flipBit(5);
