@@ -2,6 +2,7 @@ package io.pbft.guest.cpu;
 
 import static io.pbft.guest.cpu.Decoder.field;
 
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -42,7 +43,11 @@ public final class Processor {
      * @param threshold how often a block is interpreted before it is translated, or 0 to translate nothing
      */
     public Processor(int threshold) {
-        regions = new Regions(threshold);
+        this(threshold, Translator::translate);
+    }
+
+    Processor(int threshold, Function<FlowGraph, Region> translator) {
+        regions = new Regions(threshold, translator);
     }
 
     /**
@@ -89,6 +94,11 @@ public final class Processor {
     /** Returns how many regions of code this CPU has translated. The number differs between replicas. */
     public long translations() {
         return regions.translations();
+    }
+
+    /** Returns how often a translation failed, so that the code was interpreted instead. */
+    long translationFailures() {
+        return regions.failures();
     }
 
     // The interpreter and translated code call the remaining methods.

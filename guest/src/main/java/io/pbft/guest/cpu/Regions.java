@@ -1,8 +1,10 @@
 package io.pbft.guest.cpu;
 
+import io.pbft.checkpoint.StorageFailure;
 import java.util.Arrays;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -23,6 +25,7 @@ final class Regions {
     private record Translation(FlowGraph graph, Region region) {}
 
     private final int threshold;
+    private final Function<FlowGraph, Region> translator;
     private final Region interpreter = new Interpreter();
     /** The regions that match the current memory. Each is in the slot of its entry or in the neighboring slot. */
     private final Region[] active = new Region[SLOTS];
@@ -35,9 +38,15 @@ final class Regions {
     private int size;
     private long credit = (long) BURST * PRICE;
     private long translations;
+    private long failures;
 
-    Regions(int threshold) {
+    Regions(int threshold, Function<FlowGraph, Region> translator) {
         this.threshold = threshold;
+        this.translator = translator;
+    }
+
+    long failures() {
+        return failures;
     }
 
     long translations() {
@@ -73,9 +82,24 @@ final class Regions {
         if (active[free] != interpreter) {
             return interpreter;
         }
-        Region region = translate(pc, memory);
+        Region region = translateOrInterpret(pc, memory);
         active[free] = region;
         return region;
+    }
+
+    /**
+     * Replicas translate different code, so a failed translation must not affect the guest. Translation changes no
+     * replicated state, and a failed attempt costs as much credit as a successful one.
+     */
+    private Region translateOrInterpret(long pc, Memory memory) {
+        try {
+            return translate(pc, memory);
+        } catch (StorageFailure e) {
+            throw e;
+        } catch (RuntimeException | LinkageError e) {
+            failures++;
+            return interpreter;
+        }
     }
 
     private Region translate(long pc, Memory memory) {
@@ -91,7 +115,7 @@ final class Regions {
                 Arrays.fill(active, interpreter);
                 size = 0;
             }
-            translation = new Translation(graph, Translator.translate(graph));
+            translation = new Translation(graph, translator.apply(graph));
             known.put(pc, translation);
             size += graph.instructions.size() + CLASS_SIZE;
             translations++;

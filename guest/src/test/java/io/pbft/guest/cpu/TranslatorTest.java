@@ -8,10 +8,13 @@ import static io.pbft.guest.cpu.assembler.Assembler.ZERO;
 import static io.pbft.guest.cpu.assembler.ElfWriter.CODE;
 import static io.pbft.guest.cpu.assembler.ElfWriter.DATA;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.pbft.checkpoint.StorageFailure;
 import io.pbft.guest.cpu.assembler.Assembler;
 import io.pbft.guest.cpu.assembler.BareProcess;
 import io.pbft.guest.cpu.assembler.RandomProgram;
+import java.io.IOException;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Random;
@@ -45,6 +48,39 @@ class TranslatorTest {
         }
         assertThat(actual.output()).hasSizeGreaterThan(100_000).isEqualTo(expected.output());
         assertThat(translating.translations()).isGreaterThan(20);
+        assertThat(translating.translationFailures()).isZero();
+    }
+
+    @Test
+    void failedTranslationsDoNotChangeResults() {
+        byte[] code = RandomProgram.generate(1, 250, 20);
+        BareProcess expected = new BareProcess(code, RandomProgram.DATA_BYTES);
+        BareProcess actual = new BareProcess(code, RandomProgram.DATA_BYTES);
+        Random random = new Random(1);
+        Processor failing = new Processor(1, graph -> switch (random.nextInt(4)) {
+            case 0 -> throw new IllegalStateException("injected");
+            case 1 -> throw new VerifyError("injected");
+            case 2 -> throw Fault.ILLEGAL;
+            default -> Translator.translate(graph);
+        });
+        for (boolean running = true; running; ) {
+            running = expected.step(interpreting, 1000);
+            actual.step(failing, 1000);
+            assertThat(state(actual, failing)).isEqualTo(state(expected, interpreting));
+        }
+        assertThat(actual.output()).isEqualTo(expected.output());
+        assertThat(failing.translations()).isGreaterThan(20);
+        assertThat(failing.translationFailures()).isBetween(100L, 2L * Regions.BURST);
+    }
+
+    @Test
+    void storageFailureDuringTranslationIsNotHidden() {
+        StorageFailure failure = new StorageFailure("injected", new IOException());
+        Processor processor = new Processor(1, graph -> {
+            throw failure;
+        });
+        BareProcess process = new BareProcess(new Assembler().ecall().assemble(), 1 << 16);
+        assertThatThrownBy(() -> process.step(processor, 10)).isSameAs(failure);
     }
 
     @ParameterizedTest
@@ -159,6 +195,7 @@ class TranslatorTest {
         Trap trap = interpreting.run(expected.hart, expected.memory, budget, 1000);
         assertThat(translating.run(actual.hart, actual.memory, budget, 1000)).isEqualTo(trap);
         assertThat(state(actual, translating)).isEqualTo(state(expected, interpreting));
+        assertThat(translating.translationFailures()).isZero();
     }
 
     private static List<Object> state(BareProcess process, Processor processor) {
