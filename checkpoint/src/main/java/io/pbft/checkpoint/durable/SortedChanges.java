@@ -24,8 +24,8 @@ import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An external merge sort for changes of the key index, ordered by LMDB key. In key order, a B+ tree touches each page once. In the
- * hash order of the state tree, it would touch a page for nearly every key.
+ * An external merge sort for changes of the key index, ordered by LMDB key. In key order, a B+ tree touches each page
+ * once. In the hash order of the state tree, it would touch a page for nearly every key.
  *
  * <p>Changes beyond {@link #MEMORY_BYTES} spill to a temporary file in sorted runs, with a CRC-32C on each record.
  * {@link #close} deletes the file. If the platform allows it, the file is unlinked as soon as it is open, so a crash

@@ -162,6 +162,9 @@ class FairnessTest {
         assertThat(viewChanged()).isFalse();
         world.link = letter -> true;
         order(of(world.request(0, 1, "last")));
+        // The CHECKPOINTs were lost too, so the write throttle delays the batch by up to a quarter of the timeout.
+        world.tick(CoreWorld.PARAMETERS.requestTimeoutMillis() / CoreWorld.PARAMETERS.tickMillis() / 4);
+        assertThat(viewChanged()).isFalse();
         assertThat(world.node(1).executed).endsWith("last");
     }
 
