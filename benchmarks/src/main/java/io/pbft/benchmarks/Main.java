@@ -10,6 +10,7 @@ import io.pbft.benchmarks.compare.ServeCommand;
 import io.pbft.benchmarks.compare.SessionsCommand;
 import io.pbft.benchmarks.containers.ContainersCommand;
 import io.pbft.benchmarks.etcd.EtcdCommand;
+import io.pbft.benchmarks.guest.GuestsCommand;
 import io.pbft.benchmarks.guestcpu.GuestCpuCommand;
 import io.pbft.benchmarks.kafka.KafkaCommand;
 import io.pbft.benchmarks.kernel.LocalGuestCommand;
@@ -21,7 +22,6 @@ import io.pbft.benchmarks.zookeeper.SuiteCommand;
 import io.pbft.benchmarks.zookeeper.WatchesCommand;
 import io.pbft.benchmarks.zookeeper.ZookeeperCommand;
 import java.util.Objects;
-import io.pbft.benchmarks.guest.GuestsCommand;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 
