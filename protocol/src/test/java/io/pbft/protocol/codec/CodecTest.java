@@ -18,7 +18,7 @@ import io.pbft.protocol.ReplyLeaf;
 import io.pbft.protocol.ReplyRoot;
 import io.pbft.protocol.Statement;
 import io.pbft.protocol.TestCluster;
-import io.pbft.protocol.membership.Learners;
+import io.pbft.protocol.membership.RecoveryAgents;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.BatchBody;
 import io.pbft.protocol.message.BatchFetch;
@@ -405,7 +405,7 @@ class CodecTest {
     @Test
     void idsBeyondTheLargestClusterAreRefused() {
         refused(signed(new Commit(1, 1, DIGEST, Limits.REPLICAS_MAX)), Reason.OUT_OF_RANGE);
-        refused(signed(new Request(Learners.LAST_ID + 1, 1, 1, 1, 0, List.of())), Reason.OUT_OF_RANGE);
+        refused(signed(new Request(RecoveryAgents.LAST_ID + 1, 1, 1, 1, 0, List.of())), Reason.OUT_OF_RANGE);
         refused(signed(new Request(1, 1, 1, 1, Limits.REPLICAS_MAX, List.of())), Reason.OUT_OF_RANGE);
         assertThatThrownBy(() -> Codec.encode(signed(new Commit(1, 1, DIGEST, 256))))
                 .as("values are not silently truncated")
