@@ -33,6 +33,7 @@ public final class EtcdCommand implements Callable<Integer> {
     }
 
     @Parameters(paramLabel = "TRIAL", description = "Run only these of ${COMPLETION-CANDIDATES}.")
+    @SuppressWarnings("FieldCanBeFinal") // picocli assigns it.
     private List<Name> names = List.of(Name.values());
 
     @Option(names = "--seed", paramLabel = "S", description = "Seed of the differential trial (${DEFAULT-VALUE}).")
