@@ -156,10 +156,8 @@ final class PatroniTrial implements Trial {
             Path pidFile = steps.file(name).resolve("postmaster.pid");
             if (Files.exists(pidFile)) {
                 ProcessHandle.of(Long.parseLong(Files.readAllLines(pidFile).get(0)))
-                        .filter(server -> server.info()
-                                .commandLine()
-                                .orElse("")
-                                .contains(pidFile.getParent().toString()))
+                        .filter(server ->
+                                server.info().commandLine().orElse("").contains(String.valueOf(pidFile.getParent())))
                         .ifPresent(server -> {
                             List<ProcessHandle> workers = server.descendants().toList();
                             server.destroyForcibly();
