@@ -96,6 +96,13 @@ public final class Child implements AutoCloseable {
         return process.isAlive();
     }
 
+    /** @throws IOException if the process has exited */
+    public void checkAlive() throws IOException {
+        if (!process.isAlive()) {
+            throw new IOException("A child process exited with code " + process.exitValue() + "; see " + log);
+        }
+    }
+
     /** Sends SIGTERM without waiting for the process to exit. */
     public void stop() {
         process.destroy();

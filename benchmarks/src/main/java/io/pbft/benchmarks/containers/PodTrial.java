@@ -92,7 +92,7 @@ final class PodTrial {
         for (String kind : List.of("pods", "persistentvolumeclaims")) {
             int count = kind.equals("pods") ? REPLICAS + 1 : REPLICAS;
             Steps.await(
-                    count + " " + kind,
+                    "a total of " + count + " " + kind,
                     () -> plane.kubectl("get", in, kind, "--output=name")
                                     .lines()
                                     .count()

@@ -2,6 +2,7 @@ package io.pbft.benchmarks.containers;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import io.pbft.benchmarks.programs.Poll;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
@@ -12,13 +13,7 @@ import java.util.List;
 /** Runs the programs and checks of the trial. A failed step throws an {@link IOException}. */
 final class Steps {
     private static final ObjectMapper JSON = new ObjectMapper();
-    private static final Duration TIMEOUT = Duration.ofSeconds(60);
-    private static final long POLL_MILLIS = 250;
-
-    /** A condition that is polled. */
-    interface Condition {
-        boolean holds() throws IOException, InterruptedException;
-    }
+    private static final Poll POLL = Poll.everyMillis(250, Duration.ofSeconds(60));
 
     private Steps() {}
 
@@ -43,12 +38,8 @@ final class Steps {
         }
     }
 
-    static void await(String expected, Condition condition) throws IOException, InterruptedException {
-        long deadline = System.nanoTime() + TIMEOUT.toNanos();
-        while (!condition.holds()) {
-            require(System.nanoTime() - deadline < 0, expected + " within " + TIMEOUT.toSeconds() + " s");
-            Thread.sleep(POLL_MILLIS);
-        }
+    static void await(String expected, Poll.Condition condition) throws IOException, InterruptedException {
+        POLL.until("there is " + expected, condition);
     }
 
     static void passed(String check) {

@@ -137,7 +137,7 @@ final class EtcdctlTrial implements Trial {
             return output;
         }
 
-        String run(String arguments, String input) throws Exception {
+        String run(String arguments, String input) throws IOException, InterruptedException {
             return oneLine(steps.run(line(arguments), input).text());
         }
 

@@ -130,7 +130,7 @@ final class KubernetesTrial implements Trial {
                     () -> get("/api/v1/namespaces/default/pods").path("items").size() == count);
         }
 
-        private String leader() throws Exception {
+        private String leader() throws IOException, InterruptedException {
             return get("/apis/coordination.k8s.io/v1/namespaces/kube-system/leases/kube-controller-manager")
                     .at("/spec/holderIdentity")
                     .asText();
@@ -153,7 +153,7 @@ final class KubernetesTrial implements Trial {
             plane.kubectl("create", "--validate=false", "-f", file.toString());
         }
 
-        private JsonNode get(String path) throws Exception {
+        private JsonNode get(String path) throws IOException, InterruptedException {
             return Http.JSON.readTree(plane.kubectl("get", "--raw", path));
         }
     }

@@ -58,9 +58,7 @@ final class ProcessCluster implements AutoCloseable {
                 log);
         frontEnds.add(frontEnd);
         steps.await("pbft etcd listens on " + address, () -> {
-            if (!frontEnd.isAlive()) {
-                throw new IOException("pbft etcd exited: " + Files.readString(log));
-            }
+            frontEnd.checkAlive();
             return Files.readString(log).contains("listening for etcd clients");
         });
         return address;

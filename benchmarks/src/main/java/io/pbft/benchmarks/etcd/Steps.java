@@ -1,5 +1,6 @@
 package io.pbft.benchmarks.etcd;
 
+import io.pbft.benchmarks.programs.Poll;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -7,7 +8,6 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Locale;
-import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
 
 /** Runs, checks and reports the steps of one trial. A failed step throws an {@link IOException}. */
@@ -42,18 +42,12 @@ final class Steps {
         report(claim);
     }
 
-    void await(String claim, Callable<Boolean> condition) throws Exception {
+    void await(String claim, Poll.Condition condition) throws IOException, InterruptedException {
         await(claim, POLL_MILLIS, condition);
     }
 
-    void await(String claim, int pollMillis, Callable<Boolean> condition) throws Exception {
-        long deadline = System.nanoTime() + TIMEOUT.toNanos();
-        while (!condition.call()) {
-            if (System.nanoTime() - deadline > 0) {
-                throw new IOException("timed out after " + TIMEOUT.toSeconds() + " s waiting until " + claim);
-            }
-            Thread.sleep(pollMillis);
-        }
+    void await(String claim, int pollMillis, Poll.Condition condition) throws IOException, InterruptedException {
+        Poll.everyMillis(pollMillis, TIMEOUT).until(claim, condition);
         report(claim);
     }
 

@@ -1,6 +1,7 @@
 package io.pbft.benchmarks.guest;
 
 import io.pbft.benchmarks.compare.Child;
+import io.pbft.benchmarks.programs.Poll;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -15,14 +16,10 @@ import java.util.regex.Pattern;
 /** Runs programs to completion and waits for conditions. Every failure is an {@link IOException}. */
 final class Shell {
     private static final Duration TIMEOUT = Duration.ofMinutes(3);
-    private static final long POLL_MILLIS = 50;
+    private static final Poll POLL = Poll.everyMillis(50, Duration.ofSeconds(90));
 
     /** The exit code and the combined output of a program. A program that timed out has the code -1. */
     record Outcome(int exit, String output) {}
-
-    interface Condition {
-        boolean holds() throws IOException;
-    }
 
     private Shell() {}
 
@@ -72,12 +69,8 @@ final class Shell {
         return matcher.group(1);
     }
 
-    static void await(String description, Condition condition) throws IOException, InterruptedException {
-        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(90);
-        while (!condition.holds()) {
-            check(System.nanoTime() < deadline, "Timed out waiting until " + description);
-            TimeUnit.MILLISECONDS.sleep(POLL_MILLIS);
-        }
+    static void await(String description, Poll.Condition condition) throws IOException, InterruptedException {
+        POLL.until(description, condition);
     }
 
     static void check(boolean holds, String failure) throws IOException {

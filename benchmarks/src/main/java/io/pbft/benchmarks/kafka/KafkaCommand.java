@@ -4,6 +4,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.pbft.benchmarks.compare.Child;
 import io.pbft.benchmarks.compare.Ports;
+import io.pbft.benchmarks.programs.Poll;
 import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.service.Services;
 import io.pbft.testing.TestCluster;
@@ -16,12 +17,12 @@ import java.net.InetSocketAddress;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.TreeSet;
 import java.util.concurrent.Callable;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.apache.zookeeper.KeeperException;
 import org.apache.zookeeper.ZooKeeper;
@@ -58,10 +59,6 @@ public final class KafkaCommand implements Callable<Integer> {
     private int seconds = 180;
 
     private final long begun = System.nanoTime();
-
-    private interface Condition {
-        boolean holds() throws Exception;
-    }
 
     @Override
     public Integer call() throws Exception {
@@ -178,14 +175,8 @@ public final class KafkaCommand implements Callable<Integer> {
         return values;
     }
 
-    private void await(String what, Condition condition) throws Exception {
-        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(seconds);
-        while (!condition.holds()) {
-            if (System.nanoTime() > deadline) {
-                throw new IOException("Timed out after " + seconds + " s waiting until: " + what);
-            }
-            TimeUnit.MILLISECONDS.sleep(POLL_MILLIS);
-        }
+    private void await(String what, Poll.Condition condition) throws IOException, InterruptedException {
+        Poll.everyMillis(POLL_MILLIS, Duration.ofSeconds(seconds)).until(what, condition);
         say(what);
     }
 

@@ -2,6 +2,7 @@ package io.pbft.benchmarks.kubernetes;
 
 import io.pbft.benchmarks.compare.Child;
 import io.pbft.benchmarks.compare.Ports;
+import io.pbft.benchmarks.programs.Poll;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -23,9 +24,8 @@ public final class ControlPlane implements AutoCloseable {
     /** The conda-forge packages that contain the programs. */
     public static final List<String> PACKAGES = List.of("kubernetes-server=1.34", "kubernetes-client=1.34");
 
-    private static final Duration START_TIMEOUT = Duration.ofSeconds(90);
+    private static final Poll START = Poll.everyMillis(500, Duration.ofSeconds(90));
     private static final long KUBECTL_SECONDS_MAX = 90;
-    private static final long POLL_MILLIS = 500;
 
     private final Path programs;
     private final Path directory;
@@ -92,14 +92,11 @@ public final class ControlPlane implements AutoCloseable {
                 "--service-cluster-ip-range=10.96.0.0/24"));
         arguments.addAll(options);
         Child server = start("kube-apiserver", arguments);
-        long deadline = System.nanoTime() + START_TIMEOUT.toNanos();
-        while (!Files.exists(directory.resolve("apiserver.crt"))
-                || tryKubectl("get", "--raw=/readyz").exit() != 0) {
-            if (!server.isAlive() || System.nanoTime() > deadline) {
-                throw new IOException("kube-apiserver did not become ready; see " + log("kube-apiserver"));
-            }
-            Thread.sleep(POLL_MILLIS);
-        }
+        START.until("kube-apiserver is ready; see " + log("kube-apiserver"), () -> {
+            server.checkAlive();
+            return Files.exists(directory.resolve("apiserver.crt"))
+                    && tryKubectl("get", "--raw=/readyz").exit() == 0;
+        });
     }
 
     /**

@@ -1,6 +1,7 @@
 package io.pbft.benchmarks.proactive;
 
 import io.pbft.benchmarks.compare.Child;
+import io.pbft.benchmarks.programs.Poll;
 import io.pbft.cli.run.JavaCommand;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
@@ -9,6 +10,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
@@ -19,7 +21,7 @@ import org.jspecify.annotations.Nullable;
  * delete a file, and a thread starts and stops the replica accordingly, so that every process is a child of the trial.
  */
 final class RecoveringHost implements AutoCloseable {
-    private static final long POLL_MILLIS = 20;
+    private static final Poll POLL = Poll.everyMillis(20, ChronoUnit.FOREVER.getDuration());
 
     private final int id;
     private final Path root;
@@ -76,10 +78,8 @@ final class RecoveringHost implements AutoCloseable {
         }
     }
 
-    private void awaitWanted(boolean exists) throws InterruptedException {
-        while (Files.exists(wanted) != exists) {
-            Thread.sleep(POLL_MILLIS);
-        }
+    private void awaitWanted(boolean exists) throws IOException, InterruptedException {
+        POLL.until("the agent starts or stops the replica", () -> Files.exists(wanted) == exists);
     }
 
     private List<String> agentCommand(String subcommand, String... more) {

@@ -18,8 +18,7 @@ import java.util.stream.IntStream;
 
 /** Runs etcd members on 127.0.0.1, without TLS and with etcd's default settings. */
 public final class EtcdCluster implements AutoCloseable {
-    private static final Duration START_TIMEOUT = Duration.ofSeconds(60);
-    private static final int POLL_MILLIS = 50;
+    private static final Poll START = Poll.everyMillis(50, Duration.ofSeconds(60));
     private static final int PROBE_TIMEOUT_MILLIS = 2_000;
     private static final int METRICS_TIMEOUT_MILLIS = 30_000;
 
@@ -135,13 +134,10 @@ public final class EtcdCluster implements AutoCloseable {
     }
 
     private void awaitHealthy(int member) throws IOException, InterruptedException {
-        long deadline = System.nanoTime() + START_TIMEOUT.toNanos();
-        while (!isHealthy(member)) {
-            if (!members.get(member).isAlive() || System.nanoTime() - deadline > 0) {
-                throw new IOException("etcd member " + member + " did not become healthy; see " + log(member));
-            }
-            Thread.sleep(POLL_MILLIS);
-        }
+        START.until("etcd member " + member + " is healthy; see " + log(member), () -> {
+            members.get(member).checkAlive();
+            return isHealthy(member);
+        });
     }
 
     /** etcd reports that it is healthy only after a linearizable read has succeeded. */
