@@ -51,4 +51,6 @@ hypothesis.settings.load_profile('default')
 
 os.chdir(tempfile.mkdtemp())
 shutil.copytree(sys.argv[1], 'tests')
-sys.exit(pytest.main(['tests', '-q', '-rsf', '--tb=short', '--disable-warnings', '--show-capture=no'], [Plugin()]))
+# If a test stalls, the fault handler prints the stacks of all threads.
+OPTIONS = '-v -rsf --tb=short --disable-warnings --show-capture=no -o faulthandler_timeout=20'
+sys.exit(pytest.main(['tests', *OPTIONS.split()], [Plugin()]))

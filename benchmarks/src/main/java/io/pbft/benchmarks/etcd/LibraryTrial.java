@@ -34,10 +34,13 @@ record LibraryTrial(List<String> command, Path workingDirectory, Map<String, Str
                 Map.of("NODE_PATH", modules.toString()));
     }
 
-    /** The library comes from Debian's binary package, because Debian regenerates its protobuf classes. */
+    /**
+     * The library comes from Debian's binary package, because Debian regenerates its protobuf classes. Its locks use an
+     * interface that later versions of tenacity have removed.
+     */
     static LibraryTrial python() throws IOException, InterruptedException {
         Path python = Programs.conda(
-                        "python=3.11", "grpcio", "protobuf", "pytest", "hypothesis", "mock", "six", "tenacity")
+                        "python=3.11", "grpcio", "protobuf", "pytest", "hypothesis", "mock", "six", "tenacity=6")
                 .resolve("bin/python");
         Path library = Programs.debian("trixie", Programs.debianArchitecture(), "python3-etcd3")
                 .resolve("usr/lib/python3/dist-packages");
