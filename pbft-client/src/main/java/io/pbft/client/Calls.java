@@ -4,6 +4,7 @@ import io.pbft.client.core.AgreedRead;
 import io.pbft.client.core.AgreedReply;
 import io.pbft.client.core.Failure;
 import io.pbft.client.core.Input;
+import io.pbft.client.runtime.OutstandingLimit;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Outcome;
 import java.time.Instant;

@@ -2,6 +2,7 @@ package io.pbft.client;
 
 import io.pbft.client.discovery.AnnouncedEra;
 import io.pbft.client.discovery.EraDiscovery;
+import io.pbft.client.runtime.Network;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Limits;

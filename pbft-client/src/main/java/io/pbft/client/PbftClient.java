@@ -1,6 +1,8 @@
 package io.pbft.client;
 
 import io.pbft.client.core.ClientReport;
+import io.pbft.client.runtime.Network;
+import io.pbft.client.runtime.OutstandingLimit;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Emitted;

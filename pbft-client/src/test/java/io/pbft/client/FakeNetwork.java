@@ -1,5 +1,6 @@
 package io.pbft.client;
 
+import io.pbft.client.runtime.Network;
 import io.pbft.client.testing.TestCluster;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;

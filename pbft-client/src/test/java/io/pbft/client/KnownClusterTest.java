@@ -3,6 +3,7 @@ package io.pbft.client;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.pbft.client.runtime.KnownCluster;
 import io.pbft.client.testing.TestCluster;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;

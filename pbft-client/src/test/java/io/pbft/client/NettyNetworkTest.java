@@ -2,6 +2,7 @@ package io.pbft.client;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.pbft.client.runtime.Network;
 import io.pbft.client.testing.TestCluster;
 import io.pbft.crypto.Bytes;
 import java.util.ArrayList;

@@ -5,6 +5,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
 import io.pbft.client.core.Ignored;
+import io.pbft.client.runtime.FrameBacklog;
+import io.pbft.client.runtime.Network;
 import io.pbft.client.testing.TestCluster;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.ClusterConfig;

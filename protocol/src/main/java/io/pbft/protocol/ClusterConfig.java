@@ -3,6 +3,8 @@ package io.pbft.protocol;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.PublicKey;
 import io.pbft.crypto.SignatureScheme;
+import io.pbft.protocol.config.ClusterConfigJson;
+import io.pbft.protocol.config.ClusterConfigRules;
 import io.pbft.protocol.membership.Plan;
 import io.pbft.protocol.membership.RecoveryAgents;
 import io.pbft.protocol.wire.Addresses;

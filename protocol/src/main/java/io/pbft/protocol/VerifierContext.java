@@ -60,12 +60,12 @@ public record VerifierContext(
         return new VerifierContext(clusterId, quorum, replicas, clients, parameters, Optional.of(node), era);
     }
 
-    boolean hasReplica(int replica) {
+    public boolean hasReplica(int replica) {
         return era.members().has(replica);
     }
 
     /** Returns the key of a replica, which must be a member. */
-    PublicKey replica(int replica) {
+    public PublicKey replica(int replica) {
         return replicas.get(era.members().rank(replica));
     }
 }

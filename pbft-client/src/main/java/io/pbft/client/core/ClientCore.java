@@ -1,5 +1,6 @@
 package io.pbft.client.core;
 
+import io.pbft.client.core.events.Followers;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.Era;

@@ -7,7 +7,7 @@ import java.util.List;
 public final class Effects {
     private final List<Effect> effects = new ArrayList<>();
 
-    void add(Effect effect) {
+    public void add(Effect effect) {
         effects.add(effect);
     }
 

@@ -9,7 +9,7 @@ import java.util.List;
  * Tracks the members, their reachability and the rotation of the replica that sends full results. All members initially
  * count as reachable. Not thread-safe.
  */
-final class Replicas {
+public final class Replicas {
     boolean[] up;
 
     /** Bit i is set if replica i rejected this client's key and has not accepted a connection since. */
@@ -23,7 +23,7 @@ final class Replicas {
     /** The moving average of the result size in bytes, scaled by eight. */
     private long resultBytes8;
 
-    Replicas(Config config, int firstReplier) {
+    public Replicas(Config config, int firstReplier) {
         this.members = config.members();
         this.era = config.era();
         this.up = new boolean[members.end()];
@@ -33,7 +33,7 @@ final class Replicas {
     }
 
     /** Switches to a new membership and marks all members as unreachable. */
-    void regroup(Members next, long nextEra) {
+    public void regroup(Members next, long nextEra) {
         members = next;
         era = nextEra;
         rejecting = 0;
@@ -46,33 +46,37 @@ final class Replicas {
         }
     }
 
-    boolean quorumRejectsKey() {
+    public boolean quorumRejectsKey() {
         return Integer.bitCount(rejecting) >= quorum().quorum();
     }
 
-    Members members() {
+    public Members members() {
         return members;
     }
 
-    Quorum quorum() {
+    public Quorum quorum() {
         return members.quorum();
     }
 
     /** Returns the era of the current membership. */
-    long era() {
+    public long era() {
         return era;
     }
 
     /** Returns the highest replica ID plus one. */
-    int end() {
+    public int end() {
         return up.length;
+    }
+
+    public boolean isUp(int replica) {
+        return up[replica];
     }
 
     boolean anyUp() {
         return !allUp().isEmpty();
     }
 
-    List<Integer> allUp() {
+    public List<Integer> allUp() {
         List<Integer> replicas = new ArrayList<>(up.length);
         for (int i = 0; i < up.length; i++) {
             if (up[i]) {

@@ -2,8 +2,8 @@ package io.pbft.zookeeper.core;
 
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
-import io.pbft.zookeeper.tree.LogPages;
-import io.pbft.zookeeper.tree.Mirror;
+import io.pbft.zookeeper.mirror.LogPages;
+import io.pbft.zookeeper.mirror.Mirror;
 import io.pbft.zookeeper.tree.TreeEvent;
 import io.pbft.zookeeper.tree.TreeRequest;
 import io.pbft.zookeeper.tree.TreeResult;

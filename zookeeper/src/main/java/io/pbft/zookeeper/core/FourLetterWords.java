@@ -1,6 +1,6 @@
 package io.pbft.zookeeper.core;
 
-import io.pbft.zookeeper.tree.Mirror;
+import io.pbft.zookeeper.mirror.Mirror;
 import java.util.Collection;
 import java.util.Map;
 import java.util.TreeMap;

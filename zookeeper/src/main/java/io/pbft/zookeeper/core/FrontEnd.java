@@ -2,7 +2,7 @@ package io.pbft.zookeeper.core;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.zookeeper.core.Connection.Request;
-import io.pbft.zookeeper.tree.Mirror;
+import io.pbft.zookeeper.mirror.Mirror;
 import io.pbft.zookeeper.tree.Notice;
 import io.pbft.zookeeper.tree.TreeEvent;
 import io.pbft.zookeeper.tree.TreeRequest;

@@ -2,11 +2,11 @@ package io.pbft.zookeeper.core;
 
 import io.pbft.zookeeper.jute.JuteReader;
 import io.pbft.zookeeper.jute.JuteWriter;
+import io.pbft.zookeeper.mirror.Mirror;
 import io.pbft.zookeeper.tree.Acl;
 import io.pbft.zookeeper.tree.Caller;
 import io.pbft.zookeeper.tree.Errors;
 import io.pbft.zookeeper.tree.Id;
-import io.pbft.zookeeper.tree.Mirror;
 import io.pbft.zookeeper.tree.Node;
 import io.pbft.zookeeper.tree.TreeError;
 import java.util.Collection;

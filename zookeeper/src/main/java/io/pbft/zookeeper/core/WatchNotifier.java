@@ -1,7 +1,7 @@
 package io.pbft.zookeeper.core;
 
+import io.pbft.zookeeper.mirror.Mirror;
 import io.pbft.zookeeper.tree.Acl;
-import io.pbft.zookeeper.tree.Mirror;
 import io.pbft.zookeeper.tree.Node;
 import io.pbft.zookeeper.tree.TreeEvent;
 import io.pbft.zookeeper.tree.Write;

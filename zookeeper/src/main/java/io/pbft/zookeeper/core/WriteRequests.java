@@ -2,8 +2,8 @@ package io.pbft.zookeeper.core;
 
 import io.pbft.zookeeper.jute.JuteReader;
 import io.pbft.zookeeper.jute.JuteWriter;
+import io.pbft.zookeeper.mirror.Mirror;
 import io.pbft.zookeeper.tree.Errors;
-import io.pbft.zookeeper.tree.Mirror;
 import io.pbft.zookeeper.tree.TreeError;
 import io.pbft.zookeeper.tree.TreeEvent;
 import io.pbft.zookeeper.tree.Write;

@@ -20,20 +20,20 @@ import io.pbft.protocol.wire.WireWriter;
  *   Z block part                the event log ({@link TreeLog})
  * </pre>
  */
-final class Keys {
+public final class Keys {
     static final Bytes COUNTERS = Bytes.utf8("A");
     static final Bytes SPEAKERS = Bytes.utf8("B");
-    static final Bytes DATA = Bytes.utf8("D");
-    static final Bytes NODES = Bytes.utf8("N");
+    public static final Bytes DATA = Bytes.utf8("D");
+    public static final Bytes NODES = Bytes.utf8("N");
     static final Bytes UPLOADS = Bytes.utf8("P");
-    static final Bytes MORE_DATA = Bytes.utf8("Q");
-    static final Bytes SESSIONS = Bytes.utf8("S");
+    public static final Bytes MORE_DATA = Bytes.utf8("Q");
+    public static final Bytes SESSIONS = Bytes.utf8("S");
     static final Bytes EXPIRING = Bytes.utf8("X");
     static final Bytes LOG = Bytes.utf8("Z");
 
     private Keys() {}
 
-    static Bytes data(String path) {
+    public static Bytes data(String path) {
         return DATA.concat(Bytes.utf8(path));
     }
 
@@ -50,11 +50,11 @@ final class Keys {
         return numbered('E', session);
     }
 
-    static Bytes node(String path) {
+    public static Bytes node(String path) {
         return NODES.concat(Bytes.utf8(path));
     }
 
-    static Bytes session(long session) {
+    public static Bytes session(long session) {
         return numbered('S', session);
     }
 
@@ -75,17 +75,17 @@ final class Keys {
     }
 
     /** Returns whether front ends mirror this entry. Only replicas use the other entries. */
-    static boolean isMirrored(Bytes key) {
+    public static boolean isMirrored(Bytes key) {
         return key.startsWith(NODES) || key.startsWith(DATA) || key.startsWith(MORE_DATA) || key.startsWith(SESSIONS);
     }
 
     /** Returns the path that starts at offset {@code from} of a key. */
-    static String path(Bytes key, int from) {
+    public static String path(Bytes key, int from) {
         return key.slice(from, key.size()).toUtf8();
     }
 
     /** Returns the numeric field of a key at the given index. */
-    static long number(Bytes key, int index) {
+    public static long number(Bytes key, int index) {
         return key.asReadOnlyBuffer().getLong(1 + index * Long.BYTES);
     }
 

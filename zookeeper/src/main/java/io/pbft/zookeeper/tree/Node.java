@@ -59,7 +59,7 @@ public record Node(
         return data.filter(some -> some.size() <= INLINE_DATA_BYTES_MAX);
     }
 
-    boolean hasExternalData() {
+    public boolean hasExternalData() {
         return dataBytes > INLINE_DATA_BYTES_MAX;
     }
 

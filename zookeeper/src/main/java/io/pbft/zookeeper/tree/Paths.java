@@ -3,8 +3,8 @@ package io.pbft.zookeeper.tree;
 import io.pbft.crypto.Bytes;
 
 /** Validates and splits node paths. */
-final class Paths {
-    static final String ROOT = "/";
+public final class Paths {
+    public static final String ROOT = "/";
 
     /** The maximum length in UTF-8. A path and its prefixes must fit into a key of the replicated state. */
     static final int BYTES_MAX = 4_000;
@@ -16,7 +16,7 @@ final class Paths {
      *
      * @throws TreeError if the path contains no slash or contains a null character
      */
-    static String parent(String path) {
+    public static String parent(String path) {
         int slash = path.lastIndexOf('/');
         if (slash < 0 || path.indexOf('\0') >= 0) {
             throw new TreeError(Errors.BAD_ARGUMENTS);

@@ -12,7 +12,7 @@ import java.util.Optional;
  * Encodes writes, events and state entries. Nodes use variable-length integers, and all other numbers have a fixed
  * width. Strings are UTF-8, and an optional value is preceded by a flag.
  */
-final class TreeCodec {
+public final class TreeCodec {
     static final int KEY_BYTES_MAX = Limits.KEY_BYTES_MAX;
 
     private static final int PARTS_MAX = 100_000;
@@ -20,7 +20,7 @@ final class TreeCodec {
 
     private TreeCodec() {}
 
-    static void put(WireWriter out, TreeRequest.SessionWrite write) {
+    public static void put(WireWriter out, TreeRequest.SessionWrite write) {
         out.i64(write.number());
         out.i64(write.session());
         out.u32(write.turn());
@@ -142,7 +142,7 @@ final class TreeCodec {
         return out.toBytes();
     }
 
-    static TreeEvent event(Bytes encoded) {
+    public static TreeEvent event(Bytes encoded) {
         WireReader in = new WireReader(encoded);
         TreeEvent event = new TreeEvent(
                 in.i64("zxid"),
@@ -183,7 +183,7 @@ final class TreeCodec {
         return out.toBytes();
     }
 
-    static Node node(Bytes encoded) {
+    public static Node node(Bytes encoded) {
         return node(new WireReader(encoded));
     }
 
@@ -262,7 +262,7 @@ final class TreeCodec {
         return out.toBytes();
     }
 
-    static SessionRecord session(Bytes encoded) {
+    public static SessionRecord session(Bytes encoded) {
         WireReader in = new WireReader(encoded);
         return new SessionRecord(
                 in.u32("client", Integer.MAX_VALUE),

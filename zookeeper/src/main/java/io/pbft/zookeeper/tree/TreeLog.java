@@ -14,7 +14,7 @@ import java.util.Optional;
  * oldest blocks are deleted when the log exceeds {@link #BYTES_MAX}. A front end that has missed them must reload the
  * tree.
  */
-final class TreeLog {
+public final class TreeLog {
     static final int BYTES_MAX = 8 << 20;
     static final int PART_BYTES = 200 << 10;
     static final int PARTS_MAX = 1 << 20;
@@ -23,7 +23,7 @@ final class TreeLog {
     private TreeLog() {}
 
     /** Returns the block that contains the event with this zxid. */
-    static long block(long zxid) {
+    public static long block(long zxid) {
         return zxid / BLOCK_ZXIDS;
     }
 

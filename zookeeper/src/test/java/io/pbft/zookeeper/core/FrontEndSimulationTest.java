@@ -2,7 +2,7 @@ package io.pbft.zookeeper.core;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.pbft.zookeeper.tree.Mirror;
+import io.pbft.zookeeper.mirror.Mirror;
 import org.junit.jupiter.api.Test;
 
 /** Checks the ordering and session guarantees under random faults. */

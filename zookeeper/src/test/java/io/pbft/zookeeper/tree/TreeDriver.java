@@ -7,6 +7,8 @@ import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.Ed25519;
 import io.pbft.replica.Operation;
+import io.pbft.zookeeper.mirror.LogPages;
+import io.pbft.zookeeper.mirror.Mirror;
 import io.pbft.zookeeper.tree.TreeRequest.SessionWrite;
 import java.util.ArrayList;
 import java.util.List;

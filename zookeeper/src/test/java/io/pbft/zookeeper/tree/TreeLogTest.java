@@ -3,6 +3,7 @@ package io.pbft.zookeeper.tree;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.crypto.Bytes;
+import io.pbft.zookeeper.mirror.LogPages;
 import io.pbft.zookeeper.tree.TreeRequest.SessionWrite;
 import java.util.ArrayList;
 import java.util.List;

@@ -3,6 +3,7 @@ package io.pbft.zookeeper.tree;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.crypto.Bytes;
+import io.pbft.zookeeper.mirror.Mirror;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;

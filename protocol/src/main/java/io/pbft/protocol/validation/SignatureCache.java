@@ -1,9 +1,10 @@
-package io.pbft.protocol;
+package io.pbft.protocol.validation;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.PublicKey;
 import io.pbft.crypto.Signature;
+import io.pbft.protocol.MessageType;
 import java.util.Arrays;
 import java.util.concurrent.atomic.LongAdder;
 
@@ -21,7 +22,7 @@ import java.util.concurrent.atomic.LongAdder;
  *
  * <p>Thread-safe. Each set has its own lock, which lookups also acquire because they update the LRU order.
  */
-final class SignatureCache {
+public final class SignatureCache {
     private static final int SET_ENTRIES_MAX = 8;
 
     private final Entries[] sets;
@@ -29,7 +30,7 @@ final class SignatureCache {
     private final LongAdder misses = new LongAdder();
 
     /** Creates a cache. An {@code entriesMax} of 0 disables caching. */
-    SignatureCache(int entriesMax) {
+    public SignatureCache(int entriesMax) {
         if (entriesMax < 0) {
             throw new IllegalArgumentException("a cache has at least 0 entries, not " + entriesMax);
         }
@@ -40,25 +41,25 @@ final class SignatureCache {
     }
 
     /** Returns whether the key was added and has not been evicted. */
-    boolean has(Key key) {
+    public boolean has(Key key) {
         boolean known = set(key).has(key);
         (known ? hits : misses).increment();
         return known;
     }
 
-    void add(Key key) {
+    public void add(Key key) {
         set(key).add(key);
     }
 
-    long hits() {
+    public long hits() {
         return hits.sum();
     }
 
-    long misses() {
+    public long misses() {
         return misses.sum();
     }
 
-    int size() {
+    public int size() {
         int size = 0;
         for (Entries set : sets) {
             size += set.size();
@@ -70,13 +71,13 @@ final class SignatureCache {
         return sets[Math.floorMod(key.hash, sets.length)];
     }
 
-    static final class Key {
+    public static final class Key {
         private static final int BYTES = PublicKey.SIZE + 1 + Digest.SIZE + Signature.SIZE;
 
         private final byte[] bytes = new byte[BYTES];
         private final int hash;
 
-        Key(PublicKey signer, MessageType type, Digest statement, Signature signature) {
+        public Key(PublicKey signer, MessageType type, Digest statement, Signature signature) {
             signer.encoded().copyTo(bytes, 0);
             bytes[PublicKey.SIZE] = type.code();
             statement.copyTo(bytes, PublicKey.SIZE + 1);

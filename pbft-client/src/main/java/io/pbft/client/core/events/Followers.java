@@ -1,5 +1,11 @@
-package io.pbft.client.core;
+package io.pbft.client.core.events;
 
+import io.pbft.client.core.Config;
+import io.pbft.client.core.Effect;
+import io.pbft.client.core.Effects;
+import io.pbft.client.core.Ignored;
+import io.pbft.client.core.Input;
+import io.pbft.client.core.Replicas;
 import io.pbft.protocol.message.client.Events;
 import java.util.List;
 import java.util.Optional;
@@ -7,7 +13,7 @@ import java.util.TreeMap;
 import java.util.function.Supplier;
 
 /** The client's subscriptions, with one {@link EventStream} each and a shared {@link Horizon}. Not thread-safe. */
-final class Followers {
+public final class Followers {
     private final Supplier<Config> config;
     private final Replicas replicas;
     private final Horizon horizon;
@@ -20,18 +26,18 @@ final class Followers {
     private long rejectedTicks;
 
     /** @param idBefore the value that precedes the first ID. Processes that share a key must use different IDs */
-    Followers(Supplier<Config> config, Replicas replicas, long idBefore) {
+    public Followers(Supplier<Config> config, Replicas replicas, long idBefore) {
         this.config = config;
         this.replicas = replicas;
         this.lastId = idBefore + Horizon.IDS;
         this.horizon = new Horizon(config, replicas, idBefore + 1);
     }
 
-    boolean isEmpty() {
+    public boolean isEmpty() {
         return byTicket.isEmpty();
     }
 
-    void apply(Input.ForFollower input, Effects out) {
+    public void apply(Input.ForFollower input, Effects out) {
         if (input instanceof Input.Follow follow) {
             lastId++;
             int source = (int) Math.floorMod(lastId, (long) replicas.end());
@@ -61,7 +67,7 @@ final class Followers {
         byId.remove(stream.id);
     }
 
-    Optional<Ignored> onEvents(int from, Events answer, Effects out) {
+    public Optional<Ignored> onEvents(int from, Events answer, Effects out) {
         if (horizon.isAnswerTo(answer.id())) {
             Optional<Horizon.Question> asked = horizon.onAnswer(from, answer);
             if (asked.isEmpty()) {
@@ -89,7 +95,7 @@ final class Followers {
         return ignored;
     }
 
-    void tick(long now, Effects out) {
+    public void tick(long now, Effects out) {
         tick = now;
         // Replicas that lag behind a new client's registration also reject its key, but only briefly.
         rejectedTicks = replicas.quorumRejectsKey() ? rejectedTicks + 1 : 0;
@@ -105,12 +111,12 @@ final class Followers {
         }
     }
 
-    void regroup(Effects out) {
+    public void regroup(Effects out) {
         horizon.regroup();
         byTicket.values().forEach(stream -> stream.regroup(tick, out));
     }
 
-    void onUp(int replica, Effects out) {
+    public void onUp(int replica, Effects out) {
         if (!isEmpty()) {
             horizon.onUp(replica, out);
             byTicket.values().forEach(stream -> stream.onUp(replica, out));

@@ -1,5 +1,11 @@
-package io.pbft.client.core;
+package io.pbft.client.core.events;
 
+import io.pbft.client.core.Config;
+import io.pbft.client.core.Effect;
+import io.pbft.client.core.Effects;
+import io.pbft.client.core.Ignored;
+import io.pbft.client.core.Input;
+import io.pbft.client.core.Replicas;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.MalformedMessage;
@@ -130,7 +136,7 @@ final class EventStream {
         changes = 0;
         Arrays.fill(answers, null);
         sent(List.of());
-        if (!replicas.up[source]) {
+        if (!replicas.isUp(source)) {
             source = another();
         }
         for (int replica : replicas.allUp()) {
@@ -206,7 +212,7 @@ final class EventStream {
         int next = source;
         do {
             next = (next + 1) % replicas.end();
-        } while (next != source && !replicas.up[next]);
+        } while (next != source && !replicas.isUp(next));
         return next;
     }
 

@@ -1,19 +1,19 @@
-package io.pbft.client;
+package io.pbft.client.runtime;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.ClusterConfig;
 import java.util.concurrent.ScheduledExecutorService;
 
 /** Establishes and maintains an authenticated connection to every replica. Thread-safe. */
-interface Network extends AutoCloseable {
+public interface Network extends AutoCloseable {
     /** Receives frames and connection changes. Methods may be called on any thread and must not block. */
-    interface Listener {
+    public interface Listener {
         void onFrame(int replica, Bytes frame);
 
         void onConnection(int replica, boolean up);
 
         /** Reports the era that a replica announced in its handshake, before the connection is reported as up. */
-        default void onEra(int replica, long era) {}
+        public default void onEra(int replica, long era) {}
 
         /** Reports that a replica rejected this client's key. */
         default void onKeyRejected(int replica) {}
@@ -44,7 +44,7 @@ interface Network extends AutoCloseable {
     void regroup(ClusterConfig next);
 
     /** Looks for a later era in the background if unknown replica keys keep the client from reaching a quorum. */
-    default void discover(ClusterConfig known) {}
+    public default void discover(ClusterConfig known) {}
 
     /** Returns a single network thread. The client also runs on it, so that frames need no thread handoff. */
     ScheduledExecutorService executor();

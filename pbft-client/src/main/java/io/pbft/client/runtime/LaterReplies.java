@@ -1,4 +1,4 @@
-package io.pbft.client;
+package io.pbft.client.runtime;
 
 import io.pbft.crypto.Bytes;
 import java.util.ArrayDeque;
@@ -11,16 +11,16 @@ import java.util.List;
  * delay their operations until the next retransmission. If the buffer is full, the oldest replies are discarded. Not
  * thread-safe.
  */
-final class LaterReplies {
+public final class LaterReplies {
     static final long BYTES_MAX = 4 << 20;
 
     /** A buffered frame and its sender. */
-    record Kept(int replica, Bytes frame) {}
+    public record Kept(int replica, Bytes frame) {}
 
     private final Deque<Kept> kept = new ArrayDeque<>();
     private long bytes;
 
-    void add(int replica, Bytes frame) {
+    public void add(int replica, Bytes frame) {
         kept.add(new Kept(replica, frame));
         bytes += frame.size();
         while (bytes > BYTES_MAX) {
@@ -29,7 +29,7 @@ final class LaterReplies {
     }
 
     /** Removes and returns all frames in arrival order. */
-    List<Kept> drain() {
+    public List<Kept> drain() {
         List<Kept> all = new ArrayList<>(kept);
         kept.clear();
         bytes = 0;

@@ -1,4 +1,4 @@
-package io.pbft.protocol;
+package io.pbft.protocol.config;
 
 import com.fasterxml.jackson.core.JsonFactory;
 import com.fasterxml.jackson.core.JsonParser;
@@ -14,8 +14,14 @@ import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.PublicKey;
 import io.pbft.crypto.SignatureScheme;
+import io.pbft.protocol.Administrators;
+import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ClusterConfig.ClientInfo;
 import io.pbft.protocol.ClusterConfig.ReplicaInfo;
+import io.pbft.protocol.ConfigException;
+import io.pbft.protocol.Era;
+import io.pbft.protocol.Limits;
+import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.membership.Members;
 import io.pbft.protocol.membership.ParameterValues;
 import io.pbft.protocol.membership.RecoveryPolicy;
@@ -30,7 +36,7 @@ import org.jspecify.annotations.Nullable;
  * Converts between {@code cluster.json} and {@link ClusterConfig}. It avoids data binding because every error must name
  * the path, the expected value and the actual value, and because unknown and duplicate fields must be rejected.
  */
-final class ClusterConfigJson {
+public final class ClusterConfigJson {
     private static final ObjectMapper MAPPER = new ObjectMapper().enable(SerializationFeature.INDENT_OUTPUT);
 
     /** Exceeds the depth of any valid configuration and prevents a stack overflow. */
@@ -39,12 +45,12 @@ final class ClusterConfigJson {
     private final String file;
     private final SignatureScheme scheme;
 
-    ClusterConfigJson(String file, SignatureScheme scheme) {
+    public ClusterConfigJson(String file, SignatureScheme scheme) {
         this.file = file;
         this.scheme = scheme;
     }
 
-    ClusterConfig parse(byte[] json) {
+    public ClusterConfig parse(byte[] json) {
         JsonNode root = tree(json);
         fields("", root, "clusterId", "replicas", "clients", "parameters", "administrators", "era");
         Digest clusterId = digest("clusterId", required("", root, "clusterId"));
@@ -373,7 +379,7 @@ final class ClusterConfigJson {
         }
     }
 
-    static String write(ClusterConfig config) {
+    public static String write(ClusterConfig config) {
         ObjectNode root = JsonNodeFactory.instance.objectNode();
         root.put("clusterId", config.clusterId().toHex());
         ArrayNode replicas = root.putArray("replicas");

@@ -1,7 +1,18 @@
-package io.pbft.protocol;
+package io.pbft.protocol.validation;
 
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.PublicKey;
+import io.pbft.protocol.Era;
+import io.pbft.protocol.Limits;
+import io.pbft.protocol.Link;
+import io.pbft.protocol.NodeId;
+import io.pbft.protocol.Quorum;
+import io.pbft.protocol.Rejection;
+import io.pbft.protocol.ReplyRoot;
+import io.pbft.protocol.Statement;
+import io.pbft.protocol.Verdict;
+import io.pbft.protocol.Verifier;
+import io.pbft.protocol.VerifierContext;
 import io.pbft.protocol.codec.Codec;
 import io.pbft.protocol.codec.Operations;
 import io.pbft.protocol.membership.Members;
@@ -29,26 +40,26 @@ import java.util.function.IntPredicate;
  * certificates. It verifies no signatures, so a {@link Verifier} calls it before the expensive checks. Methods throw
  * {@link Refused}. Thread-safe.
  */
-final class StatementValidator {
+public final class StatementValidator {
     /** Aborts a check, without a stack trace. The verifier converts it to a {@link Verdict.Rejected}. */
-    static final class Refused extends RuntimeException {
+    public static final class Refused extends RuntimeException {
         @Serial
         private static final long serialVersionUID = 1L;
 
         private final transient Verdict.Rejected verdict;
 
-        Refused(Rejection reason, String detail) {
+        public Refused(Rejection reason, String detail) {
             super(detail, null, false, false);
             this.verdict = new Verdict.Rejected(reason, detail);
         }
 
-        Verdict.Rejected verdict() {
+        public Verdict.Rejected verdict() {
             return verdict;
         }
     }
 
     /** Whether batches list the keys that signed their requests. */
-    enum Keys {
+    public enum Keys {
         NEVER,
         ALWAYS,
         /** Batches may list keys. Only execution can determine whether they were required to. */
@@ -63,7 +74,7 @@ final class StatementValidator {
     private final Members members;
 
     /** Creates a validator. The predicate {@code clients} tests whether a client ID exists. */
-    StatementValidator(VerifierContext context, IntPredicate clients, Keys keys) {
+    public StatementValidator(VerifierContext context, IntPredicate clients, Keys keys) {
         this.keys = keys;
         this.context = context;
         this.clients = clients;
@@ -72,11 +83,11 @@ final class StatementValidator {
         this.members = era.members();
     }
 
-    boolean has(NodeId node) {
+    public boolean has(NodeId node) {
         return node.isReplica() ? context.hasReplica(node.index()) : clients.test(node.index());
     }
 
-    void statement(Statement statement) {
+    public void statement(Statement statement) {
         switch (statement.type()) {
             case REQUEST -> request((Request) statement);
             case PRE_PREPARE -> prePrepare((PrePrepare) statement);
@@ -113,7 +124,7 @@ final class StatementValidator {
         }
     }
 
-    void request(Request request) {
+    public void request(Request request) {
         if (!has(request.signer())) {
             throw new Refused(Rejection.UNKNOWN_SIGNER, "REQUEST by " + request.signer());
         }
@@ -142,7 +153,7 @@ final class StatementValidator {
     }
 
     /** Runs the batch checks that need no hashing. The caller checks the digest, duplicates and signatures. */
-    void batch(Batch batch) {
+    public void batch(Batch batch) {
         List<Signed<Request>> requests = batch.requests();
         boolean isNull = requests.isEmpty();
         if (isNull != (batch.timeMillis() == 0) || batch.timeMillis() < 0) {
@@ -170,7 +181,7 @@ final class StatementValidator {
     }
 
     /** An outline must come directly from the primary, because only the primary tracks the requests a backup has. */
-    void outline(NodeId from, Outline outline) {
+    public void outline(NodeId from, Outline outline) {
         PrePrepare prePrepare = outline.prePrepare().statement();
         statement(prePrepare);
         if (!from.equals(prePrepare.signer())) {
@@ -212,7 +223,7 @@ final class StatementValidator {
         }
     }
 
-    void prePrepare(PrePrepare statement) {
+    public void prePrepare(PrePrepare statement) {
         vote(statement);
         byPrimary(statement, statement.view(), statement.replica());
     }
@@ -257,7 +268,7 @@ final class StatementValidator {
 
     // Certificates
 
-    void prepared(PreparedCertificate certificate) {
+    public void prepared(PreparedCertificate certificate) {
         prePrepare(certificate.prePrepare().statement());
         List<Signed<Prepare>> prepares = certificate.prepares();
         count("PREPAREs of a certificate", prepares.size(), quorum.prepares());
@@ -270,7 +281,7 @@ final class StatementValidator {
         }
     }
 
-    void committed(CommitCertificate certificate) {
+    public void committed(CommitCertificate certificate) {
         List<Signed<Commit>> commits = certificate.commits();
         count("COMMITs of a certificate", commits.size(), quorum.quorum());
         int previous = -1;
@@ -289,7 +300,7 @@ final class StatementValidator {
         }
     }
 
-    void stable(CheckpointCertificate certificate) {
+    public void stable(CheckpointCertificate certificate) {
         if (certificate.seq() == era.base().seq()) {
             if (!certificate.equals(era.base())) {
                 // This may be the proof that ended the previous era, which is still sent to lagging replicas.
@@ -319,7 +330,7 @@ final class StatementValidator {
     }
 
     /** Checks that a link leads from this era to the next. The caller verifies the signatures. */
-    void link(Link link) {
+    public void link(Link link) {
         Plan plan = link.plan().plan();
         if (plan.era() != era.number() + 1) {
             throw new Refused(Rejection.OTHER_ERA, "a LINK to era " + plan.era() + ", this is era " + era.number());

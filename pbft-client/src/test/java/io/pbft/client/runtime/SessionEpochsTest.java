@@ -1,4 +1,4 @@
-package io.pbft.client;
+package io.pbft.client.runtime;
 
 import static org.assertj.core.api.Assertions.assertThat;
 

@@ -1,5 +1,9 @@
-package io.pbft.client.core;
+package io.pbft.client.core.events;
 
+import io.pbft.client.core.Config;
+import io.pbft.client.core.Effect;
+import io.pbft.client.core.Effects;
+import io.pbft.client.core.Replicas;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Place;
 import io.pbft.protocol.Quorum;

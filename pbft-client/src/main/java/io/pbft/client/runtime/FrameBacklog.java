@@ -1,4 +1,4 @@
-package io.pbft.client;
+package io.pbft.client.runtime;
 
 import io.pbft.crypto.Bytes;
 
@@ -6,12 +6,12 @@ import io.pbft.crypto.Bytes;
  * Limits the frames from one replica in a client's inbox by pausing reads from its connection. The network thread adds
  * frames and the client's thread removes them. Thread-safe.
  */
-final class FrameBacklog {
+public final class FrameBacklog {
     /** The frame limit. It amounts to tens of milliseconds of work if every frame needs a signature verification. */
-    static final int FRAMES_MAX = 256;
+    public static final int FRAMES_MAX = 256;
 
     /** The byte limit, which one frame may exceed. */
-    static final long BYTES_MAX = 4 << 20;
+    public static final long BYTES_MAX = 4 << 20;
 
     private final Network network;
     private final int replica;
@@ -19,13 +19,13 @@ final class FrameBacklog {
     private long bytes;
     private boolean paused;
 
-    FrameBacklog(Network network, int replica) {
+    public FrameBacklog(Network network, int replica) {
         this.network = network;
         this.replica = replica;
     }
 
     /** Counts a frame, and pauses the connection if a limit is reached. */
-    synchronized void put(Bytes frame) {
+    public synchronized void put(Bytes frame) {
         frames++;
         bytes += frame.size();
         if (frames >= FRAMES_MAX || bytes >= BYTES_MAX) {
@@ -35,7 +35,7 @@ final class FrameBacklog {
     }
 
     /** Releases a frame, and resumes reading once the backlog has shrunk to half of both limits. */
-    synchronized void take(Bytes frame) {
+    public synchronized void take(Bytes frame) {
         frames--;
         bytes -= frame.size();
         if (paused && frames <= FRAMES_MAX / 2 && bytes <= BYTES_MAX / 2) {

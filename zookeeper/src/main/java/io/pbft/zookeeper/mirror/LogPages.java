@@ -1,7 +1,13 @@
-package io.pbft.zookeeper.tree;
+package io.pbft.zookeeper.mirror;
 
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
+import io.pbft.zookeeper.tree.Keys;
+import io.pbft.zookeeper.tree.TreeCodec;
+import io.pbft.zookeeper.tree.TreeEvent;
+import io.pbft.zookeeper.tree.TreeLog;
+import io.pbft.zookeeper.tree.TreeRequest;
+import io.pbft.zookeeper.tree.TreeResult;
 import java.util.ArrayList;
 import java.util.List;
 

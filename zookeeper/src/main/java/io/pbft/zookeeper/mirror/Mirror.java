@@ -1,7 +1,15 @@
-package io.pbft.zookeeper.tree;
+package io.pbft.zookeeper.mirror;
 
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
+import io.pbft.zookeeper.tree.Errors;
+import io.pbft.zookeeper.tree.Keys;
+import io.pbft.zookeeper.tree.Node;
+import io.pbft.zookeeper.tree.Paths;
+import io.pbft.zookeeper.tree.SessionRecord;
+import io.pbft.zookeeper.tree.TreeCodec;
+import io.pbft.zookeeper.tree.TreeError;
+import io.pbft.zookeeper.tree.TreeEvent;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;

@@ -1,8 +1,8 @@
-package io.pbft.client;
+package io.pbft.client.runtime;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.pbft.client.OutstandingLimit.Entry;
+import io.pbft.client.runtime.OutstandingLimit.Entry;
 import java.util.concurrent.FutureTask;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;

@@ -1,4 +1,4 @@
-package io.pbft.client;
+package io.pbft.client.runtime;
 
 import static io.pbft.client.core.Input.SessionBegan.RANDOM_BITS;
 
@@ -11,7 +11,7 @@ import java.util.function.LongSupplier;
  * replicas reject one. Two processes with the same key collide only if they start a session in the same millisecond and
  * draw the same 20 bits. Not thread-safe.
  */
-final class SessionEpochs {
+public final class SessionEpochs {
     /** A larger difference between the wall and monotonic clocks indicates a clock step or a suspended machine. */
     private static final long STEP_MILLIS_MIN = 1_000;
 
@@ -26,24 +26,24 @@ final class SessionEpochs {
     private long readMillis;
     private long readNanos;
 
-    SessionEpochs() {
+    public SessionEpochs() {
         this(System::currentTimeMillis, System::nanoTime);
     }
 
-    SessionEpochs(LongSupplier wallMillis, LongSupplier nanoTime) {
+    public SessionEpochs(LongSupplier wallMillis, LongSupplier nanoTime) {
         this.wallMillis = wallMillis;
         this.nanoTime = nanoTime;
         this.readMillis = wallMillis.getAsLong();
         this.readNanos = nanoTime.getAsLong();
     }
 
-    long next() {
+    public long next() {
         last = Math.max(last + 1, draw(wallMillis.getAsLong() + aheadMillis));
         return last;
     }
 
     /** Returns an epoch at the given time after the replicas rejected the previous one, and retains the offset. */
-    long at(long millis) {
+    public long at(long millis) {
         aheadMillis = millis - wallMillis.getAsLong();
         long drawn = draw(millis);
         last = drawn == last ? last + 1 : drawn;
@@ -55,7 +55,7 @@ final class SessionEpochs {
     }
 
     /** Returns whether the wall clock has been stepped since the previous call. */
-    boolean hasClockStepped() {
+    public boolean hasClockStepped() {
         long nowMillis = wallMillis.getAsLong();
         long nowNanos = nanoTime.getAsLong();
         long passedMillis = TimeUnit.NANOSECONDS.toMillis(nowNanos - readNanos);

@@ -1,4 +1,4 @@
-package io.pbft.client;
+package io.pbft.client.runtime;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.SignatureScheme;
@@ -26,7 +26,7 @@ import org.slf4j.LoggerFactory;
  * the era transition proofs that replicas send. The client requests proofs when a replica connects and when a reply
  * comes from a later era. Only {@link #now} is thread-safe.
  */
-final class KnownCluster {
+public final class KnownCluster {
     private static final Logger LOG = LoggerFactory.getLogger(KnownCluster.class);
 
     private final SignatureScheme scheme;
@@ -62,7 +62,7 @@ final class KnownCluster {
     private boolean confirmed;
 
     /** @param client the client ID. Administrators do not follow era changes, because they choose the era themselves */
-    KnownCluster(ClusterConfig cluster, SignatureScheme scheme, int client) {
+    public KnownCluster(ClusterConfig cluster, SignatureScheme scheme, int client) {
         this.follows = cluster.administrators().exist() && client < Administrators.FIRST_ID;
         this.now = cluster;
         this.given = cluster.administrators();
@@ -70,17 +70,17 @@ final class KnownCluster {
     }
 
     /** Returns the latest proven configuration. Thread-safe. */
-    ClusterConfig now() {
+    public ClusterConfig now() {
         return now;
     }
 
     /** Returns whether this client follows era changes. */
-    boolean follows() {
+    public boolean follows() {
         return follows;
     }
 
     /** Adopts a configuration that was proven elsewhere, and returns it if it is newer than the known one. */
-    Optional<ClusterConfig> discovered(ClusterConfig proven) {
+    public Optional<ClusterConfig> discovered(ClusterConfig proven) {
         return proven.era().number() > now.era().number() ? Optional.of(changeTo(proven)) : Optional.empty();
     }
 
@@ -88,7 +88,7 @@ final class KnownCluster {
      * Returns whether the message relies on a replica key that is older than the cluster's key lifetime. Any number of
      * such keys may have been stolen since, so they must not count towards a result (rule: recovery keys).
      */
-    boolean isExpired(int sender, Message message, long nowMillis) {
+    public boolean isExpired(int sender, Message message, long nowMillis) {
         RecoveryPolicy policy = now.era().recovery();
         return follows
                 && (policy.isExpired(sender, nowMillis)
@@ -98,7 +98,7 @@ final class KnownCluster {
     }
 
     /** Records a replica's announcement. {@code then} is the configuration whose key authenticated the replica. */
-    void onEra(int replica, long era, ClusterConfig then) {
+    public void onEra(int replica, long era, ClusterConfig then) {
         if (hasSameKey(replica, then, now)) {
             announced.put(replica, era);
         }
@@ -115,7 +115,7 @@ final class KnownCluster {
      * are retired and leaked. Every quorum contains a correct, up-to-date replica unless a quorum of the keys is retired or
      * faulty, and such a replica announces the later era and proves it.
      */
-    boolean isConfirmed() {
+    public boolean isConfirmed() {
         if (follows && !confirmed) {
             long confirming = announced.values().stream()
                     .filter(era -> era <= now.era().number())
@@ -126,20 +126,20 @@ final class KnownCluster {
     }
 
     /** Returns the proof request for a newly connected replica, or empty if this client does not follow era changes. */
-    Optional<Bytes> question(int replica) {
+    public Optional<Bytes> question(int replica) {
         partly.remove(replica);
         askedAnew.remove(replica);
         return follows ? Optional.of(EraProofChain.question(now)) : Optional.empty();
     }
 
     /** Returns a proof request if the message shows that the replica has reached a new, unknown era. */
-    Optional<Bytes> questionAfter(int replica, Message message) {
+    public Optional<Bytes> questionAfter(int replica, Message message) {
         boolean asks = isLater(message) && !Objects.equals(seen.put(replica, era(message)), era(message));
         return asks ? question(replica) : Optional.empty();
     }
 
     /** Returns whether the message is from an unknown later era, in which its sender may have a different key. */
-    boolean isLater(Message message) {
+    public boolean isLater(Message message) {
         return follows && era(message) > now.era().number();
     }
 
@@ -154,11 +154,11 @@ final class KnownCluster {
      * @param next the newer configuration that the reply proves, if any. All replicas are then asked for later proofs
      * @param question the follow-up request for the sender, if the reply ended before the next transition was proven
      */
-    record Learned(Optional<ClusterConfig> next, Optional<Bytes> question) {
-        static final Learned NOTHING = new Learned(Optional.empty(), Optional.empty());
+    public record Learned(Optional<ClusterConfig> next, Optional<Bytes> question) {
+        public static final Learned NOTHING = new Learned(Optional.empty(), Optional.empty());
     }
 
-    Learned learn(int replica, Bytes answer) {
+    public Learned learn(int replica, Bytes answer) {
         ClusterConfig from = partly.getOrDefault(replica, now);
         try {
             EraProofChain.Answer shown = EraProofChain.readAnswer(answer);

@@ -1,8 +1,14 @@
-package io.pbft.protocol;
+package io.pbft.protocol.config;
 
 import io.pbft.crypto.PublicKey;
+import io.pbft.protocol.Administrators;
+import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ClusterConfig.ClientInfo;
 import io.pbft.protocol.ClusterConfig.ReplicaInfo;
+import io.pbft.protocol.ConfigException;
+import io.pbft.protocol.Limits;
+import io.pbft.protocol.ProtocolParameters;
+import io.pbft.protocol.Quorum;
 import io.pbft.protocol.codec.Codec;
 import java.util.List;
 import java.util.Map;
@@ -23,7 +29,7 @@ public final class ClusterConfigRules {
      * @param changed whether the cluster has been reconfigured, in which case replica IDs may have gaps
      * @throws ConfigException naming {@code file} and the invalid field
      */
-    static void check(
+    public static void check(
             String file,
             List<ReplicaInfo> replicas,
             List<ClientInfo> clients,

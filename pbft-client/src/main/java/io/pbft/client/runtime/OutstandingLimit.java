@@ -1,12 +1,12 @@
-package io.pbft.client;
+package io.pbft.client.runtime;
 
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 
 /** Limits the number and total size of outstanding operations. Waiters are admitted in FIFO order. Thread-safe. */
-final class OutstandingLimit {
+public final class OutstandingLimit {
     /** The result of {@link #enter}. */
-    enum Entry {
+    public enum Entry {
         ADMITTED,
         FULL,
         CLOSED,
@@ -18,7 +18,7 @@ final class OutstandingLimit {
     private volatile boolean closed;
 
     /** @param bytesMax must be at least the size of the largest operation, which could otherwise never be admitted */
-    OutstandingLimit(int operationsMax, int bytesMax) {
+    public OutstandingLimit(int operationsMax, int bytesMax) {
         this.operations = new Semaphore(operationsMax, true);
         this.bytes = new Semaphore(bytesMax, true);
     }
@@ -28,7 +28,7 @@ final class OutstandingLimit {
      *
      * @param waitNanos the maximum time to wait, or 0 to return immediately
      */
-    Entry enter(int size, long waitNanos) {
+    public Entry enter(int size, long waitNanos) {
         long start = System.nanoTime();
         try {
             if (!operations.tryAcquire(1, waitNanos, TimeUnit.NANOSECONDS)) {
@@ -62,13 +62,13 @@ final class OutstandingLimit {
         }
     }
 
-    void leave(int size) {
+    public void leave(int size) {
         operations.release();
         bytes.release(size);
     }
 
     /** Rejects all further operations and wakes the waiting threads. */
-    void close() {
+    public void close() {
         if (!closed) {
             closed = true;
             operations.release(1 << 29);
