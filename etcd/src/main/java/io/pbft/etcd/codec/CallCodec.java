@@ -6,7 +6,26 @@ import io.pbft.protocol.wire.WireWriter;
 
 /** Encodes and decodes {@link Call calls}. The first byte identifies the kind of call. */
 public final class CallCodec {
+    private static final int PADDING = 12;
+    private static final int PADDING_HEADER_BYTES = 1 + Integer.BYTES;
+
     private CallCodec() {}
+
+    /**
+     * Lengthens an encoded call to {@code size} bytes without changing its meaning, because a larger command may do more
+     * work. Returns the call itself if it is too long for that.
+     */
+    public static Bytes pad(Bytes call, int size) {
+        int zeros = size - PADDING_HEADER_BYTES - call.size();
+        if (zeros < 0) {
+            return call;
+        }
+        WireWriter out = new WireWriter();
+        out.u8(PADDING);
+        out.bytes(Bytes.wrap(new byte[zeros]));
+        out.raw(call);
+        return out.toBytes();
+    }
 
     public static Bytes encode(Call call) {
         WireWriter out = WireWriter.scratch();
@@ -77,7 +96,12 @@ public final class CallCodec {
     }
 
     static Call read(WireReader in) {
-        return switch (in.u8("call", 11)) {
+        int kind = in.u8("call", PADDING);
+        while (kind == PADDING) {
+            in.bytes("padding", EtcdLimits.COMMAND_BYTES_MAX);
+            kind = in.u8("call", PADDING);
+        }
+        return switch (kind) {
             case 0 -> new Call.Txn(TxnCodec.read(in), in.bool("plain"));
             case 1 -> new Call.Compact(in.anyI64("revision"));
             case 2 -> new Call.Grant(in.anyI64("id"), in.anyI64("ttl"));

@@ -2,6 +2,7 @@ package io.pbft.etcd.codec;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
+import io.pbft.protocol.MalformedMessage;
 import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
 import io.pbft.replica.frontend.Upload;
@@ -20,11 +21,12 @@ public sealed interface Command {
     record Part(long speaker, int index, Bytes content) implements Command {}
 
     /**
-     * Runs the uploaded call.
+     * Runs a large call.
      *
+     * @param start the bytes before the uploaded parts. They fill the command, which thereby pays for reading the parts
      * @param digest the digest of the call. It prevents a delayed part of an abandoned upload from changing this call
      */
-    record Whole(long speaker, int parts, Digest digest) implements Command {}
+    record Whole(long speaker, Bytes start, int parts, Digest digest) implements Command {}
 
     /** Encodes a {@link Batch} of calls that {@link CallCodec} has already encoded. */
     static Bytes batch(List<Bytes> calls) {
@@ -46,10 +48,11 @@ public sealed interface Command {
     }
 
     /** Encodes a {@link Whole}. */
-    static Bytes whole(long speaker, int parts, Digest digest) {
+    static Bytes whole(long speaker, Bytes start, int parts, Digest digest) {
         WireWriter out = WireWriter.scratch();
         out.u8(2);
         out.i64(speaker);
+        out.bytes(start);
         out.u32(parts);
         out.digest(digest);
         return out.toBytes();
@@ -58,7 +61,7 @@ public sealed interface Command {
     /**
      * Decodes untrusted bytes. The command shares memory with them.
      *
-     * @throws io.pbft.protocol.MalformedMessage if the bytes are invalid
+     * @throws MalformedMessage if the bytes are invalid
      */
     static Command decode(Bytes encoded) {
         WireReader in = WireReader.ofViews(encoded);
@@ -76,9 +79,19 @@ public sealed interface Command {
                         in.i64("speaker"),
                         in.u32("index", Upload.PARTS_MAX - 1),
                         in.bytes("content", EtcdLimits.COMMAND_BYTES_MAX));
-            default -> new Whole(in.i64("speaker"), in.u32("parts", Upload.PARTS_MAX), in.digest("digest"));
+            default ->
+                new Whole(in.i64("speaker"), readStart(in), in.u32("parts", Upload.PARTS_MAX), in.digest("digest"));
         };
         in.end();
         return command;
+    }
+
+    private static Bytes readStart(WireReader in) {
+        int size = EtcdLimits.COMMAND_BYTES_MAX;
+        Bytes start = in.bytes("start", size);
+        if (start.size() != size) {
+            throw in.malformed(MalformedMessage.Reason.OUT_OF_RANGE, "start", size + " bytes", start.size());
+        }
+        return start;
     }
 }

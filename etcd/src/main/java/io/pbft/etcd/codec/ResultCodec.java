@@ -29,7 +29,8 @@ public final class ResultCodec {
             EtcdError.LEASE_EXISTS,
             EtcdError.LEASE_TTL_TOO_LARGE,
             EtcdError.TOO_MANY_KEYS,
-            EtcdError.TOO_MANY_LEASE_KEYS);
+            EtcdError.TOO_MANY_LEASE_KEYS,
+            EtcdError.DUPLICATE_KEY);
 
     private ResultCodec() {}
 

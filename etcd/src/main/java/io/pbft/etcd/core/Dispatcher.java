@@ -17,6 +17,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Sends calls to the cluster. Calls that wait at the same time share one command, which amortizes signatures, replies
@@ -39,7 +40,18 @@ final class Dispatcher {
 
     private static final int CALL_OVERHEAD_BYTES = 512;
 
-    private record Queued(Bytes call, long sinceMillis, Callback<Result> callback) {}
+    /** A call that exceeded the work limit of its command is padded to at least this size, and then grows eightfold. */
+    private static final int PADDED_BYTES_MIN = 4 << 10;
+
+    private record Queued(Bytes call, long sinceMillis, Callback<Result> callback) {
+        /** Returns the call with more padding, or null if it already fills a command. */
+        @Nullable
+        Queued padded() {
+            int size = Math.min(EtcdLimits.COMMAND_BYTES_MAX, Math.max(PADDED_BYTES_MIN, call.size() * 8));
+            Bytes padded = CallCodec.pad(call, size);
+            return padded.size() > call.size() ? new Queued(padded, sinceMillis, callback) : null;
+        }
+    }
 
     private final Effects effects;
     private final long speaker;
@@ -112,19 +124,20 @@ final class Dispatcher {
 
     private void upload(Queued queued) {
         Bytes call = queued.call();
-        int parts = (call.size() - 1) / EtcdLimits.COMMAND_BYTES_MAX + 1;
+        Bytes start = call.view(0, EtcdLimits.COMMAND_BYTES_MAX);
+        int parts = (call.size() - 1) / EtcdLimits.COMMAND_BYTES_MAX;
         Callback<List<Result>> done = uploads.start(List.of(queued));
         List<EtcdException> failures = new ArrayList<>();
         int[] missing = {parts};
         Runnable partEnded = () -> {
             if (--missing[0] == 0 && failures.isEmpty()) {
-                send(Mode.ORDERED, Command.whole(speaker, parts, Digest.of(call)), done);
+                send(Mode.ORDERED, Command.whole(speaker, start, parts, Digest.of(call)), done);
             } else if (missing[0] == 0) {
                 done.fail(failures.get(0));
             }
         };
         for (int part = 0; part < parts; part++) {
-            int from = part * EtcdLimits.COMMAND_BYTES_MAX;
+            int from = (part + 1) * EtcdLimits.COMMAND_BYTES_MAX;
             Bytes content = call.view(from, Math.min(call.size(), from + EtcdLimits.COMMAND_BYTES_MAX));
             send(Mode.ORDERED, Command.part(speaker, part, content), Callback.of(stored -> partEnded.run(), error -> {
                 failures.add(error);
@@ -251,10 +264,19 @@ final class Dispatcher {
                 if (result instanceof Result.NotYet) {
                     reads.add(batch.get(i), true);
                 } else if (result instanceof Result.Failed failed) {
-                    batch.get(i).callback().fail(new EtcdException(failed.error()));
+                    failed(batch.get(i), failed.error());
                 } else {
                     batch.get(i).callback().succeed(result);
                 }
+            }
+        }
+
+        private void failed(Queued queued, EtcdError error) {
+            Queued padded = error == EtcdError.TOO_MANY_KEYS ? queued.padded() : null;
+            if (padded != null) {
+                add(padded, true);
+            } else {
+                queued.callback().fail(new EtcdException(error));
             }
         }
     }

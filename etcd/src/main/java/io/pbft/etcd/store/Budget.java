@@ -1,18 +1,48 @@
 package io.pbft.etcd.store;
 
+import io.pbft.etcd.api.EtcdError;
+import io.pbft.etcd.api.EtcdException;
+
 /**
- * The space left in the result of a command, and the work that the command has done. A command runs on the replica's
- * core thread, so pages and batches end when they have used up their share. Not thread-safe.
+ * Limits the result and the work of one command, which runs on the replica's core thread. One unit of work is the access
+ * to one state entry, plus one for every {@link #BYTES_PER_UNIT} bytes. There are two limits:
+ *
+ * <ul>
+ *   <li>Pages, batches and cleanup can stop anywhere, so they end when the budget is {@linkplain #isExhausted
+ *       exhausted}.
+ *   <li>Transactions and revocations are atomic, so they {@linkplain #pay pay} for the entries that they need before they
+ *       change anything. Their remaining work is a small multiple of that payment.
+ * </ul>
+ *
+ * <p>Both limits grow with the size of the command, so the limit on the size of a batch also bounds its work. A debt in
+ * the state could not do this, because a client can have its operation rolled back after the execution, for example by
+ * not acknowledging results. Not thread-safe.
  */
 final class Budget {
-    /** One unit of work is one state entry, or {@link #BYTES_PER_UNIT} bytes. */
-    private static final int WORK_MAX = 10_000;
+    /** The work of an operation, which is that of the largest scan in the key-value service. */
+    static final int OPERATION_UNITS = 1_000;
 
-    private static final int BYTES_PER_UNIT = 512;
+    /** The work of a query, which replicas schedule by the bytes that it reads, and of the cleanup in one batch. */
+    static final int BULK_UNITS = 10_000;
+
+    private static final int FREE_PAYMENT_UNITS = 128;
+    private static final int COMMAND_BYTES_PER_UNIT = 8;
+    private static final int BYTES_PER_UNIT = 256;
     private static final int RESULT_BYTES = 240 << 10;
 
+    private final long workMax;
     private int space = RESULT_BYTES;
     private long work;
+    private long credit;
+
+    Budget(int units, long commandBytes) {
+        workMax = units + commandBytes / COMMAND_BYTES_PER_UNIT;
+        credit = FREE_PAYMENT_UNITS + commandBytes / COMMAND_BYTES_PER_UNIT;
+    }
+
+    static int units(int entryBytes) {
+        return 1 + entryBytes / BYTES_PER_UNIT;
+    }
 
     /** Takes space in the result, unless too little is left. */
     boolean reserve(int bytes) {
@@ -28,8 +58,16 @@ final class Budget {
     }
 
     /** Records the access to one state entry. */
-    void charge(int bytes) {
-        work += 1 + bytes / BYTES_PER_UNIT;
+    void charge(int entryBytes) {
+        work += units(entryBytes);
+    }
+
+    /** @throws EtcdException if the command is too small for this work. The front end then pads the call */
+    void pay(long units) {
+        credit -= units;
+        if (credit < 0) {
+            throw new EtcdException(EtcdError.TOO_MANY_KEYS);
+        }
     }
 
     long work() {
@@ -37,6 +75,6 @@ final class Budget {
     }
 
     boolean isExhausted() {
-        return work >= WORK_MAX;
+        return work >= workMax || credit < 0;
     }
 }

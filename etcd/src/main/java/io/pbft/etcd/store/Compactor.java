@@ -86,10 +86,11 @@ final class Compactor {
 
     private void remove(Item item) {
         state.delete(Keys.change(item.position()));
+        // A delete reads the value, but the metered state charges only for the key.
+        budget.charge(item.size());
         for (int part = 0; part < item.parts(); part++) {
             state.delete(Keys.valuePart(item.position(), part));
         }
         meta.bytes -= Revision.cost(item.key(), item.size());
-        budget.charge(item.size());
     }
 }

@@ -8,8 +8,6 @@ import io.pbft.etcd.codec.Command;
 import io.pbft.protocol.wire.WireWriter;
 import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
-import java.util.List;
-import java.util.Optional;
 
 /**
  * The state machine behind the etcd front end. Host it as the service {@value #SERVICE}:
@@ -47,16 +45,30 @@ public final class EtcdMachine implements StateMachine {
         Command command = command(operation);
         Meta meta = Meta.read(state);
         long before = meta.revision;
-        Bytes result = new Execution(operation, state, meta, quotaBytes).run(command);
+        // Only one heartbeat in a batch cleans up. Its result is too small to be rejected and rolled back.
+        boolean cleans = isHeartbeat(command) && meta.cleanupSeq != operation.seq();
+        if (cleans) {
+            meta.cleanupSeq = operation.seq();
+        }
+        int units = cleans ? Budget.BULK_UNITS : Budget.OPERATION_UNITS;
+        Bytes result = new Execution(operation, state, meta, quotaBytes, units).run(command, cleans);
         if (!isReadOnly(command)) {
             state.put(Keys.META, meta.encode());
         }
         if (meta.revision > before) {
-            WireWriter revision = new WireWriter();
-            revision.i64(meta.revision);
-            state.emit(Keys.META, revision.toBytes());
+            announce(meta.revision, state);
         }
         return result;
+    }
+
+    private static void announce(long revision, State state) {
+        WireWriter body = new WireWriter();
+        body.i64(revision);
+        try {
+            state.emit(Keys.META, body.toBytes());
+        } catch (IllegalStateException batchIsFull) {
+            // Front ends learn the revision from their next heartbeat, whereas a failure would roll back the work.
+        }
     }
 
     @Override
@@ -65,7 +77,7 @@ public final class EtcdMachine implements StateMachine {
         if (!isReadOnly(command)) {
             throw new IllegalArgumentException("this request writes, so it must be ordered");
         }
-        return new Execution(operation, new ReadOnly(state), Meta.read(state), quotaBytes).run(command);
+        return new Execution(operation, state, Meta.read(state), quotaBytes, Budget.BULK_UNITS).run(command, false);
     }
 
     private static Command command(Operation operation) {
@@ -80,26 +92,9 @@ public final class EtcdMachine implements StateMachine {
         return command instanceof Command.Batch batch && batch.calls().stream().allMatch(Call::isReadOnly);
     }
 
-    /** Lets queries use the same code as operations. */
-    private record ReadOnly(StateView view) implements State {
-        @Override
-        public Optional<Bytes> get(Bytes key) {
-            return view.get(key);
-        }
-
-        @Override
-        public List<Entry> scan(Bytes prefix, Bytes from, int limit) {
-            return view.scan(prefix, from, limit);
-        }
-
-        @Override
-        public void put(Bytes key, Bytes value) {
-            throw new IllegalStateException("a query cannot write");
-        }
-
-        @Override
-        public boolean delete(Bytes key) {
-            throw new IllegalStateException("a query cannot write");
-        }
+    private static boolean isHeartbeat(Command command) {
+        return command instanceof Command.Batch batch
+                && batch.calls().size() == 1
+                && batch.calls().get(0) instanceof Call.Beat;
     }
 }

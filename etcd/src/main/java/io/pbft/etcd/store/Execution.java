@@ -1,6 +1,7 @@
 package io.pbft.etcd.store;
 
 import io.pbft.checkpoint.State;
+import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.etcd.api.EtcdError;
@@ -26,6 +27,7 @@ import io.pbft.replica.frontend.Upload;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Set;
 
 /** The execution of one command. A call that fails with an etcd error has changed nothing. Not thread-safe. */
 final class Execution {
@@ -42,22 +44,27 @@ final class Execution {
     private final State state;
     private final long quotaBytes;
     private final Meta meta;
-    private final Budget budget = new Budget();
+    private final Budget budget;
     private final History history;
     private final Pages pages;
     private final Leases leases;
+    private boolean cleans;
 
-    Execution(Operation operation, State state, Meta meta, long quotaBytes) {
+    /** @param units the work that the command may do regardless of its size */
+    Execution(Operation operation, StateView view, Meta meta, long quotaBytes, int units) {
         this.operation = operation;
-        this.state = state;
+        this.budget = new Budget(units, operation.payloadView().size());
+        this.state = new MeteredState(view, budget);
         this.quotaBytes = quotaBytes;
         this.meta = meta;
-        this.history = new History(state, budget);
+        this.history = new History(state);
         this.pages = new Pages(history, meta, budget);
         this.leases = new Leases(state, meta, budget, history);
     }
 
-    Bytes run(Command command) {
+    /** @param cleans whether the command is a heartbeat that may expire leases and remove compacted history */
+    Bytes run(Command command, boolean cleans) {
+        this.cleans = cleans;
         long elapsed = Math.max(0, Math.min(Integer.MAX_VALUE, operation.seq() - meta.debtSeq));
         meta.debt = Math.max(0, meta.debt - elapsed * DEBT_PER_SEQ);
         meta.debtSeq = operation.seq();
@@ -69,7 +76,7 @@ final class Execution {
             return run(List.of(new Call.Status()), 0);
         }
         Command.Whole whole = (Command.Whole) command;
-        Bytes uploaded = upload(whole.speaker()).end(whole.parts());
+        Bytes uploaded = whole.start().concat(upload(whole.speaker()).end(whole.parts()));
         if (!Digest.of(uploaded).equals(whole.digest())) {
             throw new IllegalArgumentException("the uploaded parts belong to a different request");
         }
@@ -140,6 +147,7 @@ final class Execution {
         } else if (call instanceof Call.Beat beat) {
             return beat(beat);
         } else if (call instanceof Call.Revoke revoke) {
+            budget.pay(leases.require(revoke.id()).keys());
             leases.revoke(state, revoke.id());
         } else if (call instanceof Call.Compact compact) {
             new Compactor(state, meta, budget, history).compact(compact.revision());
@@ -162,7 +170,7 @@ final class Execution {
         TxnPlan plan = new TxnPlan(txn, history, leases, meta, budget);
         requireSpace(plan.addedBytes());
         long before = meta.revision;
-        Revision revision = new Revision(state, meta, budget, leases);
+        Revision revision = new Revision(state, meta, leases);
         List<Result.Step> steps = new ArrayList<>(plan.ops().size());
         for (RequestOp op : plan.ops()) {
             if (op instanceof RangeRequest range) {
@@ -170,7 +178,7 @@ final class Execution {
             } else if (op instanceof PutRequest put) {
                 steps.add(put(put, revision));
             } else if (op instanceof DeleteRangeRequest delete) {
-                steps.add(delete(delete, revision));
+                steps.add(delete(delete, plan.keysToDelete(steps.size()), revision));
             } else {
                 steps.add(new Result.Step(plan.succeeded(steps.size()) ? 1 : 0, null));
             }
@@ -195,14 +203,14 @@ final class Execution {
         return new Result.Step(1, previous);
     }
 
-    private Result.Step delete(DeleteRangeRequest delete, Revision revision) {
+    private Result.Step delete(DeleteRangeRequest delete, Set<Bytes> keys, Revision revision) {
         KeyRange range = KeyRange.of(delete.key(), delete.rangeEnd());
         Result.Page previous =
                 delete.prevKv() ? pages.first(range, revision.position(), Integer.MAX_VALUE, true) : null;
         int deleted = 0;
-        History.Sequence<Item> heads = history.heads(range);
-        for (Item head = heads.next(); head != null; head = heads.next()) {
-            if (!head.isDelete()) {
+        for (Bytes key : keys) {
+            Item head = history.live(key);
+            if (head != null) {
                 revision.delete(head);
                 deleted++;
             }
@@ -220,9 +228,11 @@ final class Execution {
                     .ifPresent(idle -> evict(idle.speaker()));
         }
         clock.beat(beat.speaker(), beat.clockMillis(), operation.client(), operation.timeMillis());
+        if (!cleans) {
+            return store(false);
+        }
         for (SessionClock.Idle idle : clock.speakers()) {
-            budget.charge(0);
-            if (idle.millis() > SessionClock.EVICTION_MILLIS) {
+            if (idle.millis() > SessionClock.EVICTION_MILLIS && !budget.isExhausted()) {
                 evict(idle.speaker());
             }
         }

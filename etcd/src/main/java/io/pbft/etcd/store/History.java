@@ -8,14 +8,14 @@ import io.pbft.protocol.wire.WireWriter;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads keys and their history, and charges the work to a budget. The <i>head</i> of a key is its latest change, which
+ * Reads keys and their history. The <i>head</i> of a key is its latest change, which
  * may be a delete. Heads have no values, so counting and deleting keys is cheap. Not thread-safe.
  */
 final class History {
     private static final int HEADS_CHUNK = 256;
 
     /** Changes contain values, so reading ahead costs more than for heads. */
-    private static final int CHANGES_CHUNK = 32;
+    private static final int CHANGES_CHUNK = 16;
 
     /** Produces elements until it returns null. */
     interface Sequence<T> {
@@ -24,11 +24,9 @@ final class History {
     }
 
     private final StateView state;
-    private final Budget budget;
 
-    History(StateView state, Budget budget) {
+    History(StateView state) {
         this.state = state;
-        this.budget = budget;
     }
 
     @Nullable
@@ -61,7 +59,6 @@ final class History {
                 return null;
             }
             Bytes key = entry.key().view(Keys.HEADS.size(), entry.key().size());
-            budget.charge(key.size());
             return range.endsAfter(key) ? Version.decodeHead(key, entry.value()) : null;
         };
     }
@@ -78,11 +75,7 @@ final class History {
         Cursor cursor = new Cursor(state, Keys.CHANGES, Keys.change(from), CHANGES_CHUNK);
         return () -> {
             StateView.Entry entry = cursor.next();
-            if (entry == null) {
-                return null;
-            }
-            budget.charge(entry.value().size());
-            return Version.decode(Keys.number(entry.key(), 0), entry.value());
+            return entry == null ? null : Version.decode(Keys.number(entry.key(), 0), entry.value());
         };
     }
 
@@ -119,8 +112,6 @@ final class History {
     }
 
     private @Nullable Bytes get(Bytes key) {
-        Bytes stored = state.get(key).orElse(null);
-        budget.charge(key.size() + (stored == null ? 0 : stored.size()));
-        return stored;
+        return state.get(key).orElse(null);
     }
 }

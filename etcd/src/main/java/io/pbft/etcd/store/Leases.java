@@ -63,7 +63,6 @@ final class Leases {
 
     @Nullable
     Lease find(long id) {
-        budget.charge(0);
         return view.get(Keys.lease(id)).map(stored -> Lease.decode(id, stored)).orElse(null);
     }
 
@@ -137,7 +136,7 @@ final class Leases {
     /** Deletes a lease, and all its keys in one revision. */
     void revoke(State state, long id) {
         Lease lease = require(id);
-        Revision revision = new Revision(state, meta, budget, this);
+        Revision revision = new Revision(state, meta, this);
         History.Sequence<Bytes> keys = keys(id, Bytes.EMPTY);
         for (Bytes key = keys.next(); key != null; key = keys.next()) {
             Item head = Objects.requireNonNull(history.live(key));
@@ -154,7 +153,6 @@ final class Leases {
         Cursor cursor = new Cursor(view, prefix, prefix.concat(from), CHUNK);
         return () -> {
             StateView.Entry entry = cursor.next();
-            budget.charge(0);
             return entry == null
                     ? null
                     : entry.key().view(prefix.size(), entry.key().size());
@@ -201,7 +199,6 @@ final class Leases {
         while (next != null && !budget.isExhausted() && budget.reserve(2 * Long.BYTES)) {
             Lease lease = Lease.decode(Keys.number(next.key(), 0), next.value());
             page.add(new Result.LeaseDeadline(lease.id(), lease.deadlineMillis()));
-            budget.charge(0);
             next = cursor.next();
         }
         return new Result.LeaseList(meta.revision, page, next != null);

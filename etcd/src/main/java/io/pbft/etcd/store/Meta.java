@@ -25,6 +25,9 @@ final class Meta {
     /** The position up to which the history below the floor has been removed. */
     long cleaned;
 
+    /** The sequence number of the last heartbeat that was allowed to expire leases and remove history. */
+    long cleanupSeq;
+
     /** The bytes that count against the quota. */
     long bytes;
 
@@ -51,6 +54,7 @@ final class Meta {
         meta.nextFloor = in.i64("nextFloor");
         meta.nextFloorMillis = in.i64("nextFloorMillis");
         meta.cleaned = in.i64("cleaned");
+        meta.cleanupSeq = in.i64("cleanupSeq");
         meta.bytes = in.i64("bytes");
         meta.generatedIds = in.i64("generatedIds");
         meta.debt = in.i64("debt");
@@ -67,6 +71,7 @@ final class Meta {
         out.i64(nextFloor);
         out.i64(nextFloorMillis);
         out.i64(cleaned);
+        out.i64(cleanupSeq);
         out.i64(bytes);
         out.i64(generatedIds);
         out.i64(debt);

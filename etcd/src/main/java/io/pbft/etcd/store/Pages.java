@@ -121,7 +121,8 @@ final class Pages {
         History.Sequence<Version> versions = history.changes(log.from());
         for (Version next = versions.next(); next != null && next.item().position() < end; next = versions.next()) {
             Item item = next.item();
-            if (budget.isExhausted()) {
+            // Reading ahead may have used up the budget, but every page must advance.
+            if (budget.isExhausted() && item.position() > log.from()) {
                 return new Result.Changes(changes, item.position());
             }
             if (log.range().contains(item.key())) {

@@ -14,14 +14,12 @@ final class Revision {
 
     private final State state;
     private final Meta meta;
-    private final Budget budget;
     private final Leases leases;
     private int changes;
 
-    Revision(State state, Meta meta, Budget budget, Leases leases) {
+    Revision(State state, Meta meta, Leases leases) {
         this.state = state;
         this.meta = meta;
-        this.budget = budget;
         this.leases = leases;
     }
 
@@ -32,7 +30,7 @@ final class Revision {
 
     /** Returns how many times a key counts against the limits on keys, which thereby also bound their total size. */
     static int weight(Bytes key) {
-        return 1 + key.size() / 256;
+        return Budget.units(key.size());
     }
 
     /** Returns the position of the next change, which is also the view that contains all changes so far. */
@@ -64,7 +62,6 @@ final class Revision {
         leases.move(state, item.key(), head == null ? 0 : head.lease(), item.lease());
         meta.bytes += cost(item.key(), item.size());
         meta.debt += cost(item.key(), item.size());
-        budget.charge(item.key().size() + item.size());
         changes++;
     }
 

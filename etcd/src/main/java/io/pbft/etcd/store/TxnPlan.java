@@ -1,8 +1,10 @@
 package io.pbft.etcd.store;
 
+import io.pbft.crypto.Bytes;
 import io.pbft.etcd.api.EtcdError;
 import io.pbft.etcd.api.EtcdException;
 import io.pbft.etcd.api.Kv.Compare;
+import io.pbft.etcd.api.Kv.CompareResult;
 import io.pbft.etcd.api.Kv.CompareTarget;
 import io.pbft.etcd.api.Kv.DeleteRangeRequest;
 import io.pbft.etcd.api.Kv.PutRequest;
@@ -17,18 +19,19 @@ import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Chooses the branches of a transaction and checks the chosen operations, so that executing them cannot fail. As in
- * etcd, all comparisons and checks see the store before the transaction, including those of nested transactions. Not
+ * etcd, all comparisons and checks see the store before the transaction, including those of nested transactions. The
+ * plan {@linkplain Budget#pay pays} for the entries that it reads, and for those that the execution will add. Not
  * thread-safe.
  */
 final class TxnPlan {
-    /** The work for one plan. It bounds ranges that consist mostly of deleted keys, and comparisons of large values. */
-    private static final int WORK_MAX = 400_000;
-
     /** The total size of the values that puts with {@code ignoreValue} copy. */
     private static final int COPIED_BYTES_MAX = EtcdLimits.REQUEST_BYTES_MAX;
 
@@ -36,10 +39,12 @@ final class TxnPlan {
     private final Leases leases;
     private final Meta meta;
     private final Budget budget;
-    private final long workMax;
     private final List<RequestOp> ops = new ArrayList<>();
     private final BitSet succeeded = new BitSet();
     private final Map<Long, Integer> leaseKeys = new TreeMap<>();
+    private final TreeSet<Bytes> putKeys = new TreeSet<>();
+    private final Map<Integer, Set<Bytes>> keysToDelete = new TreeMap<>();
+    private long paidWork;
     private int keys;
     private long copiedBytes;
     private long addedBytes;
@@ -50,19 +55,20 @@ final class TxnPlan {
         this.leases = leases;
         this.meta = meta;
         this.budget = budget;
-        this.workMax = budget.work() + WORK_MAX;
+        this.paidWork = budget.work();
         choose(txn.request());
         for (RequestOp op : ops) {
             if (op instanceof PutRequest put) {
                 checkPut(put, txn.plain());
             }
         }
-        for (RequestOp op : ops) {
+        for (int i = 0; i < ops.size(); i++) {
+            RequestOp op = ops.get(i);
             if (op instanceof RangeRequest range) {
                 // Outside a transaction, etcd reads the current revision if the requested one is negative.
                 checkRevision(txn.plain() ? Math.max(0, range.revision()) : range.revision());
             } else if (op instanceof DeleteRangeRequest delete) {
-                checkDelete(delete);
+                keysToDelete.put(i, findKeys(KeyRange.of(delete.key(), delete.rangeEnd())));
             }
         }
     }
@@ -75,6 +81,11 @@ final class TxnPlan {
     /** Returns whether the comparisons of the transaction at this index of {@link #ops} succeeded. */
     boolean succeeded(int index) {
         return succeeded.get(index);
+    }
+
+    /** Returns the keys that may exist in the range of the delete at this index of {@link #ops}, in order. */
+    Set<Bytes> keysToDelete(int index) {
+        return Objects.requireNonNull(keysToDelete.get(index));
     }
 
     /** Returns the bytes that the puts will count against the quota. */
@@ -117,7 +128,7 @@ final class TxnPlan {
             case CREATE -> Long.compare(head.createRevision(), compare.number());
             case MOD -> Long.compare(head.revision(), compare.number());
             case LEASE -> Long.compare(head.lease(), compare.number());
-            case VALUE -> history.value(head).compareTo(compare.value());
+            case VALUE -> compareValue(compare, head);
         };
         return switch (compare.result()) {
             case EQUAL -> order == 0;
@@ -127,27 +138,53 @@ final class TxnPlan {
         };
     }
 
+    private int compareValue(Compare compare, Item head) {
+        boolean equality = compare.result() == CompareResult.EQUAL || compare.result() == CompareResult.NOT_EQUAL;
+        if (equality && head.size() != compare.value().size()) {
+            return 1;
+        }
+        Bytes value = history.value(head);
+        payForReads();
+        return value.compareTo(compare.value());
+    }
+
+    private void payForReads() {
+        budget.pay(budget.work() - paidWork);
+        paidWork = budget.work();
+    }
+
     /** Returns the next existing key, and counts it against the transaction's limits. */
     private @Nullable Item nextLive(History.Sequence<Item> heads) {
         Item head;
         do {
             head = heads.next();
-            require(budget.work() <= workMax, EtcdError.TOO_MANY_KEYS);
+            payForReads();
         } while (head != null && head.isDelete());
         keys += head == null ? 0 : Revision.weight(head.key());
         require(keys <= EtcdLimits.KEYS_MAX, EtcdError.TOO_MANY_KEYS);
         return head;
     }
 
-    private void checkDelete(DeleteRangeRequest delete) {
-        History.Sequence<Item> heads = history.heads(KeyRange.of(delete.key(), delete.rangeEnd()));
-        Item head;
-        do {
-            head = nextLive(heads);
-        } while (head != null);
+    /** Returns the keys in a range that exist or that the transaction puts. */
+    private Set<Bytes> findKeys(KeyRange range) {
+        Set<Bytes> found = new TreeSet<>();
+        History.Sequence<Item> heads = history.heads(range);
+        for (Item head = nextLive(heads); head != null; head = nextLive(heads)) {
+            found.add(head.key());
+        }
+        for (Bytes key : putKeys.tailSet(range.from())) {
+            if (!range.endsAfter(key)) {
+                break;
+            }
+            budget.pay(Revision.weight(key));
+            found.add(key);
+        }
+        return found;
     }
 
     private void checkPut(PutRequest put, boolean plain) {
+        // Front ends check this too. Without it, a put could copy a value whose size the plan has not seen.
+        require(putKeys.add(put.key()), EtcdError.DUPLICATE_KEY);
         boolean attaches = put.lease() != 0;
         if (plain && attaches) {
             leases.require(put.lease());
@@ -167,6 +204,7 @@ final class TxnPlan {
             valueBytes = current.size();
             copiedBytes += valueBytes;
             require(copiedBytes <= COPIED_BYTES_MAX, EtcdError.REQUEST_TOO_LARGE);
+            budget.pay(Budget.units(valueBytes));
         }
         addedBytes += Revision.cost(put.key(), valueBytes);
     }

@@ -14,6 +14,7 @@ import io.pbft.etcd.api.Kv.TxnRequest;
 import io.pbft.etcd.codec.Call;
 import io.pbft.etcd.codec.CallCodec;
 import io.pbft.etcd.codec.Command;
+import io.pbft.etcd.codec.EtcdLimits;
 import io.pbft.etcd.codec.KeyRange;
 import io.pbft.etcd.codec.Position;
 import io.pbft.etcd.codec.ResultCodec;
@@ -131,15 +132,19 @@ class HostileClientTest {
 
     @Test
     void uploadBelongsToOneClientAndOneCall() {
-        Bytes call = CallCodec.encode(txn(List.of(PutRequest.of(utf8("k"), utf8("v"), 0))));
-        Operation part = Operation.of(Command.part(1, 0, call));
+        Bytes call = CallCodec.encode(txn(List.of(PutRequest.of(utf8("k"), Bytes.wrap(new byte[300_000]), 0))));
+        Bytes start = call.slice(0, EtcdLimits.COMMAND_BYTES_MAX);
+        Operation part = Operation.of(Command.part(1, 0, call.slice(start.size(), call.size())));
         assertThatThrownBy(() -> cluster.state.apply(machine, part.withClient(5)))
                 .hasMessageContaining("heartbeat");
         cluster.state.apply(machine, part);
-        assertThatThrownBy(() -> apply(Command.whole(1, 1, Digest.ZERO))).hasMessageContaining("different request");
-        assertThatThrownBy(() -> apply(Command.whole(1, 2, Digest.of(call)))).hasMessageContaining("part");
-        apply(Command.whole(1, 1, Digest.of(call)));
-        assertThatThrownBy(() -> apply(Command.whole(1, 1, Digest.of(call)))).hasMessageContaining("part");
+        assertThatThrownBy(() -> apply(Command.whole(1, start, 1, Digest.ZERO)))
+                .hasMessageContaining("different request");
+        assertThatThrownBy(() -> apply(Command.whole(1, start, 2, Digest.of(call))))
+                .hasMessageContaining("part");
+        apply(Command.whole(1, start, 1, Digest.of(call)));
+        assertThatThrownBy(() -> apply(Command.whole(1, start, 1, Digest.of(call))))
+                .hasMessageContaining("part");
         assertThat(cluster.get("k").kvs().get(0).version()).isOne();
     }
 
@@ -147,7 +152,8 @@ class HostileClientTest {
     void smallCommandsCannotWriteUnboundedBytesInOneCheckpointInterval() {
         cluster.put("k", "v".repeat(1_000_000));
         PutRequest copy = new PutRequest(utf8("k"), Bytes.EMPTY, 0, false, true, false);
-        Operation operation = Operation.of(command(txn(List.of(copy))));
+        Bytes padded = CallCodec.pad(CallCodec.encode(txn(List.of(copy))), 32_000);
+        Operation operation = Operation.of(Command.batch(List.of(padded)));
         for (int i = 0; i < 640; i++) {
             cluster.state.apply(machine, operation.withSeq(100 + i / 10));
         }

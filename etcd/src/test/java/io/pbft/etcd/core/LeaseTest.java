@@ -103,7 +103,7 @@ class LeaseTest {
         assertThat(list().stream().distinct().count()).isEqualTo(20_000);
         cluster.advance(3_500);
         assertThat(list().size()).isBetween(1, 19_999);
-        cluster.advance(400);
+        cluster.advance(1_000);
         assertThat(list()).isEmpty();
     }
 }
