@@ -2,6 +2,7 @@ package io.pbft.replica;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
+import io.pbft.protocol.Limits;
 import io.pbft.protocol.Rights;
 
 /**
@@ -20,8 +21,17 @@ import io.pbft.protocol.Rights;
  * @param seed 32 bytes that are identical on all replicas and were unpredictable when the operation was sent
  * @param rights the permissions that administrators granted the client. They are identical on all replicas, and the
  *     application decides how to enforce them
+ * @param resultBytesMax the size of the largest result that the client can receive, which is identical on all replicas.
+ *     It is below {@link Limits#RESULT_BYTES_MAX} if too many results are unacknowledged. An operation with a larger
+ *     result is rolled back after it has run, so check this value before expensive work
  */
-public record Operation(Bytes payload, int client, long seq, long timeMillis, Digest seed, Rights rights) {
+public record Operation(
+        Bytes payload, int client, long seq, long timeMillis, Digest seed, Rights rights, int resultBytesMax) {
+    /** Creates an operation whose result may have the maximum size. */
+    public Operation(Bytes payload, int client, long seq, long timeMillis, Digest seed, Rights rights) {
+        this(payload, client, seq, timeMillis, seed, rights, Limits.RESULT_BYTES_MAX);
+    }
+
     /** Creates an operation of a client that has all permissions. */
     public Operation(Bytes payload, int client, long seq, long timeMillis, Digest seed) {
         this(payload, client, seq, timeMillis, seed, Rights.ALL);
@@ -49,26 +59,30 @@ public record Operation(Bytes payload, int client, long seq, long timeMillis, Di
     }
 
     public Operation withPayload(Bytes other) {
-        return new Operation(other, client, seq, timeMillis, seed, rights);
+        return new Operation(other, client, seq, timeMillis, seed, rights, resultBytesMax);
     }
 
     public Operation withClient(int other) {
-        return new Operation(payload, other, seq, timeMillis, seed, rights);
+        return new Operation(payload, other, seq, timeMillis, seed, rights, resultBytesMax);
     }
 
     public Operation withSeq(long other) {
-        return new Operation(payload, client, other, timeMillis, seed, rights);
+        return new Operation(payload, client, other, timeMillis, seed, rights, resultBytesMax);
     }
 
     public Operation withTimeMillis(long other) {
-        return new Operation(payload, client, seq, other, seed, rights);
+        return new Operation(payload, client, seq, other, seed, rights, resultBytesMax);
     }
 
     public Operation withSeed(Digest other) {
-        return new Operation(payload, client, seq, timeMillis, other, rights);
+        return new Operation(payload, client, seq, timeMillis, other, rights, resultBytesMax);
     }
 
     public Operation withRights(Rights other) {
-        return new Operation(payload, client, seq, timeMillis, seed, other);
+        return new Operation(payload, client, seq, timeMillis, seed, other, resultBytesMax);
+    }
+
+    public Operation withResultBytesMax(int other) {
+        return new Operation(payload, client, seq, timeMillis, seed, rights, other);
     }
 }

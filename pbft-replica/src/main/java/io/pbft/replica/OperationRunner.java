@@ -58,7 +58,13 @@ final class OperationRunner {
                 continue;
             }
             Operation operation = new Operation(
-                    call.operation(), call.client(), batch.seq(), batch.timeMillis(), batch.seed(), call.rights());
+                    call.operation(),
+                    call.client(),
+                    batch.seq(),
+                    batch.timeMillis(),
+                    batch.seed(),
+                    call.rights(),
+                    room.available(call.client()));
             results.add(apply(operation, room, events));
         }
         return results;

@@ -15,9 +15,13 @@ import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Input;
 import io.pbft.replica.core.ResultBudget;
 import io.pbft.replica.service.Bundles;
+import io.pbft.replica.service.Services;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
+import java.util.Random;
 import java.util.TreeMap;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 class OperationRunnerTest {
@@ -64,6 +68,29 @@ class OperationRunnerTest {
         assertThat(run(ECHO, large).get(0).outcome()).isEqualTo(Outcome.EXECUTED);
         assertThat(run(failingWith(message), ACTIVATE, large))
                 .containsExactly(failed(message), new Input.Result(Outcome.RESULTS_FULL, Bytes.EMPTY));
+    }
+
+    @Test
+    void operationReportsTheLargestResultThatFits() {
+        Random random = new Random(1);
+        for (int i = 0; i < 500; i++) {
+            long share = random.nextInt(300);
+            ResultBudget room = new ResultBudget(
+                    share, share + random.nextInt(300), 200, random.nextInt(300), new TreeMap<>(Map.of(1, (long)
+                            random.nextInt(400))));
+            // The first result changes the budget. The second is one byte too large, and the third fits exactly.
+            List<Effect.Call> calls = Stream.of(-random.nextInt(64), 1, 0)
+                    .map(excess -> new Effect.Call(1, Bytes.utf8(excess.toString())))
+                    .toList();
+            StateMachine filling = DriverBench.machine((operation, state) -> Bytes.wrap(
+                    new byte
+                            [operation.resultBytesMax()
+                                    + Integer.parseInt(operation.payload().toUtf8())]));
+            assertThat(new OperationRunner(Services.of(filling), store)
+                            .run(new Effect.Execute(1, 0, Digest.ZERO, calls, room)))
+                    .extracting(Input.Result::outcome)
+                    .containsExactly(Outcome.EXECUTED, Outcome.RESULTS_FULL, Outcome.EXECUTED);
+        }
     }
 
     @Test

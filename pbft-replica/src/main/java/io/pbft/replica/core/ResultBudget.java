@@ -1,5 +1,6 @@
 package io.pbft.replica.core;
 
+import io.pbft.protocol.Limits;
 import java.util.Collections;
 import java.util.Map;
 import java.util.SortedMap;
@@ -55,6 +56,14 @@ public record ResultBudget(long share, long max, long pool, long pooled, SortedM
             this.room = room;
             this.kept = new TreeMap<>(room.kept);
             this.pooled = room.pooled;
+        }
+
+        /** Returns the size of the largest result that {@link #take} accepts, up to the limit on any result. */
+        public int available(int client) {
+            long used = kept.getOrDefault(client, 0L);
+            long inShare = Math.max(0, room.share - used);
+            long inPool = Math.max(0, Math.min(room.max - Math.max(used, room.share), room.pool - pooled));
+            return (int) Math.min(Math.max(FREE_BYTES, inShare + inPool), Limits.RESULT_BYTES_MAX);
         }
 
         /** Charges a result of {@code size} bytes. Returns false, and charges nothing, if the result does not fit. */

@@ -200,7 +200,8 @@ final class UserApplication implements Application {
                     batch.seq(),
                     batch.timeMillis(),
                     batch.seed(),
-                    call.rights());
+                    call.rights(),
+                    room.available(call.client()));
             Outcome outcome;
             try {
                 outcome = run(operation, one -> Outcome.ofApply(one, operation, state));
