@@ -199,8 +199,19 @@ public final class Verifier {
         return from.isReplica()
                 && clients.inState()
                 && from.index() < Limits.REPLICAS_MAX
-                && Learners.maySend(from.index(), message)
+                && learnerMaySend(from.index(), message)
                 && !clients.taken().of(Learners.client(from.index())).isEmpty();
+    }
+
+    /** A learner may send only a status, a state fetch or its own request. */
+    private static boolean learnerMaySend(int replica, Message message) {
+        return switch (message.type()) {
+            case STATUS, STATE_FETCH -> true;
+            case REQUEST ->
+                ((Signed<?>) message).statement() instanceof Request request
+                        && request.client() == Learners.client(replica);
+            default -> false;
+        };
     }
 
     /** Verifies a standalone checkpoint certificate. Returns empty if it is valid. */

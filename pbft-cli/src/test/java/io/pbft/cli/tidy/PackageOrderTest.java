@@ -6,12 +6,19 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.regex.Pattern;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
 /** Checks that sibling packages depend on each other in one direction, and that every package documents its purpose. */
 class PackageOrderTest {
-    /** For each parent package, its sub-packages. A sub-package may use only those that precede it. */
+    /**
+     * For each parent package, its sub-packages. A sub-package may use only those that precede it, and those that it is
+     * joined to with a plus sign.
+     */
     private static final Map<String, String> ORDER = Map.of(
+            "io.pbft.protocol", "wire kv service membership message+codec validation proof",
+            "io.pbft.client", "core discovery runtime kv service admin",
+            "io.pbft.zookeeper", "tree jute mirror core snapshot",
             "io.pbft.checkpoint", "io journal tree store lmdb nodelog format1 durable",
             "io.pbft.replica.core", "replicated state execution checkpoint monitor ordering viewchange engine",
             "io.pbft.replica.server", "config net disk status doctor admin runtime",
@@ -55,17 +62,25 @@ class PackageOrderTest {
             if (!source.packageName().startsWith(parent + ".")) {
                 return;
             }
-            List<String> order = List.of(children.split(" "));
-            int position = order.indexOf(source.packageName().substring(parent.length() + 1));
+            String child = source.packageName().substring(parent.length() + 1).split("\\.", 2)[0];
+            int position = position(children, child);
             if (position < 0) {
                 found.add(source.packageName() + " is missing from ORDER");
             }
             Pattern.compile(Pattern.quote(parent) + "\\.([a-z]+)\\.")
                     .matcher(source.code())
                     .results()
-                    .filter(use -> order.indexOf(use.group(1)) > position)
+                    .filter(use -> position(children, use.group(1)) > position)
                     .forEach(use -> found.add(source.path() + " uses " + use.group(1)));
         });
         return found;
+    }
+
+    private static int position(String children, String child) {
+        String[] rows = children.split(" ", -1);
+        return IntStream.range(0, rows.length)
+                .filter(row -> List.of(rows[row].split("\\+", -1)).contains(child))
+                .findFirst()
+                .orElse(-1);
     }
 }

@@ -9,7 +9,6 @@ import io.pbft.protocol.MalformedMessage;
 import io.pbft.protocol.MalformedMessage.Reason;
 import io.pbft.protocol.MessageType;
 import io.pbft.protocol.Outcome;
-import io.pbft.protocol.Quorum;
 import io.pbft.protocol.ReplyLeaf;
 import io.pbft.protocol.ReplyRoot;
 import io.pbft.protocol.Statement;
@@ -43,6 +42,7 @@ import io.pbft.protocol.message.client.Reply.Item;
 import io.pbft.protocol.message.client.ReplyFetch;
 import io.pbft.protocol.message.client.Request;
 import io.pbft.protocol.message.client.Spread;
+import io.pbft.protocol.wire.EncodedSizes;
 import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
 import java.nio.ByteBuffer;
@@ -72,7 +72,7 @@ public final class Codec {
     private static final int ITEM_BYTES_MIN = LEAF_BYTES + 1 + Integer.BYTES + Integer.BYTES;
 
     /** The offset of the batch in a proposal's frame. */
-    private static final int PROPOSAL_HEAD_BYTES = 1 + StatementCodec.SIGNED_VOTE_BYTES;
+    private static final int PROPOSAL_HEAD_BYTES = 1 + EncodedSizes.SIGNED_VOTE_BYTES;
 
     /** Added to the request count of a batch that lists the requests' keys. */
     private static final int KEYS_NAMED = 1 << 30;
@@ -289,12 +289,7 @@ public final class Codec {
     /** Returns the encoded size of a signed request in a batch. */
     public static int size(Signed<Request> request) {
         Operations operations = request.statement().packed();
-        return StatementCodec.SIGNED_REQUEST_BYTES_MIN + operations.size() * Integer.BYTES + operations.bytes();
-    }
-
-    /** Returns the maximum size of a NEW-VIEW for this cluster size and window. */
-    public static long newViewBytesMax(Quorum quorum, int window) {
-        return StatementCodec.newViewBytesMax(quorum, window);
+        return EncodedSizes.SIGNED_REQUEST_BYTES_MIN + operations.size() * Integer.BYTES + operations.bytes();
     }
 
     // Messages
@@ -457,7 +452,7 @@ public final class Codec {
         if (count > Limits.BATCH_REQUESTS_MAX) {
             throw in.malformed(Reason.TOO_MANY, "requests", "at most " + Limits.BATCH_REQUESTS_MAX, count);
         }
-        if ((long) count * StatementCodec.SIGNED_REQUEST_BYTES_MIN > in.remaining()) {
+        if ((long) count * EncodedSizes.SIGNED_REQUEST_BYTES_MIN > in.remaining()) {
             throw in.malformed(Reason.TRUNCATED, "requests", "room for them", count);
         }
         List<Signed<Request>> requests = new ArrayList<>(count);

@@ -1,10 +1,8 @@
 package io.pbft.protocol.codec;
 
 import io.pbft.crypto.Digest;
-import io.pbft.crypto.Signature;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.MalformedMessage.Reason;
-import io.pbft.protocol.Quorum;
 import io.pbft.protocol.ReplyRoot;
 import io.pbft.protocol.Statement;
 import io.pbft.protocol.membership.RecoveryAgents;
@@ -20,6 +18,7 @@ import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.ViewChange;
 import io.pbft.protocol.message.Vote;
 import io.pbft.protocol.message.client.Request;
+import io.pbft.protocol.wire.EncodedSizes;
 import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
 import java.util.ArrayList;
@@ -33,31 +32,8 @@ import java.util.function.ToIntFunction;
  * its type. A signed statement is the statement followed by its 64-byte signature.
  */
 final class StatementCodec {
-    /** view, seq, digest, replica. */
-    static final int VOTE_BYTES = Long.BYTES + Long.BYTES + Digest.SIZE + 1;
-
-    static final int SIGNED_VOTE_BYTES = VOTE_BYTES + Signature.SIZE;
-
     /** Added to the replica ID of a CHECKPOINT that names an era or an era boundary. */
     private static final int ERA_NAMED = 0x80;
-
-    /** seq, state, replica, signature. */
-    static final int SIGNED_CHECKPOINT_BYTES = Long.BYTES + Digest.SIZE + 1 + Signature.SIZE;
-
-    /** A certificate without PREPAREs. */
-    static final int PREPARED_CERTIFICATE_BYTES_MIN = SIGNED_VOTE_BYTES + Integer.BYTES;
-
-    /** seq, state, count. */
-    static final int CHECKPOINT_CERTIFICATE_BYTES_MIN = Long.BYTES + Digest.SIZE + Integer.BYTES;
-
-    /** client, epoch, lowest, first, replier, count. */
-    static final int REQUEST_BYTES_MIN = Integer.BYTES + 3 * Long.BYTES + 1 + Integer.BYTES;
-
-    static final int SIGNED_REQUEST_BYTES_MIN = REQUEST_BYTES_MIN + Signature.SIZE;
-
-    /** view, certificate, count, replica, signature. */
-    static final int SIGNED_VIEW_CHANGE_BYTES_MIN =
-            Long.BYTES + CHECKPOINT_CERTIFICATE_BYTES_MIN + Integer.BYTES + 1 + Signature.SIZE;
 
     private StatementCodec() {}
 
@@ -253,7 +229,12 @@ final class StatementCodec {
     static PreparedCertificate prepared(WireReader in) {
         return new PreparedCertificate(
                 signedPrePrepare(in),
-                ascending(in, "prepares", SIGNED_VOTE_BYTES, StatementCodec::signedPrepare, Prepare::replica));
+                ascending(
+                        in,
+                        "prepares",
+                        EncodedSizes.SIGNED_VOTE_BYTES,
+                        StatementCodec::signedPrepare,
+                        Prepare::replica));
     }
 
     static void putCommitCertificate(WireWriter out, CommitCertificate certificate) {
@@ -268,7 +249,8 @@ final class StatementCodec {
                 in.i64("view"),
                 in.i64("seq"),
                 in.digest("digest"),
-                ascending(in, "commits", SIGNED_VOTE_BYTES, StatementCodec::signedCommit, Commit::replica));
+                ascending(
+                        in, "commits", EncodedSizes.SIGNED_VOTE_BYTES, StatementCodec::signedCommit, Commit::replica));
     }
 
     static void putCheckpointCertificate(WireWriter out, CheckpointCertificate certificate) {
@@ -281,7 +263,12 @@ final class StatementCodec {
         return new CheckpointCertificate(
                 in.i64("seq"),
                 in.digest("state"),
-                ascending(in, "proof", SIGNED_CHECKPOINT_BYTES, StatementCodec::signedCheckpoint, Checkpoint::replica));
+                ascending(
+                        in,
+                        "proof",
+                        EncodedSizes.SIGNED_CHECKPOINT_BYTES,
+                        StatementCodec::signedCheckpoint,
+                        Checkpoint::replica));
     }
 
     // VIEW-CHANGE and NEW-VIEW
@@ -300,7 +287,7 @@ final class StatementCodec {
     static Signed<ViewChange> signedViewChange(WireReader in) {
         long view = in.i64("view");
         CheckpointCertificate stable = checkpointCertificate(in);
-        int count = in.count("prepared", Limits.WINDOW_MAX, PREPARED_CERTIFICATE_BYTES_MIN);
+        int count = in.count("prepared", Limits.WINDOW_MAX, EncodedSizes.PREPARED_CERTIFICATE_BYTES_MIN);
         List<PreparedCertificate> prepared = new ArrayList<>(count);
         long previous = -1;
         for (int i = 0; i < count; i++) {
@@ -324,8 +311,12 @@ final class StatementCodec {
     static Signed<NewView> signedNewView(WireReader in) {
         long view = in.i64("view");
         List<Signed<ViewChange>> viewChanges = ascending(
-                in, "viewChanges", SIGNED_VIEW_CHANGE_BYTES_MIN, StatementCodec::signedViewChange, ViewChange::replica);
-        int count = in.count("proposals", Limits.WINDOW_MAX, SIGNED_VOTE_BYTES);
+                in,
+                "viewChanges",
+                EncodedSizes.SIGNED_VIEW_CHANGE_BYTES_MIN,
+                StatementCodec::signedViewChange,
+                ViewChange::replica);
+        int count = in.count("proposals", Limits.WINDOW_MAX, EncodedSizes.SIGNED_VOTE_BYTES);
         List<Signed<PrePrepare>> proposals = new ArrayList<>(count);
         for (int i = 0; i < count; i++) {
             Signed<PrePrepare> next = signedPrePrepare(in);
@@ -336,20 +327,5 @@ final class StatementCodec {
             proposals.add(next);
         }
         return signed(in, new NewView(view, viewChanges, proposals, replica(in)));
-    }
-
-    /** Returns the maximum size of a NEW-VIEW for this cluster and window, including type byte and signature. */
-    static long newViewBytesMax(Quorum quorum, int window) {
-        long prepared = PREPARED_CERTIFICATE_BYTES_MIN + (long) quorum.prepares() * SIGNED_VOTE_BYTES;
-        long viewChange =
-                SIGNED_VIEW_CHANGE_BYTES_MIN + (long) quorum.quorum() * SIGNED_CHECKPOINT_BYTES + window * prepared;
-        return 1
-                + Long.BYTES
-                + Integer.BYTES
-                + quorum.quorum() * viewChange
-                + Integer.BYTES
-                + (long) window * SIGNED_VOTE_BYTES
-                + 1
-                + Signature.SIZE;
     }
 }

@@ -1,5 +1,5 @@
 /**
- * Internal: the canonical binary encoding of messages, statements and certificates, and the payload that signatures
- * cover.
+ * Internal: the canonical binary encoding of messages, statements and certificates, the payload that signatures cover,
+ * and the JSON form of the cluster configuration.
  */
 package io.pbft.protocol.codec;

@@ -2,12 +2,9 @@ package io.pbft.protocol.membership;
 
 import io.pbft.protocol.Administrators;
 import io.pbft.protocol.Limits;
-import io.pbft.protocol.message.Message;
-import io.pbft.protocol.message.Signed;
-import io.pbft.protocol.message.client.Request;
 
 /**
- * The client IDs and permitted messages of learners. A learner is a joining replica that does not vote yet. It copies
+ * The client IDs of learners. A learner is a joining replica that does not vote yet. It copies
  * the state and then sends {@link AdminOperation.Ready}, signed with its replica key under a reserved client ID.
  */
 public final class Learners {
@@ -31,15 +28,5 @@ public final class Learners {
     /** Returns the replica ID of the learner with this client ID. */
     public static int replica(int client) {
         return client - FIRST_ID;
-    }
-
-    /** Returns whether a learner may send the message: a status, a state fetch or its own request. */
-    public static boolean maySend(int replica, Message message) {
-        return switch (message.type()) {
-            case STATUS, STATE_FETCH -> true;
-            case REQUEST ->
-                ((Signed<?>) message).statement() instanceof Request request && request.client() == client(replica);
-            default -> false;
-        };
     }
 }

@@ -12,7 +12,6 @@ import io.pbft.protocol.Limits;
 import io.pbft.protocol.MalformedMessage;
 import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.Quorum;
-import io.pbft.protocol.config.ClusterConfigRules;
 import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
 import java.nio.charset.StandardCharsets;

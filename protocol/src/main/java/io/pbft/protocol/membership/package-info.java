@@ -1,5 +1,5 @@
 /**
- * Internal: cluster membership and administration. Contains the operations and results that administrators use, and the
- * signed changes and plans that they approve.
+ * Internal: cluster membership and administration. Contains the rules for a valid configuration, the operations and
+ * results that administrators use, and the signed changes and plans that they approve.
  */
 package io.pbft.protocol.membership;

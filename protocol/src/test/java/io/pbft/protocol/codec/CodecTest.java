@@ -44,6 +44,7 @@ import io.pbft.protocol.message.client.ReadRequest;
 import io.pbft.protocol.message.client.Reply;
 import io.pbft.protocol.message.client.ReplyFetch;
 import io.pbft.protocol.message.client.Request;
+import io.pbft.protocol.wire.EncodedSizes;
 import io.pbft.protocol.wire.WireWriter;
 import java.lang.management.ManagementFactory;
 import java.nio.ByteBuffer;
@@ -494,9 +495,9 @@ class CodecTest {
                 seqs.add(seq);
             }
             Signed<NewView> largest = cluster.newView(3, cluster.stable(4, DIGEST), prepared, seqs);
-            assertThat(Codec.encode(largest)).hasSize((int) Codec.newViewBytesMax(cluster.quorum(), window));
+            assertThat(Codec.encode(largest)).hasSize((int) EncodedSizes.newViewBytesMax(cluster.quorum(), window));
         }
-        assertThat(Codec.newViewBytesMax(new Quorum(31), ProtocolParameters.DEFAULT.window()))
+        assertThat(EncodedSizes.newViewBytesMax(new Quorum(31), ProtocolParameters.DEFAULT.window()))
                 .isLessThan(Limits.FRAME_BYTES_MAX);
     }
 

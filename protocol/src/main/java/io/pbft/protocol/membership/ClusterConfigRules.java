@@ -1,4 +1,4 @@
-package io.pbft.protocol.config;
+package io.pbft.protocol.membership;
 
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.Administrators;
@@ -9,7 +9,7 @@ import io.pbft.protocol.ConfigException;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.Quorum;
-import io.pbft.protocol.codec.Codec;
+import io.pbft.protocol.wire.EncodedSizes;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -139,10 +139,10 @@ public final class ClusterConfigRules {
      */
     public static void frame(String file, Quorum quorum, ProtocolParameters parameters, boolean changes) {
         int room = Limits.FRAME_BYTES_MAX - (changes ? ERAS_NAMED_BYTES : 0);
-        long bytes = Codec.newViewBytesMax(quorum, parameters.window());
+        long bytes = EncodedSizes.newViewBytesMax(quorum, parameters.window());
         if (bytes > room) {
             int fits = parameters.window();
-            while (Codec.newViewBytesMax(quorum, fits) > room) {
+            while (EncodedSizes.newViewBytesMax(quorum, fits) > room) {
                 fits--;
             }
             throw new ConfigException(

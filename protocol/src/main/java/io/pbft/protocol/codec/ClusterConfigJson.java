@@ -1,4 +1,4 @@
-package io.pbft.protocol.config;
+package io.pbft.protocol.codec;
 
 import com.fasterxml.jackson.core.JsonFactory;
 import com.fasterxml.jackson.core.JsonParser;
@@ -22,6 +22,7 @@ import io.pbft.protocol.ConfigException;
 import io.pbft.protocol.Era;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.ProtocolParameters;
+import io.pbft.protocol.membership.ClusterConfigRules;
 import io.pbft.protocol.membership.Members;
 import io.pbft.protocol.membership.ParameterValues;
 import io.pbft.protocol.membership.RecoveryPolicy;

@@ -1,2 +1,0 @@
-/** Internal: the parser, writer and validation rules of {@code cluster.json}. */
-package io.pbft.protocol.config;
