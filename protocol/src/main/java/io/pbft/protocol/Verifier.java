@@ -231,7 +231,7 @@ public final class Verifier {
     }
 
     /** Verifies a standalone commit certificate. Returns empty if it is valid. */
-    public Optional<Rejected> verify(CommitCertificate certificate) {
+    Optional<Rejected> verify(CommitCertificate certificate) {
         return verdict(() -> {
             rules.committed(certificate);
             signatures(certificate.commits());
@@ -244,7 +244,7 @@ public final class Verifier {
     }
 
     /** Returns the number of signature checks that the cache avoided. */
-    public long cacheHits() {
+    long cacheHits() {
         return cache.hits();
     }
 
@@ -254,7 +254,7 @@ public final class Verifier {
     }
 
     /** Returns the number of cached signatures. */
-    public int cacheSize() {
+    int cacheSize() {
         return cache.size();
     }
 

@@ -14,7 +14,7 @@ import java.util.List;
  */
 public record CampaignOptions(
         long first, long last, int shard, int shards, int threads, boolean plain, boolean moreThanF, SimOptions base) {
-    public static final int THREADS_MAX = 256;
+    static final int THREADS_MAX = 256;
 
     /**
      * Parses command-line arguments.

@@ -42,7 +42,7 @@ public final class CampaignResult {
     }
 
     /** Returns the rare code paths that no seed reached. See {@link Probes}. */
-    public List<String> probesNeverHit() {
+    List<String> probesNeverHit() {
         return Probes.missing(probes.keySet());
     }
 
@@ -60,7 +60,7 @@ public final class CampaignResult {
     }
 
     /** Adds the result of another shard, in the format of {@link #toJson}. */
-    public void merge(JsonNode other) {
+    void merge(JsonNode other) {
         other.path("counts")
                 .properties()
                 .forEach(at -> count(at.getKey(), at.getValue().asLong()));

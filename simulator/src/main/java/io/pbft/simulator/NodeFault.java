@@ -172,12 +172,12 @@ public record NodeFault(Kind kind, int replica, long atMicros, long untilMicros,
                     || this == RECOVER_REPLICA;
         }
 
-        public String option() {
+        String option() {
             return option;
         }
 
         /** Returns the syntax of the option's value. */
-        public String form() {
+        String form() {
             return form.text.replace("NODE", node.name());
         }
 
@@ -189,7 +189,7 @@ public record NodeFault(Kind kind, int replica, long atMicros, long untilMicros,
     /** The only field of {@link Kind#CONFIGURE} that is not a protocol parameter. */
     static final String CLIENTS = "clients";
 
-    public NodeFault(Kind kind, int replica, long atMicros, long untilMicros) {
+    NodeFault(Kind kind, int replica, long atMicros, long untilMicros) {
         this(kind, replica, atMicros, untilMicros, "");
     }
 
@@ -229,7 +229,7 @@ public record NodeFault(Kind kind, int replica, long atMicros, long untilMicros,
     }
 
     /** Returns the fields that {@link Kind#CONFIGURE} or {@link Kind#CHANGE_PARAMETERS} changes. */
-    public Map<String, Integer> settings() {
+    Map<String, Integer> settings() {
         Map<String, Integer> settings = new TreeMap<>();
         for (String field : argument.split(",", -1)) {
             int equals = field.indexOf('=');

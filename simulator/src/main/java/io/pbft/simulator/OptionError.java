@@ -4,11 +4,11 @@ package io.pbft.simulator;
 public final class OptionError extends IllegalArgumentException {
     private static final long serialVersionUID = 1L;
 
-    public OptionError(String option, String expected, String found) {
+    OptionError(String option, String expected, String found) {
         super(option + ": expected " + expected + ", found '" + found + "'");
     }
 
-    public OptionError(String option, String problem) {
+    OptionError(String option, String problem) {
         super(option + ": " + problem);
     }
 }

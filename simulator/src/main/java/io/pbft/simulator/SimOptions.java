@@ -157,7 +157,7 @@ public record SimOptions(
     }
 
     /** Returns the time at which a client is added, or empty for an initial client. Clients are added in ID order. */
-    public OptionalLong joinsMicros(int client) {
+    OptionalLong joinsMicros(int client) {
         return faults.stream()
                 .filter(fault -> fault.kind() == NodeFault.Kind.ADD_CLIENT && fault.replica() <= client)
                 .mapToLong(NodeFault::atMicros)
@@ -197,12 +197,12 @@ public record SimOptions(
     }
 
     /** Returns whether the cluster must still serve the client at the end of the run. */
-    public boolean isServed(int client) {
+    boolean isServed(int client) {
         return !happens(NodeFault.Kind.REVOKE_CLIENT, client);
     }
 
     /** Returns whether the client's permissions are changed during the run. */
-    public boolean isLimited(int client) {
+    boolean isLimited(int client) {
         return happens(NodeFault.Kind.CHANGE_RIGHTS, client);
     }
 
@@ -247,7 +247,7 @@ public record SimOptions(
     }
 
     /** Returns whether {@code replica} must be running and participating at the end of the run. */
-    public boolean recovers(int replica) {
+    boolean recovers(int replica) {
         boolean spoilt = faults.stream()
                 .anyMatch(fault -> fault.replica() == replica && fault.kind().harm() == NodeFault.Harm.DISK_SPOILT);
         return !spoilt && !byzantine.containsKey(replica) && !gone().contains(replica) && !isReplaced(replica);
@@ -369,7 +369,7 @@ public record SimOptions(
         Optional<String> trace = Optional.empty();
         boolean minimize;
 
-        public Builder() {}
+        Builder() {}
 
         private Builder(SimOptions options) {
             seed = options.seed;
@@ -412,7 +412,7 @@ public record SimOptions(
             minimize = options.output.minimize;
         }
 
-        public Builder seed(long value) {
+        Builder seed(long value) {
             seed = value;
             return this;
         }
@@ -427,7 +427,7 @@ public record SimOptions(
             return this;
         }
 
-        public Builder byzantine(int replica, String behaviours) {
+        Builder byzantine(int replica, String behaviours) {
             byzantine.put(replica, BehaviourSpec.parseAll("--byzantine", behaviours, BehaviourSpec.REPLICA));
             return this;
         }
@@ -438,18 +438,18 @@ public record SimOptions(
         }
 
         /** Adds a fault that {@linkplain NodeFault.Kind#lasts has a duration}. */
-        public Builder fault(NodeFault.Kind kind, int replica, long fromMicros, long toMicros) {
+        Builder fault(NodeFault.Kind kind, int replica, long fromMicros, long toMicros) {
             faults.add(new NodeFault(kind, replica, fromMicros, toMicros));
             return this;
         }
 
         /** Adds a fault with an {@linkplain NodeFault#argument argument}. */
-        public Builder fault(NodeFault.Kind kind, int replica, long atMicros, String argument) {
+        Builder fault(NodeFault.Kind kind, int replica, long atMicros, String argument) {
             faults.add(new NodeFault(kind, replica, atMicros, atMicros, argument));
             return this;
         }
 
-        public Builder pause(int replica, long fromMicros, long toMicros) {
+        Builder pause(int replica, long fromMicros, long toMicros) {
             return fault(NodeFault.Kind.PAUSE, replica, fromMicros, toMicros);
         }
 

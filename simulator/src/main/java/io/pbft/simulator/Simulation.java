@@ -37,7 +37,7 @@ import java.util.function.Function;
  */
 public final class Simulation {
     /** The default time at which an unreliable network stabilizes (the global stabilization time, GST). */
-    public static final long GST_DEFAULT_MICROS = 2_000_000;
+    static final long GST_DEFAULT_MICROS = 2_000_000;
 
     private static final long WAIT_STEP_EVENTS = 64;
 
@@ -91,7 +91,7 @@ public final class Simulation {
     /**
      * Runs a simulation with {@code patience} times the liveness bound, to distinguish a slow cluster from a stuck one.
      */
-    public static SimResult runPatiently(SimOptions options, int patience) {
+    static SimResult runPatiently(SimOptions options, int patience) {
         return new Simulation(options, new World(options, false), patience).run();
     }
 

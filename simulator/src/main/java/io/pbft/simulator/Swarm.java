@@ -27,7 +27,7 @@ import java.util.TreeSet;
  */
 public final class Swarm {
     /** The kinds of generated run. */
-    public enum Style {
+    enum Style {
         SWARM,
         TWINS,
         EVERYTHING,
@@ -98,7 +98,7 @@ public final class Swarm {
     }
 
     /** Generates the options for {@code seed}. The cluster size, operation count and output come from {@code base}. */
-    public static SimOptions draw(long seed, SimOptions base) {
+    static SimOptions draw(long seed, SimOptions base) {
         return new Swarm(seed, base, false).draw();
     }
 
@@ -111,7 +111,7 @@ public final class Swarm {
     }
 
     /** Returns the kind of run that {@code seed} generates. */
-    public static Style style(long seed, SimOptions base) {
+    static Style style(long seed, SimOptions base) {
         return new Swarm(seed, base, false).style;
     }
 

@@ -286,7 +286,7 @@ public final class Transport implements AutoCloseable {
     }
 
     /** Returns whether {@code peer} is currently connected. */
-    public boolean isUp(NodeId peer) {
+    boolean isUp(NodeId peer) {
         return !connections.of(peer).isEmpty();
     }
 

@@ -43,7 +43,7 @@ public record TransportConfig(
     /**
      * The maximum greeting size in bytes. The greeting is part of the certificate, and TLS limits the handshake size.
      */
-    public static final int GREETING_BYTES_MAX = 16 << 10;
+    static final int GREETING_BYTES_MAX = 16 << 10;
 
     /** The largest frame that a client may send, in bytes. It fits a request of the maximum size and its envelope. */
     static final int CLIENT_FRAME_BYTES_MAX = 2 * Limits.REQUEST_BYTES_MAX;
@@ -66,7 +66,7 @@ public record TransportConfig(
             int readIdleMillisMax,
             int reconnectMillisMin,
             int reconnectMillisMax) {
-        public static final Timing DEFAULT = new Timing(5_000, 2_000, 10_000, 50, 2_000);
+        static final Timing DEFAULT = new Timing(5_000, 2_000, 10_000, 50, 2_000);
 
         public Timing {
             require(handshakeMillisMax > 0, "timing.handshakeMillisMax", "positive");
@@ -105,11 +105,11 @@ public record TransportConfig(
      * @param framesMax the number of queued frames
      */
     public record Queue(int bytesMax, int framesMax) {
-        public static final Queue REPLICA_DEFAULT = new Queue(2 * Limits.FRAME_BYTES_MAX, 65_536);
-        public static final Queue CLIENT_DEFAULT = new Queue(4 << 20, 8_192);
+        static final Queue REPLICA_DEFAULT = new Queue(2 * Limits.FRAME_BYTES_MAX, 65_536);
+        static final Queue CLIENT_DEFAULT = new Queue(4 << 20, 8_192);
 
         /** The default from a client to a replica, which exceeds the size of the requests in flight. */
-        public static final Queue FROM_CLIENT_DEFAULT = new Queue(16 << 20, 8_192);
+        static final Queue FROM_CLIENT_DEFAULT = new Queue(16 << 20, 8_192);
 
         public Queue {
             require(bytesMax > 0, "queue.bytesMax", "positive");
@@ -139,7 +139,7 @@ public record TransportConfig(
     }
 
     /** Creates a configuration without a greeting. */
-    public TransportConfig(
+    TransportConfig(
             NodeId self,
             Bytes privateKey,
             Optional<InetSocketAddress> listen,
@@ -234,7 +234,7 @@ public record TransportConfig(
                 1);
     }
 
-    public TransportConfig withTiming(Timing other) {
+    TransportConfig withTiming(Timing other) {
         return new TransportConfig(
                 self,
                 privateKey,
@@ -249,12 +249,12 @@ public record TransportConfig(
                 greeting);
     }
 
-    public TransportConfig withAdmission(Admission other) {
+    TransportConfig withAdmission(Admission other) {
         return new TransportConfig(
                 self, privateKey, listen, replicas, keys, timing, other, replicaQueue, clientQueue, threads, greeting);
     }
 
-    public TransportConfig withQueues(Queue otherReplicaQueue, Queue otherClientQueue) {
+    TransportConfig withQueues(Queue otherReplicaQueue, Queue otherClientQueue) {
         return new TransportConfig(
                 self,
                 privateKey,
@@ -269,7 +269,7 @@ public record TransportConfig(
                 greeting);
     }
 
-    public TransportConfig withThreads(int other) {
+    TransportConfig withThreads(int other) {
         return new TransportConfig(
                 self,
                 privateKey,

@@ -26,7 +26,7 @@ import java.util.Set;
  * after another or in an array. The layout is free, and unknown fields are skipped. Memory use is bounded by the size
  * of the largest permitted value. Not thread-safe.
  */
-public final class EntryReader implements Closeable {
+final class EntryReader implements Closeable {
     private static final String BASE64 = "Base64";
     private static final Set<String> FIELDS = Set.of("key", "key" + BASE64, "value", "value" + BASE64);
     private static final String EXAMPLE = "{\"key\":\"greeting\",\"value\":\"hello\"}";
@@ -43,7 +43,7 @@ public final class EntryReader implements Closeable {
     public record Entry(long line, KvOperation.Put put) {}
 
     /** The input cannot be imported. The message names the line and the cause. */
-    public static final class InvalidInput extends IOException {
+    static final class InvalidInput extends IOException {
         private static final long serialVersionUID = 1L;
 
         private InvalidInput(long line, String problem, Exception cause) {
@@ -55,7 +55,7 @@ public final class EntryReader implements Closeable {
     private final JsonParser parser;
     private long line = 1;
 
-    public EntryReader(InputStream in) throws IOException {
+    EntryReader(InputStream in) throws IOException {
         this.text = new UnicodeReader(in);
         this.parser = JSON.createParser(text);
     }

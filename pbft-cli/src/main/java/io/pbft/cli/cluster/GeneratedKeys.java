@@ -24,7 +24,7 @@ public record GeneratedKeys(Path clusterDirectory) {
         return clusterDirectory.resolve("new-keys");
     }
 
-    public Path file(PublicKey key) {
+    Path file(PublicKey key) {
         return directory().resolve(key + ".pem");
     }
 

@@ -7,21 +7,21 @@ import java.util.function.LongSupplier;
  * Distinguishes slow work from stalled work. Work is stalled if its progress counter has not reached a new maximum
  * within the timeout, so a counter that falls and recovers does not extend the wait. Not thread-safe.
  */
-public final class StallDetector {
+final class StallDetector {
     private final long timeoutNanos;
     private final LongSupplier nanoClock;
     private long highest = Long.MIN_VALUE;
     private long advancedNanos;
 
     /** Starts the timeout. The clock is a monotonic source such as {@link System#nanoTime}. */
-    public StallDetector(Duration timeout, LongSupplier nanoClock) {
+    StallDetector(Duration timeout, LongSupplier nanoClock) {
         this.timeoutNanos = timeout.toNanos();
         this.nanoClock = nanoClock;
         this.advancedNanos = nanoClock.getAsLong();
     }
 
     /** Records the current value of the progress counter and returns whether the work is stalled. */
-    public boolean isStalled(long progress) {
+    boolean isStalled(long progress) {
         long now = nanoClock.getAsLong();
         if (progress > highest) {
             highest = progress;

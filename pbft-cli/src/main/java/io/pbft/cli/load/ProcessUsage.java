@@ -62,7 +62,7 @@ public record ProcessUsage(double cpuSeconds, long residentBytes, long waits, lo
     }
 
     /** Returns the combined usage of two processes. */
-    public ProcessUsage plus(ProcessUsage other) {
+    ProcessUsage plus(ProcessUsage other) {
         return new ProcessUsage(
                 cpuSeconds + other.cpuSeconds,
                 residentBytes + other.residentBytes,

@@ -45,10 +45,10 @@ public record Config(
     /** The default limit on requests in flight. It covers the round trip, but forces larger requests under load. */
     public static final int REQUESTS_IN_FLIGHT = 4;
 
-    public static final int READS = 1_024;
-    public static final int QUEUE = 65_536;
-    public static final int SMALL_BYTES = 1_024;
-    public static final int HELD_BYTES = 8 << 20;
+    static final int READS = 1_024;
+    static final int QUEUE = 65_536;
+    static final int SMALL_BYTES = 1_024;
+    static final int HELD_BYTES = 8 << 20;
 
     public Config {
         Range.check("client", client, 0, RecoveryAgents.LAST_ID);

@@ -23,7 +23,7 @@ public final class Replicas {
     /** The moving average of the result size in bytes, scaled by eight. */
     private long resultBytes8;
 
-    public Replicas(Config config, int firstReplier) {
+    Replicas(Config config, int firstReplier) {
         this.members = config.members();
         this.era = config.era();
         this.up = new boolean[members.end()];
@@ -33,7 +33,7 @@ public final class Replicas {
     }
 
     /** Switches to a new membership and marks all members as unreachable. */
-    public void regroup(Members next, long nextEra) {
+    void regroup(Members next, long nextEra) {
         members = next;
         era = nextEra;
         rejecting = 0;

@@ -30,7 +30,7 @@ public final class SessionEpochs {
         this(System::currentTimeMillis, System::nanoTime);
     }
 
-    public SessionEpochs(LongSupplier wallMillis, LongSupplier nanoTime) {
+    SessionEpochs(LongSupplier wallMillis, LongSupplier nanoTime) {
         this.wallMillis = wallMillis;
         this.nanoTime = nanoTime;
         this.readMillis = wallMillis.getAsLong();

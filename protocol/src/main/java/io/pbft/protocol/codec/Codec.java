@@ -180,7 +180,7 @@ public final class Codec {
      *
      * @throws MalformedMessage if they are not a valid encoding
      */
-    public static Message decode(byte[] frame, int from, int to) {
+    static Message decode(byte[] frame, int from, int to) {
         return decode(new WireReader(frame, from, to));
     }
 

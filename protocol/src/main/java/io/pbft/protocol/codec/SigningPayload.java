@@ -20,7 +20,7 @@ public final class SigningPayload {
     private static final byte[] DOMAIN = "pbft.v1".getBytes(StandardCharsets.US_ASCII);
 
     /** The payload size in bytes. */
-    public static final int SIZE = DOMAIN.length + 1 + 2 * Digest.SIZE;
+    static final int SIZE = DOMAIN.length + 1 + 2 * Digest.SIZE;
 
     private SigningPayload() {}
 

@@ -137,7 +137,7 @@ public final class ClusterConfigRules {
      *
      * @param changes whether CHECKPOINTs may name an era and its boundary
      */
-    public static void frame(String file, Quorum quorum, ProtocolParameters parameters, boolean changes) {
+    static void frame(String file, Quorum quorum, ProtocolParameters parameters, boolean changes) {
         int room = Limits.FRAME_BYTES_MAX - (changes ? ERAS_NAMED_BYTES : 0);
         long bytes = EncodedSizes.newViewBytesMax(quorum, parameters.window());
         if (bytes > room) {

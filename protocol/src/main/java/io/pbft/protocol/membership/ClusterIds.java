@@ -14,7 +14,7 @@ import java.security.SecureRandom;
  */
 public final class ClusterIds {
     /** The generation of release 0.3.0, which added the etcd and guest services. */
-    public static final int GENERATION = 1;
+    static final int GENERATION = 1;
 
     private static final Bytes MARKER = Bytes.utf8("pbftgen");
     private static final int RANDOM_BYTES = Digest.SIZE - MARKER.size() - 1;

@@ -9,9 +9,9 @@ import io.pbft.protocol.Limits;
  */
 public final class Learners {
     /** Until it becomes a member, replica I sends requests as client {@code FIRST_ID + I}. */
-    public static final int FIRST_ID = Administrators.LAST_ID + 1;
+    static final int FIRST_ID = Administrators.LAST_ID + 1;
 
-    public static final int LAST_ID = FIRST_ID + Limits.REPLICAS_MAX - 1;
+    static final int LAST_ID = FIRST_ID + Limits.REPLICAS_MAX - 1;
 
     private Learners() {}
 

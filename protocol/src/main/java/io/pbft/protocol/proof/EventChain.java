@@ -115,7 +115,7 @@ public final class EventChain {
         return bytes;
     }
 
-    public static void put(WireWriter out, List<Emitted> events) {
+    static void put(WireWriter out, List<Emitted> events) {
         Emitted first = events.get(0);
         putHead(out, first.place().seq(), first.timeMillis(), events.size());
         for (Emitted event : events) {

@@ -7,7 +7,7 @@ import io.pbft.protocol.Quorum;
 /** The encoded sizes of statements and certificates, in bytes. The comment on a constant lists the fields it counts. */
 public final class EncodedSizes {
     /** view, seq, digest, replica. */
-    public static final int VOTE_BYTES = Long.BYTES + Long.BYTES + Digest.SIZE + 1;
+    static final int VOTE_BYTES = Long.BYTES + Long.BYTES + Digest.SIZE + 1;
 
     public static final int SIGNED_VOTE_BYTES = VOTE_BYTES + Signature.SIZE;
 
@@ -18,10 +18,10 @@ public final class EncodedSizes {
     public static final int PREPARED_CERTIFICATE_BYTES_MIN = SIGNED_VOTE_BYTES + Integer.BYTES;
 
     /** seq, state, count. */
-    public static final int CHECKPOINT_CERTIFICATE_BYTES_MIN = Long.BYTES + Digest.SIZE + Integer.BYTES;
+    static final int CHECKPOINT_CERTIFICATE_BYTES_MIN = Long.BYTES + Digest.SIZE + Integer.BYTES;
 
     /** client, epoch, lowest, first, replier, count. */
-    public static final int REQUEST_BYTES_MIN = Integer.BYTES + 3 * Long.BYTES + 1 + Integer.BYTES;
+    static final int REQUEST_BYTES_MIN = Integer.BYTES + 3 * Long.BYTES + 1 + Integer.BYTES;
 
     public static final int SIGNED_REQUEST_BYTES_MIN = REQUEST_BYTES_MIN + Signature.SIZE;
 

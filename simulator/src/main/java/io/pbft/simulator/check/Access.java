@@ -35,7 +35,7 @@ import java.util.function.Supplier;
  * number from the initial members and the administrative changes in the log. It then compares the operations, replies
  * and served keys of correct replicas with that registry. Not thread-safe.
  */
-public final class Access {
+final class Access {
     private final Findings findings;
     private final GenesisRegistry founders;
     private final Digest clusterId;
@@ -72,7 +72,7 @@ public final class Access {
      * @param scheme verifies the signatures of administrators
      * @param window the log window of the first era
      */
-    public Access(
+    Access(
             Findings findings,
             GenesisRegistry founders,
             Digest clusterId,
@@ -332,7 +332,7 @@ public final class Access {
     }
 
     /** Checks the keys that a correct replica in {@code era} accepts after it has executed {@code seq}. */
-    public void serves(int replica, long era, long seq, Map<Integer, PublicKey> keys) {
+    void serves(int replica, long era, long seq, Map<Integer, PublicKey> keys) {
         Map<Integer, PublicKey> expected = new TreeMap<>();
         after(seq).values().stream().filter(Registration::active).forEach(one -> expected.put(one.id(), one.key()));
         borders.learners(era, seq).forEach(one -> expected.put(Learners.client(one.id()), one.publicKey()));

@@ -41,7 +41,7 @@ import java.util.function.Supplier;
  * state at the worst moment, so the properties are checked directly. {@link Promises} checks individual votes. Not
  * thread-safe.
  */
-public final class Bonds {
+final class Bonds {
     private record Read(int client, long nonce) {}
 
     private record Certified(long view, Digest digest) {}
@@ -81,7 +81,7 @@ public final class Bonds {
     private final Findings findings;
     private final TreeMap<Integer, Bound> replicas = new TreeMap<>();
 
-    public Bonds(Findings findings) {
+    Bonds(Findings findings) {
         this.findings = findings;
     }
 
@@ -90,7 +90,7 @@ public final class Bonds {
     }
 
     /** Records that a correct replica's process started in {@code era}. */
-    public void started(int replica, long era) {
+    void started(int replica, long era) {
         Bound bound = of(replica);
         if (Era.of(bound.reserved.view()) < era) {
             // Votes from an earlier era are no longer valid.
@@ -101,12 +101,12 @@ public final class Bonds {
     }
 
     /** Records that a correct replica began a graceful shutdown, so the following writes are its last. */
-    public void stops(int replica) {
+    void stops(int replica) {
         of(replica).stops = true;
     }
 
     /** Checks an entry that became durable at a correct replica. */
-    public void durable(int replica, JournalEntry entry) {
+    void durable(int replica, JournalEntry entry) {
         Bound bound = of(replica);
         switch (entry.kind()) {
             case VIEW_CHANGE ->
@@ -162,7 +162,7 @@ public final class Bonds {
     }
 
     /** Checks a correct replica's status. It is called at any time, in particular right after a start. */
-    public void reported(int replica, ReplicaReport report) {
+    void reported(int replica, ReplicaReport report) {
         long view = of(replica).view;
         demand(
                 report.view() >= view,
@@ -178,7 +178,7 @@ public final class Bonds {
     }
 
     /** Checks a correct replica's request for batches. {@code stable} is its stable checkpoint. */
-    public void fetches(int replica, BatchFetch fetch, long stable) {
+    void fetches(int replica, BatchFetch fetch, long stable) {
         Bound bound = of(replica);
         bound.certified.tailMap(stable, false).forEach((seq, certificate) -> {
             Long durable = bound.prepared.get(seq);

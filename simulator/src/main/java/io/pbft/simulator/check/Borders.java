@@ -34,7 +34,7 @@ import java.util.function.Supplier;
  * membership from the log. A correct replica must cross at that boundary with a valid proof. It must vote in one era at
  * a time, never above the boundary, and in a new era only after it has that era's initial state. Not thread-safe.
  */
-public final class Borders {
+final class Borders {
     /** The model of one era. {@code next} and {@code border} are set when a plan is adopted. */
     private static final class Known {
         final long base;
@@ -86,7 +86,7 @@ public final class Borders {
     private final Map<Read, Boolean> reads = new HashMap<>();
 
     /** @param isSigned verifies a statement's signature with the keys of the statement's era */
-    public Borders(Findings findings, int replicas, ProtocolParameters parameters, Predicate<Signed<?>> isSigned) {
+    Borders(Findings findings, int replicas, ProtocolParameters parameters, Predicate<Signed<?>> isSigned) {
         this.findings = findings;
         this.isSigned = isSigned;
         eras.add(new Known(

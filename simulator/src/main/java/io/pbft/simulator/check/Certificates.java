@@ -36,7 +36,7 @@ import java.util.stream.IntStream;
  * sections 4.2 to 4.4) and share no code with the replica. In particular, this class counts quorums and computes the
  * set O itself. Not thread-safe.
  */
-public final class Certificates {
+final class Certificates {
     private final Findings findings;
     private final List<Integer> members;
 
@@ -60,7 +60,7 @@ public final class Certificates {
     private Supplier<String> place = () -> "";
 
     /** Creates a checker for a cluster whose batches carry no keys. */
-    public Certificates(Findings findings, int replicas, int interval, Predicate<Signed<?>> isSigned) {
+    Certificates(Findings findings, int replicas, int interval, Predicate<Signed<?>> isSigned) {
         this(
                 findings,
                 IntStream.range(0, replicas).boxed().toList(),
@@ -78,7 +78,7 @@ public final class Certificates {
      * @param isSigned verifies that a statement is signed by the signer that it names
      * @param isSignedBy verifies that a statement is signed with a given key
      */
-    public Certificates(
+    Certificates(
             Findings findings,
             List<Integer> members,
             CheckpointCertificate base,
@@ -95,7 +95,7 @@ public final class Certificates {
     }
 
     /** Checks a message that a correct replica sends. */
-    public void sent(int replica, Message message) {
+    void sent(int replica, Message message) {
         place = () -> "replica " + replica + " sends a " + message.type();
         if (message instanceof Decision decision) {
             committed(decision.certificate());

@@ -7,7 +7,7 @@ import java.util.Map;
 import java.util.Optional;
 
 /** Checks that correct replicas have the same state at the same sequence number. Not thread-safe. */
-public final class CheckpointCheck {
+final class CheckpointCheck {
     private record First(int replica, Digest state) {}
 
     private final Findings findings;
@@ -15,7 +15,7 @@ public final class CheckpointCheck {
     /** Used only for lookups, so the iteration order cannot affect a run. */
     private final Map<Long, First> first = new HashMap<>();
 
-    public CheckpointCheck(Findings findings) {
+    CheckpointCheck(Findings findings) {
         this.findings = findings;
     }
 
@@ -36,7 +36,7 @@ public final class CheckpointCheck {
     }
 
     /** Checks a state that a correct replica has, or has signed, after {@code seq}. */
-    public void seen(int replica, long seq, Digest state) {
+    void seen(int replica, long seq, Digest state) {
         First before = first.putIfAbsent(seq, new First(replica, state));
         if (before != null && !before.state.equals(state)) {
             findings.report(

@@ -20,12 +20,12 @@ public final class Findings {
     private final List<Violation> violations = new ArrayList<>();
     private final Map<Check, Integer> counts = new EnumMap<>(Check.class);
 
-    public Findings(LongSupplier clock) {
+    Findings(LongSupplier clock) {
         this(clock, violation -> {});
     }
 
     /** Notifies {@code heard} of each stored violation immediately, so that a trace shows it right after its cause. */
-    public Findings(LongSupplier clock, Consumer<Violation> heard) {
+    Findings(LongSupplier clock, Consumer<Violation> heard) {
         this.clock = clock;
         this.heard = heard;
     }

@@ -39,7 +39,7 @@ public final class FollowedEvents {
      * @param ahead whether more than f replicas count as faulty, one of them only because it lost its disk. In that
      *     case f + 1 matching responses may all come from faulty replicas and still be true.
      */
-    public FollowedEvents(Findings findings, int eventBytesMax, boolean ahead) {
+    FollowedEvents(Findings findings, int eventBytesMax, boolean ahead) {
         this.findings = findings;
         this.eventBytesMax = eventBytesMax;
         this.ahead = ahead;

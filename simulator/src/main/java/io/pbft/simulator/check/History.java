@@ -56,7 +56,7 @@ public final class History {
     private final TreeMap<Long, Asked> records = new TreeMap<>();
     private long answeredSeq;
 
-    public History(Findings findings) {
+    History(Findings findings) {
         this.findings = findings;
     }
 
@@ -64,12 +64,12 @@ public final class History {
      * Records an invocation. Operations of Byzantine clients are included, because they may take effect even though
      * their results are unknown.
      */
-    public void invoked(int client, Call call, boolean fast, long now) {
+    void invoked(int client, Call call, boolean fast, long now) {
         records.putIfAbsent(call.number(), new Asked(client, call, fast, now, answeredSeq));
     }
 
     /** Removes an operation that was not executed and never will be. */
-    public void withdrawn(long number) {
+    void withdrawn(long number) {
         records.remove(number);
     }
 
@@ -79,7 +79,7 @@ public final class History {
      * @param seq the sequence number in the reply, or 0 if the operation was not ordered
      * @param lastExecuted the last sequence number that any correct replica executed
      */
-    public void returned(long number, KeyModel.Answer answer, long now, long seq, long lastExecuted) {
+    void returned(long number, KeyModel.Answer answer, long now, long seq, long lastExecuted) {
         Asked record = records.get(number);
         if (record == null || record.returnedAt != Entry.NEVER) {
             findings.report(Check.DURABILITY, "an answer to operation " + number + ", which does not wait for one");
@@ -93,7 +93,7 @@ public final class History {
     }
 
     /** Searches for a linearization of each key's operations. Returns whether every search finished. */
-    public boolean search() {
+    boolean search() {
         Map<String, List<Entry<Call, KeyModel.Answer>>> byKey = new TreeMap<>();
         for (Asked r : records.values()) {
             byKey.computeIfAbsent(r.call.key(), key -> new ArrayList<>())
@@ -114,7 +114,7 @@ public final class History {
     }
 
     /** Replays the agreed log on the specification and compares each reply with the replayed result. */
-    public void replay(List<Effect.Execute> agreed) {
+    void replay(List<Effect.Execute> agreed) {
         Map<Long, Long> places = new HashMap<>();
         Map<Long, KeyModel.Answer> answers = new HashMap<>();
         Map<String, List<Version>> versions = new HashMap<>();
@@ -149,7 +149,7 @@ public final class History {
     }
 
     /** Like {@link #replay}, but for a custom application. */
-    public void replayOn(Specification specification, List<Effect.Execute> agreed) {
+    void replayOn(Specification specification, List<Effect.Execute> agreed) {
         Map<Long, Long> places = new HashMap<>();
         Map<Long, KeyModel.Answer> answers = new HashMap<>();
         List<Asked> reads = new ArrayList<>(records.values());

@@ -23,13 +23,13 @@ import java.util.function.LongPredicate;
  * instead of the state machine, and compares the root hashes. The core's own state (the client table and the agreed
  * time) is copied from the first correct replica that took the checkpoint. Not thread-safe.
  */
-public final class LogReplay {
+final class LogReplay {
     private final Findings findings;
 
     /** Used only for lookups, so the iteration order cannot affect a run. */
     private final Map<Long, Map<Bytes, Optional<Bytes>>> systemChanges = new HashMap<>();
 
-    public LogReplay(Findings findings) {
+    LogReplay(Findings findings) {
         this.findings = findings;
     }
 
@@ -39,7 +39,7 @@ public final class LogReplay {
     }
 
     /** Compares the checkpoints of correct replicas with a replay of {@code agreed}, as far as both are available. */
-    public void finish(List<Effect.Execute> agreed, CheckpointCheck checkpoints, LongPredicate isCheckpoint) {
+    void finish(List<Effect.Execute> agreed, CheckpointCheck checkpoints, LongPredicate isCheckpoint) {
         MemoryStateStore store = new MemoryStateStore(new MemoryStateStore.Disk());
         for (Effect.Execute batch : agreed) {
             ResultBudget.Meter room = batch.room().meter();

@@ -14,7 +14,7 @@ import java.util.Map;
  * any era (docs/contributing/rules.md, lost disk). Such a replica counts as faulty, so no other checker sees its
  * messages. Not thread-safe.
  */
-public final class LostDisks {
+final class LostDisks {
     private final Findings findings;
 
     /** The highest sequence number that each replica has voted on. */
@@ -23,7 +23,7 @@ public final class LostDisks {
     /** The value in {@link #voted} at the time the replica lost its disk. */
     private final Map<Integer, Long> forgotten = new HashMap<>();
 
-    public LostDisks(Findings findings) {
+    LostDisks(Findings findings) {
         this.findings = findings;
     }
 

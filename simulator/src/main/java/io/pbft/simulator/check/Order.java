@@ -31,13 +31,13 @@ public final class Order {
     private long operations;
 
     /** @param correctClient whether a client is correct; the operations that other clients signed are unknown */
-    public Order(Findings findings, IntPredicate correctClient) {
+    Order(Findings findings, IntPredicate correctClient) {
         this.findings = findings;
         this.correctClient = correctClient;
     }
 
     /** Records that a correct client signed an operation. */
-    public void issued(int client, Bytes operation) {
+    void issued(int client, Bytes operation) {
         issued.add(key(client, operation));
     }
 
@@ -112,7 +112,7 @@ public final class Order {
     }
 
     /** Returns the agreed batches, starting at sequence number 1. */
-    public List<Effect.Execute> agreed() {
+    List<Effect.Execute> agreed() {
         return List.copyOf(agreed);
     }
 

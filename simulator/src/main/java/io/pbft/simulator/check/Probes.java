@@ -77,12 +77,12 @@ public final class Probes {
     /** The first digest accepted for each view and sequence number. Used only for lookups. */
     private final Map<Place, Digest> agreedFirst = new HashMap<>();
 
-    public Probes(Consumer<String> hit) {
+    Probes(Consumer<String> hit) {
         this.hit = hit;
     }
 
     /** Returns the names of all probes: the paths above, core events, kinds of fault and rejection reasons. */
-    public static SortedSet<String> all() {
+    static SortedSet<String> all() {
         SortedSet<String> all = new TreeSet<>(PATHS);
         for (CoreEvent event : CoreEvent.values()) {
             // Divergence is a violation, not a rare path. The other excluded events require administrators.
@@ -138,7 +138,7 @@ public final class Probes {
     }
 
     /** Records that a correct replica takes a checkpoint after this batch. */
-    public void checkpointAfter(Effect.Execute batch) {
+    void checkpointAfter(Effect.Execute batch) {
         hitIf(batch.calls().isEmpty() && batch.seed().equals(Batch.NULL.digest()), NULL_CHECKPOINT);
     }
 

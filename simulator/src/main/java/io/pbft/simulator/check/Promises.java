@@ -22,9 +22,9 @@ import java.util.Map;
  * covered by a reservation before it is sent. An agreement check alone would notice a premature vote only if a crash
  * happened at the worst moment. Not thread-safe.
  */
-public final class Promises {
+final class Promises {
     /** The messages that a replica cannot contradict after a crash. */
-    public interface Durable {
+    interface Durable {
         /**
          * Returns whether the journal contains this entry, contained it before a stable checkpoint made it obsolete, or
          * has a reservation that prevents a conflicting vote.
@@ -42,13 +42,13 @@ public final class Promises {
 
     private final Map<Integer, Long> left = new HashMap<>();
 
-    public Promises(Findings findings, Durable durable) {
+    Promises(Findings findings, Durable durable) {
         this.findings = findings;
         this.durable = durable;
     }
 
     /** Checks a message that a correct replica sends. Forwarded statements of other signers are ignored. */
-    public void sent(int replica, Message message) {
+    void sent(int replica, Message message) {
         if (message instanceof Proposal proposal) {
             sent(replica, proposal.prePrepare());
         } else if (message instanceof Outline outline) {
@@ -79,7 +79,7 @@ public final class Promises {
     }
 
     /** Checks an entry that became durable at a correct replica. No vote in a lower view may follow a VIEW-CHANGE. */
-    public void durable(int replica, JournalEntry entry) {
+    void durable(int replica, JournalEntry entry) {
         switch (entry.kind()) {
             case VIEW_CHANGE -> {
                 Signed<?> signed = (Signed<?>) Codec.decode(entry.content());

@@ -83,7 +83,7 @@ public final class Minimizer {
      * @param progress notified of each smaller run that still fails
      * @throws IllegalArgumentException if {@code failing} has no violation
      */
-    public static Minimized minimize(SimResult failing, Consumer<Minimized> progress) {
+    static Minimized minimize(SimResult failing, Consumer<Minimized> progress) {
         return minimize(failing, RUNS_MAX, options -> Simulation.run(options, false), progress);
     }
 

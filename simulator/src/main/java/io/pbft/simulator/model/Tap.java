@@ -72,7 +72,7 @@ public final class Tap {
     private final SortedMap<Long, NewView> entered;
 
     /** @param recovered the state that the process recovered from its disk */
-    public Tap(Config config, Recovered recovered, Consumer<Step> steps) {
+    Tap(Config config, Recovered recovered, Consumer<Step> steps) {
         this(config, recovered, steps, new TreeMap<>());
     }
 

@@ -53,7 +53,7 @@ public final class TraceFile implements Consumer<Step>, AutoCloseable {
     private boolean broken;
 
     /** Opens {@code file}, appending to it if it exists. */
-    public TraceFile(Path file, Config config) throws IOException {
+    TraceFile(Path file, Config config) throws IOException {
         this.file = file;
         boolean begins = !Files.exists(file) || Files.size(file) == 0;
         out = Files.newOutputStream(file, StandardOpenOption.CREATE, StandardOpenOption.APPEND);

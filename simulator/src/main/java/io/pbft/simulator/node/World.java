@@ -216,12 +216,12 @@ public final class World {
     /**
      * Returns a separate verifier for a client, which accepts only messages addressed to it, or for checking receipts.
      */
-    public Verifier verifierOf(NodeId node) {
+    Verifier verifierOf(NodeId node) {
         return new Verifier(eras.told().withSelf(node), scheme, CACHE_ENTRIES);
     }
 
     /** Returns a verifier without a cache, so that checkers always verify signatures themselves. */
-    public Verifier verifierWithoutMemory() {
+    Verifier verifierWithoutMemory() {
         return new Verifier(context, scheme, 0);
     }
 

@@ -15,7 +15,7 @@ public final class Semantics {
     public record Effect(Optional<String> value, String answer) {}
 
     /** The result for a missing value. */
-    public static final String NOTHING = "-";
+    static final String NOTHING = "-";
 
     private static final Pattern NUMBER = Pattern.compile("-?[0-9]{1,15}");
 
@@ -29,7 +29,7 @@ public final class Semantics {
      * @throws IllegalArgumentException if the call is invalid; the value is then unchanged and the message is the
      *     result
      */
-    public static Effect apply(Call call, Optional<String> value) {
+    static Effect apply(Call call, Optional<String> value) {
         return switch (call.verb()) {
             case "get" -> new Effect(value, value.orElse(NOTHING));
             case "put" -> new Effect(Optional.of(call.first()), value.orElse(NOTHING));

@@ -23,7 +23,7 @@ public final class FaultPlan {
     }
 
     /** Creates a plan that suppresses the decisions in {@code removed}. */
-    public FaultPlan(SortedSet<Long> removed) {
+    FaultPlan(SortedSet<Long> removed) {
         this(removed, Optional.empty());
     }
 

@@ -19,7 +19,7 @@ public final class Mix {
         return mix(mix(first, second) ^ third);
     }
 
-    public static long mix(long first, long second, long third, long fourth) {
+    static long mix(long first, long second, long third, long fourth) {
         return mix(mix(first, second, third) ^ fourth);
     }
 }

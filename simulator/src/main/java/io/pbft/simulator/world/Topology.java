@@ -13,7 +13,7 @@ public enum Topology {
     LAN,
     WAN5;
 
-    public static final int REGIONS = 5;
+    static final int REGIONS = 5;
 
     private static final int[][] ROUND_TRIP_MILLIS = {
         {1, 87, 81, 145, 230},

@@ -21,7 +21,7 @@ public final class JuteWriter {
     }
 
     /** @param bytes the initial capacity */
-    public JuteWriter(int bytes) {
+    JuteWriter(int bytes) {
         this.buffer = new byte[Integer.BYTES + bytes];
     }
 

@@ -7,8 +7,8 @@ import java.util.List;
 public record Acl(int perms, Id id) {
     public static final int READ = 1;
     public static final int WRITE = 2;
-    public static final int CREATE = 4;
-    public static final int DELETE = 8;
+    static final int CREATE = 4;
+    static final int DELETE = 8;
     public static final int ADMIN = 16;
 
     /**

@@ -11,7 +11,7 @@ public record Id(String scheme, String id) {
      * The scheme for the cluster client that signed a write. Replicas verify the signature, so a front end cannot forge
      * it.
      */
-    public static final String PBFT = "pbft";
+    static final String PBFT = "pbft";
 
     static final Id ANYONE = new Id(WORLD, "anyone");
 }

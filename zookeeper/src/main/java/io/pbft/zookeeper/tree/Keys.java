@@ -33,7 +33,7 @@ public final class Keys {
 
     private Keys() {}
 
-    public static Bytes data(String path) {
+    static Bytes data(String path) {
         return DATA.concat(Bytes.utf8(path));
     }
 

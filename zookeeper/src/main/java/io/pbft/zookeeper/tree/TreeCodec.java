@@ -20,7 +20,7 @@ public final class TreeCodec {
 
     private TreeCodec() {}
 
-    public static void put(WireWriter out, TreeRequest.SessionWrite write) {
+    static void put(WireWriter out, TreeRequest.SessionWrite write) {
         out.i64(write.number());
         out.i64(write.session());
         out.u32(write.turn());

@@ -30,7 +30,7 @@ public record PendingPlan(Plan.Approved approved, ClusterConfig current) {
         return plan().digest().toHex();
     }
 
-    public List<ReplicaInfo> joining() {
+    List<ReplicaInfo> joining() {
         return missingFrom(current.replicas(), plan().replicas());
     }
 
@@ -72,7 +72,7 @@ public record PendingPlan(Plan.Approved approved, ClusterConfig current) {
      * @param history supplies the plans signed for the next era, oldest first and ending with this one
      * @return empty if the history does not show which member the replica was to replace
      */
-    public Optional<List<ReplicaInfo>> withdraw(int id, Supplier<List<Plan>> history) {
+    Optional<List<ReplicaInfo>> withdraw(int id, Supplier<List<Plan>> history) {
         if (joining().size() == 1) {
             return Optional.of(current.replicas());
         }

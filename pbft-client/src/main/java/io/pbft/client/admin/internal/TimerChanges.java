@@ -50,7 +50,7 @@ public final class TimerChanges {
     }
 
     /** Cancels all timers of a revoked client, or logs a warning if the replicas cannot do that yet. */
-    public void cancelAfterRevocation(int client) {
+    void cancelAfterRevocation(int client) {
         Optional<String> obstacle = obstacle();
         if (obstacle.isPresent()) {
             LOG.warn(

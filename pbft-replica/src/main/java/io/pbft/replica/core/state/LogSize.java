@@ -15,7 +15,7 @@ import io.pbft.protocol.message.client.Request;
  */
 public final class LogSize {
     /** Estimated bytes of a request besides its operations: digest, signature and objects. */
-    public static final int REQUEST_BYTES = 256;
+    static final int REQUEST_BYTES = 256;
 
     private long bytes;
 

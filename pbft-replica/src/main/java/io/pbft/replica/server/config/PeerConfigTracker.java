@@ -50,7 +50,7 @@ public final class PeerConfigTracker {
     private volatile boolean allKnown;
 
     /** Creates a tracker that reads monotonic nanoseconds from {@code nanoTime}. */
-    public PeerConfigTracker(int self, ClusterConfig cluster, KeptConfiguration kept, LongSupplier nanoTime) {
+    PeerConfigTracker(int self, ClusterConfig cluster, KeptConfiguration kept, LongSupplier nanoTime) {
         this(self, cluster, kept, List.of(), nanoTime);
     }
 

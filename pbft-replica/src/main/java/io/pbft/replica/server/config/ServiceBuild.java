@@ -67,7 +67,7 @@ public record ServiceBuild(String name, String digest, List<Integer> versions) {
     }
 
     /** Describes builds for use in a message. */
-    public static String describe(List<ServiceBuild> builds) {
+    static String describe(List<ServiceBuild> builds) {
         return builds.isEmpty()
                 ? "no service jar"
                 : builds.stream()

@@ -50,7 +50,7 @@ public final class TermsFile {
     }
 
     /** Replaces the file atomically and durably. */
-    public static void write(Path file, List<ExecutionParameters> terms) {
+    static void write(Path file, List<ExecutionParameters> terms) {
         StringBuilder text = new StringBuilder();
         terms.forEach(each -> text.append(line(each)).append('\n'));
         DurableFile.write(file, text.toString().getBytes(StandardCharsets.UTF_8));

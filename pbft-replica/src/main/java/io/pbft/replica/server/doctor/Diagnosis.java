@@ -70,7 +70,7 @@ public final class Diagnosis {
     }
 
     /** Summarizes the health of the cluster in one sentence. */
-    public static String headline(ClusterConfig cluster, List<ProbeResult> all) {
+    static String headline(ClusterConfig cluster, List<ProbeResult> all) {
         Quorum quorum = cluster.quorum();
         if (isUnheard(quorum, all)) {
             return "It is unknown whether the cluster is available: no replica responded in time.";

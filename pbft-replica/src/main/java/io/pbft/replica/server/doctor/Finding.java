@@ -76,7 +76,7 @@ public record Finding(String code, boolean blocks, String what, String how, Stri
         }
 
         /** Returns the sentence with the placeholders I (a replica or client), J (several replicas) and V (a view). */
-        public String sentence() {
+        String sentence() {
             return sentence;
         }
 
