@@ -43,7 +43,7 @@ public record TransferReport(
     }
 
     /** Creates a report without a time estimate. */
-    TransferReport(
+    public TransferReport(
             long seq,
             String phase,
             long bytesReceived,

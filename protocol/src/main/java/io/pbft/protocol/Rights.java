@@ -1,9 +1,9 @@
 package io.pbft.protocol;
 
+import static io.pbft.protocol.membership.Registration.PREFIXES_MAX;
+import static io.pbft.protocol.membership.Registration.PREFIX_BYTES_MAX;
+
 import io.pbft.crypto.Bytes;
-import io.pbft.protocol.wire.WireReader;
-import io.pbft.protocol.wire.WireWriter;
-import java.util.ArrayList;
 import java.util.List;
 
 /**
@@ -16,9 +16,6 @@ import java.util.List;
 public record Rights(boolean readOnly, List<Bytes> prefixes) {
     /** Unrestricted access. */
     public static final Rights ALL = new Rights(false, List.of());
-
-    static final int PREFIXES_MAX = 64;
-    static final int PREFIX_BYTES_MAX = 256;
 
     public Rights {
         prefixes = List.copyOf(prefixes);
@@ -36,27 +33,5 @@ public record Rights(boolean readOnly, List<Bytes> prefixes) {
     /** Returns whether the client may access every key that starts with {@code start}. */
     public boolean cover(Bytes start) {
         return prefixes.isEmpty() || prefixes.stream().anyMatch(start::startsWith);
-    }
-
-    /** Internal: encodes these permissions in the wire format. */
-    public void put(WireWriter out) {
-        out.bool(readOnly);
-        out.u32(prefixes.size());
-        prefixes.forEach(out::bytes);
-    }
-
-    /**
-     * Internal: decodes permissions from the wire format.
-     *
-     * @throws IllegalArgumentException if the decoded permissions are invalid
-     */
-    public static Rights read(WireReader in) {
-        boolean readOnly = in.bool("readOnly");
-        int count = in.count("prefixes", PREFIXES_MAX, Integer.BYTES + 1);
-        List<Bytes> prefixes = new ArrayList<>(count);
-        for (int i = 0; i < count; i++) {
-            prefixes.add(in.bytes("prefix", PREFIX_BYTES_MAX));
-        }
-        return new Rights(readOnly, prefixes);
     }
 }

@@ -11,6 +11,7 @@ import io.pbft.cli.support.Json;
 import io.pbft.cli.support.Log;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.ClusterConfig;
+import io.pbft.replica.server.FolderMarkers;
 import io.pbft.replica.server.ReplicaFolder;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
@@ -100,7 +101,7 @@ public final class RecoverCommand implements Runnable {
             ReplicaDirectory data = target.data();
             ClusterConfig cluster = new ClusterFolder(data.path()).read();
             ReplicaFolder replica = ReplicaFolder.of(data.path(), data.id());
-            replica.requireFolder();
+            FolderMarkers.requireFolder(replica);
             if (!cluster.administrators().exist()) {
                 throw CliException.usage("proactive recovery needs protocol version 2. Run: pbft upgrade activate");
             }

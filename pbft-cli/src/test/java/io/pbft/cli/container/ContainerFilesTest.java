@@ -8,6 +8,7 @@ import io.pbft.cli.support.Exit;
 import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.KeyFiles;
 import io.pbft.protocol.ClusterConfig;
+import io.pbft.replica.server.FolderMarkers;
 import io.pbft.replica.server.ReplicaFolder;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -50,7 +51,7 @@ class ContainerFilesTest {
             Path volume = temp.resolve("volume-" + id);
             assertThat(provision(volume, pack, "--first-start").exit()).isZero();
             ReplicaFolder folder = ReplicaFolder.of(volume, id);
-            assertThat(folder.isNew()).isTrue();
+            assertThat(FolderMarkers.isNew(folder)).isTrue();
             assertThat(new Ed25519().signer(KeyFiles.readPrivate(folder.key())).publicKey())
                     .isEqualTo(replica.publicKey());
             assertThat(pack).hasBinaryContent(content);
@@ -76,7 +77,7 @@ class ContainerFilesTest {
 
         assertThat(provision(volume, pack, "--first-start").err()).contains("already contains data");
         ReplicaFolder folder = ReplicaFolder.of(volume, 1);
-        assertThat(folder.isNew()).isFalse();
+        assertThat(FolderMarkers.isNew(folder)).isFalse();
         assertThat(folder.rejoining()).exists();
     }
 

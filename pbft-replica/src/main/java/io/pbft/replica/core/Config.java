@@ -74,7 +74,7 @@ public record Config(
     }
 
     /** Creates a configuration for a cluster whose clients are not registered in the replicated state. */
-    Config(
+    public Config(
             int self, Quorum quorum, int clients, ProtocolParameters parameters, List<ExecutionParameters> terms) {
         this(self, quorum, clients, parameters, terms, GenesisRegistry.NONE);
     }

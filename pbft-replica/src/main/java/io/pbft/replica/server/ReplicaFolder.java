@@ -74,7 +74,7 @@ public record ReplicaFolder(Path path) {
         return path.resolve("cluster.first.json");
     }
 
-    /** Internal: returns the file with the configuration of the newest era; see {@link KeptEras}. */
+    /** Returns the file with the configuration of the newest era. */
     public Path eraCluster() {
         return path.resolve("cluster.era.json");
     }
@@ -104,7 +104,7 @@ public record ReplicaFolder(Path path) {
         return path.resolve("key.next.pem");
     }
 
-    /** Internal: returns the file that records which service last ran in this directory. */
+    /** Returns the file that records which service last ran in this directory. */
     public Path service() {
         return path.resolve("service");
     }
@@ -166,89 +166,21 @@ public record ReplicaFolder(Path path) {
         }
     }
 
-    /** Internal: records that the joining replica reports having the state, after which it may become a member. */
-    public void setReady() {
-        DurableFile.make(ready());
-    }
-
-    /**
-     * Internal: returns whether the replica is marked as joining but not as ready. A replica cannot become a member
-     * without being ready. If it is a member nevertheless, this directory is a stale copy, and the replica may already
-     * have voted from a different one.
-     */
-    public boolean hasForgottenToJoin() {
-        return Files.exists(joins()) && !Files.exists(ready());
-    }
-
     /** Removes the joining markers, because the replica has become a member or will no longer join. */
     public void setJoined() {
         DurableFile.delete(joins());
         DurableFile.delete(ready());
     }
 
-    /** Internal: returns whether the replica has never started. */
-    public boolean isNew() {
-        return Files.exists(neverStarted());
-    }
-
-    /** Internal: records that the replica has started. */
-    public void setStarted() {
-        DurableFile.delete(neverStarted());
-    }
-
-    /** Internal: returns whether the state is marked as corrupt. */
-    public boolean isStateDamaged() {
-        return Files.exists(stateDamaged());
-    }
-
-    /** Internal: sets or clears the marker for a corrupt state. */
-    public void setStateDamaged(boolean damaged) {
-        if (damaged) {
-            DurableFile.make(stateDamaged());
-        } else {
-            DurableFile.delete(stateDamaged());
-        }
-    }
-
-    private Path neverStarted() {
+    Path neverStarted() {
         return path.resolve("never-started");
     }
 
-    private Path joins() {
+    Path joins() {
         return path.resolve("joins");
     }
 
-    private Path ready() {
+    Path ready() {
         return path.resolve("ready");
-    }
-
-    private Path stateDamaged() {
-        return path.resolve("state.damaged");
-    }
-
-    /**
-     * Internal: checks that the directory exists.
-     *
-     * @throws ConfigException if the path is not a directory
-     */
-    public void requireFolder() {
-        if (!Files.isDirectory(path)) {
-            throw new ConfigException(
-                    path.toString(),
-                    "",
-                    Files.exists(path)
-                            ? "expected a replica's data directory, found a file"
-                            : "no such directory; create it with pbft init, or copy it from the machine"
-                                    + " where pbft init was run");
-        }
-    }
-
-    /** Internal: creates a directory if it does not exist. */
-    public static Path made(Path folder) {
-        try {
-            return Files.createDirectories(folder);
-        } catch (IOException e) {
-            throw new ConfigException(folder.toString(), "", "cannot create this directory: " + e);
-        }
     }
 }

@@ -81,7 +81,7 @@ public final class ReplicaServer implements AutoCloseable {
      */
     public static ReplicaServer start(
             ClusterConfig config, int id, Path folder, StateMachine stateMachine, ServerOptions options) {
-        Storage storage = Storage.onDisk(!options.oneThread());
+        Storage storage = Storage.onDisk(options.verifierThreads() > 0);
         return start(config, id, new ReplicaFolder(folder), stateMachine, options, storage);
     }
 
@@ -94,7 +94,7 @@ public final class ReplicaServer implements AutoCloseable {
             Storage storage) {
         ClusterConfig newest = new KeptEras(folder).newest(ProtocolUpgradeWatcher.with(folder, config));
         ReplicaIdentity.address(newest, id, folder);
-        folder.requireFolder();
+        FolderMarkers.requireFolder(folder);
         KeptService.of(stateMachine).keep(folder);
         return new ReplicaServer(newest, id, folder, stateMachine, options, storage);
     }

@@ -60,11 +60,6 @@ public record ServerOptions(
         this(rejoin, verifierThreads, scrub, onHalt, corruption, Optional.empty(), Optional.empty(), false);
     }
 
-    /** Internal: returns whether the network thread also runs the core and verifies signatures. */
-    public boolean oneThread() {
-        return verifierThreads == 0;
-    }
-
     public ServerOptions withRejoin(boolean other) {
         return new ServerOptions(other, verifierThreads, scrub, onHalt, corruption, listen, admin, ownProcess);
     }

@@ -463,7 +463,7 @@ class CorruptionTest {
         List<Damage> damages =
                 List.of((folder, random) -> zeroedState(folder.resolve("state/data.mdb")), (folder, random) -> {
                     zeroedState(folder.resolve("state/data.mdb"));
-                    new ReplicaFolder(folder).setStateDamaged(true);
+                    FolderMarkers.setStateDamaged(new ReplicaFolder(folder), true);
                 });
         for (Damage damage : damages) {
             cutEverywhere(damage, false, cut -> {
@@ -488,7 +488,7 @@ class CorruptionTest {
             assertThat(start.recovered().rejoining()).as(cut).isFalse();
             assertThat(start.recovered().commits()).as(cut).isEmpty();
             start.disk().close();
-            assertThat(new ReplicaFolder(trial).isNew()).as(cut).isFalse();
+            assertThat(FolderMarkers.isNew(new ReplicaFolder(trial))).as(cut).isFalse();
         });
     }
 
@@ -597,7 +597,7 @@ class CorruptionTest {
             StartupRecovery.Start first = start(false);
             assertThat(first.recovered().rejoining()).isFalse();
             first.disk().close();
-            assertThat(new ReplicaFolder(trial).isNew()).isFalse();
+            assertThat(FolderMarkers.isNew(new ReplicaFolder(trial))).isFalse();
         }
     }
 
@@ -608,13 +608,13 @@ class CorruptionTest {
     @Test
     void stateMarkedAsCorruptIsQuarantinedAtTheNextStart() throws IOException {
         copy(whole, trial);
-        new ReplicaFolder(trial).setStateDamaged(true);
+        FolderMarkers.setStateDamaged(new ReplicaFolder(trial), true);
         StartupRecovery.Start start = start(false);
         assertThat(start.recovered().stateSeq()).isZero();
         assertThat(start.recovered().commits()).isEqualTo(promised.commits());
         start.disk().close();
         assertThat(trial.resolve("state.aside/data.mdb")).exists();
-        assertThat(new ReplicaFolder(trial).isStateDamaged()).isFalse();
+        assertThat(FolderMarkers.isStateDamaged(new ReplicaFolder(trial))).isFalse();
     }
 
     /**

@@ -216,7 +216,7 @@ class ReplicaServerTest {
             new RejoinMark(folder).remove();
             folder.markNew();
             folder.markJoining("127.0.0.1:7000");
-            folder.setReady();
+            FolderMarkers.setReady(folder);
             cluster.start(3);
             assertThat(cluster.servers.get(3).status().state())
                     .as("a learner that was ready joins normally")
@@ -340,7 +340,7 @@ class ReplicaServerTest {
         refused(config, 1, ConfigException.class, "not the private key of replica 1");
 
         Files.delete(key);
-        ReplicaFolder.of(directory, 1).setStarted();
+        FolderMarkers.setStarted(ReplicaFolder.of(directory, 1));
         Files.delete(key.getParent());
         refused(config, 1, ConfigException.class, "no such directory");
         Files.writeString(key.getParent(), "");

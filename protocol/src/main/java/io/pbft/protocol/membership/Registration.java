@@ -7,6 +7,8 @@ import io.pbft.protocol.Administrators;
 import io.pbft.protocol.Rights;
 import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
+import java.util.ArrayList;
+import java.util.List;
 
 /**
  * The record of a client or an administrator in the replicated state.
@@ -18,6 +20,11 @@ import io.pbft.protocol.wire.WireWriter;
  */
 public record Registration(int id, PublicKey key, String name, Rights rights, boolean active, long number) {
     public static final int NAME_BYTES_MAX = 128;
+
+    /** The maximum number of key prefixes in a client's {@link Rights}. */
+    public static final int PREFIXES_MAX = 64;
+
+    public static final int PREFIX_BYTES_MAX = 256;
 
     public Registration {
         if (Bytes.utf8(name).size() > NAME_BYTES_MAX) {
@@ -46,7 +53,9 @@ public record Registration(int id, PublicKey key, String name, Rights rights, bo
         out.u32(id);
         putKey(out, key);
         out.bytes(Bytes.utf8(name));
-        rights.put(out);
+        out.bool(rights.readOnly());
+        out.u32(rights.prefixes().size());
+        rights.prefixes().forEach(out::bytes);
         out.bool(active);
         out.i64(number);
     }
@@ -64,7 +73,17 @@ public record Registration(int id, PublicKey key, String name, Rights rights, bo
         if (!Bytes.utf8(name).equals(text)) {
             throw new IllegalArgumentException("name: expected UTF-8");
         }
-        return new Registration(id, key, name, Rights.read(in), in.bool("active"), in.i64("number"));
+        return new Registration(id, key, name, rights(in), in.bool("active"), in.i64("number"));
+    }
+
+    private static Rights rights(WireReader in) {
+        boolean readOnly = in.bool("readOnly");
+        int count = in.count("prefixes", PREFIXES_MAX, Integer.BYTES + 1);
+        List<Bytes> prefixes = new ArrayList<>(count);
+        for (int i = 0; i < count; i++) {
+            prefixes.add(in.bytes("prefix", PREFIX_BYTES_MAX));
+        }
+        return new Rights(readOnly, prefixes);
     }
 
     public static void putKey(WireWriter out, PublicKey key) {

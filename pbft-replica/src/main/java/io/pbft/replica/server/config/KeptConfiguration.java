@@ -10,6 +10,7 @@ import io.pbft.protocol.ProtocolParameters;
 import io.pbft.replica.core.ExecutionParameters;
 import io.pbft.replica.core.GenesisRegistry;
 import io.pbft.replica.server.DurableFile;
+import io.pbft.replica.server.FolderMarkers;
 import io.pbft.replica.server.KeptEras;
 import io.pbft.replica.server.ReplicaFolder;
 import java.nio.charset.StandardCharsets;
@@ -70,7 +71,7 @@ public final class KeptConfiguration {
         this.folder = folder;
         this.cluster = cluster;
         Optional<ClusterConfig> found = readMade();
-        boolean first = folder.isNew() || !Files.exists(folder.lastCluster());
+        boolean first = FolderMarkers.isNew(folder) || !Files.exists(folder.lastCluster());
         ClusterConfig before = first ? cluster : ClusterConfig.read(folder.lastCluster(), new Ed25519());
         requireSameCluster(before);
         requireSameAdministrators(first, found);
@@ -166,7 +167,7 @@ public final class KeptConfiguration {
                         .needed()
                 : 0;
         // Version 1 stored no configuration, so its journal is the only sign that it ran.
-        boolean ran = isKept || (!folder.isNew() && SegmentJournal.wasBegun(folder.path()));
+        boolean ran = isKept || (!FolderMarkers.isNew(folder) && SegmentJournal.wasBegun(folder.path()));
         if (!ran || found == known) {
             return;
         }
@@ -182,7 +183,7 @@ public final class KeptConfiguration {
                 (found == 0 ? "they were removed" : "found \"needed\": " + found)
                         + ", and this replica's cluster was created with \"needed\": " + known
                         + ", which cannot change. Restore the previous value from " + kept + ". " + NO_REJOIN
-                        + (folder.isNew()
+                        + (FolderMarkers.isNew(folder)
                                 ? ". If no replica of this cluster has ever run, delete that file in"
                                         + " all data directories instead"
                                 : ""));
@@ -202,7 +203,7 @@ public final class KeptConfiguration {
                             + ". Copy this file from another replica's data directory");
         }
         Optional<String> edited = editedByHand(first);
-        if (edited.isPresent() && folder.isNew()) {
+        if (edited.isPresent() && FolderMarkers.isNew(folder)) {
             throw changed(
                     edited.get(),
                     CHANGED_BY_HAND + text(first)

@@ -6,6 +6,7 @@ import io.pbft.checkpoint.journal.SegmentJournal;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.codec.Codec;
 import io.pbft.replica.core.ExecutionParameters;
+import io.pbft.replica.server.FolderMarkers;
 import io.pbft.replica.server.ReplicaFolder;
 import java.nio.file.Files;
 import java.util.ArrayList;
@@ -62,7 +63,7 @@ public final class TermsChange {
 
     /** Returns the end of the replica's window. No replica that relied on its votes has executed further. */
     private long reached(ReplicaFolder folder) {
-        if (folder.isNew()) {
+        if (FolderMarkers.isNew(folder)) {
             return 0;
         }
         long highest = 0;

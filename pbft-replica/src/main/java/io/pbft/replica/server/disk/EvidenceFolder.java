@@ -5,7 +5,6 @@ import io.pbft.crypto.Digest;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.proof.Equivocation;
-import io.pbft.replica.server.ReplicaFolder;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -57,7 +56,7 @@ public final class EvidenceFolder {
         String name = PREFIX + accused + "-" + first.type() + "-"
                 + Digest.of(content).toHex().substring(0, 16) + SUFFIX;
         try {
-            Path file = ReplicaFolder.made(folder).resolve(name);
+            Path file = Files.createDirectories(folder).resolve(name);
             if (Files.exists(file) || count(accused) >= FILES_PER_REPLICA_MAX) {
                 return;
             }

@@ -21,6 +21,7 @@ import io.pbft.protocol.message.PreparedCertificate;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.ViewChange;
 import io.pbft.replica.core.Reservation;
+import io.pbft.replica.server.FolderMarkers;
 import io.pbft.replica.server.KeptEras;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.net.ReplicaIdentity;
@@ -72,7 +73,7 @@ public record FolderInspection(
      * @throws io.pbft.checkpoint.StorageFailure if the replica is running or the directory cannot be read
      */
     public static FolderInspection of(ClusterConfig cluster, int id, ReplicaFolder folder) {
-        folder.requireFolder();
+        FolderMarkers.requireFolder(folder);
         SegmentJournal.Contents journal = SegmentJournal.inspect(folder.path());
         LmdbStateStore.Contents state = LmdbStateStore.inspect(folder.path());
         Reader reader = new Reader(new KeptEras(folder).newest(cluster), id);
@@ -80,7 +81,7 @@ public record FolderInspection(
         List<String> damages = new ArrayList<>(journal.damages());
         damages.addAll(reader.damages);
         damages.addAll(state.damages());
-        boolean neverStarted = folder.isNew();
+        boolean neverStarted = FolderMarkers.isNew(folder);
         boolean gone = !neverStarted && !SegmentJournal.wasBegun(folder.path());
         if (gone) {
             damages.add(folder.path() + ": there is no journal, and the replica is not marked as new");

@@ -18,6 +18,7 @@ import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.Signed;
 import io.pbft.replica.core.GenesisRegistry;
 import io.pbft.replica.core.execution.FirstState;
+import io.pbft.replica.server.FolderMarkers;
 import io.pbft.replica.server.ReplicaFolder;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
@@ -157,7 +158,7 @@ public final class RestoredReplicas implements AutoCloseable {
             journal.append(() -> List.of(entry), completions::arrived);
             completions.await();
         }
-        folder.setStarted();
+        FolderMarkers.setStarted(folder);
     }
 
     /** Idempotent. */

@@ -6,6 +6,7 @@ import io.pbft.protocol.Verifier;
 import io.pbft.replica.Recovery;
 import io.pbft.replica.core.Config;
 import io.pbft.replica.core.Recovered;
+import io.pbft.replica.server.FolderMarkers;
 import io.pbft.replica.server.ReplicaFolder;
 import java.util.EnumSet;
 import java.util.concurrent.Executor;
@@ -54,7 +55,7 @@ public final class StartupRecovery {
         if (rejoin || rejoinMark.isSet()) {
             rejoinMark.set();
         }
-        if (!storage.wasBegun(folder) && !folder.isNew() && !rejoinMark.isSet()) {
+        if (!storage.wasBegun(folder) && !FolderMarkers.isNew(folder) && !rejoinMark.isSet()) {
             throw StorageFailure.damaged(
                     Part.JOURNAL,
                     "there is no journal in " + folder.path() + ", and replica " + id
@@ -62,10 +63,10 @@ public final class StartupRecovery {
                             + " lost and its peers are healthy, start it once with --rejoin. To create"
                             + " a new cluster, run: pbft init");
         }
-        if (folder.isStateDamaged()) {
+        if (FolderMarkers.isStateDamaged(folder)) {
             LOG.warn("replica {}: its state is corrupt; quarantining it and fetching the state from peers", id);
             storage.putAside(folder, Part.STATE);
-            folder.setStateDamaged(false);
+            FolderMarkers.setStateDamaged(folder, false);
         }
         while (true) {
             try {
@@ -86,7 +87,7 @@ public final class StartupRecovery {
                     verifier,
                     folder.journal().toString(),
                     rejoinMark.isSet());
-            folder.setStarted();
+            FolderMarkers.setStarted(folder);
             return new Start(disk, recovered);
         } catch (RuntimeException e) {
             disk.close();
@@ -102,7 +103,7 @@ public final class StartupRecovery {
                     String.valueOf(damage.getMessage()));
             storage.putAside(folder, Part.STATE);
         } else if (damage.isDamageOf(Part.JOURNAL)
-                && (rejoinMark.isSet() || folder.isNew())
+                && (rejoinMark.isSet() || FolderMarkers.isNew(folder))
                 && putAside.add(Part.JOURNAL)) {
             LOG.warn(
                     "replica {}: {}. Quarantining the journal, because the replica {}",

@@ -472,7 +472,7 @@ public final class EraServer implements AutoCloseable {
                 return loop.untilTickNanos();
             }
         };
-        return options.oneThread()
+        return options.verifierThreads() == 0
                 ? CoreThread.shared(transport.executor(), inbox, work)
                 : CoreThread.own(name + "-core", work);
     }
@@ -495,7 +495,7 @@ public final class EraServer implements AutoCloseable {
         if (closing) {
             return;
         }
-        if (options.oneThread()) {
+        if (options.verifierThreads() == 0) {
             signing.run();
             return;
         }

@@ -9,6 +9,7 @@ import io.pbft.replica.Recovery;
 import io.pbft.replica.core.Config;
 import io.pbft.replica.core.Recovered;
 import io.pbft.replica.server.DiskStatus;
+import io.pbft.replica.server.FolderMarkers;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.server.ServerOptions;
@@ -56,7 +57,7 @@ final class EraStorage implements AutoCloseable {
 
     /** Records that the replica is a member. If it has no record of becoming ready, it may have voted before. */
     void recordMembership() {
-        if (folder.hasForgottenToJoin()) {
+        if (FolderMarkers.isJoiningButNotReady(folder)) {
             rejoinMark.set();
         }
         folder.setJoined();
@@ -103,7 +104,7 @@ final class EraStorage implements AutoCloseable {
     /** Records for the next start that the state is damaged. */
     void recordStateDamaged() {
         try {
-            folder.setStateDamaged(true);
+            FolderMarkers.setStateDamaged(folder, true);
         } catch (StorageFailure failure) {
             LOG.warn("replica {}: cannot record for the next start that the state is damaged", id, failure);
         }
@@ -114,7 +115,7 @@ final class EraStorage implements AutoCloseable {
      * after the core has stopped.
      */
     void handOff(EraHandoff handoff, CheckpointCertificate base, long lastExecuted) {
-        if (!folder.isStateDamaged() && openDisk.isAt(base, lastExecuted)) {
+        if (!FolderMarkers.isStateDamaged(folder) && openDisk.isAt(base, lastExecuted)) {
             handedOff = true;
             handoff.leave(openDisk);
         }

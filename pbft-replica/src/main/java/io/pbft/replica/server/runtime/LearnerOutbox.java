@@ -4,6 +4,7 @@ import io.pbft.protocol.MessageType;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.message.Message;
 import io.pbft.replica.Outbox;
+import io.pbft.replica.server.FolderMarkers;
 import io.pbft.replica.server.ReplicaFolder;
 
 /**
@@ -28,7 +29,7 @@ final class LearnerOutbox implements Outbox {
     @Override
     public void broadcast(Message message) {
         if (!said && message.type() == MessageType.REQUEST) {
-            folder.setReady();
+            FolderMarkers.setReady(folder);
             said = true;
         }
         out.broadcast(message);

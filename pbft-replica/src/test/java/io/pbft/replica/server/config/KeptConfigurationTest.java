@@ -16,6 +16,7 @@ import io.pbft.protocol.NodeId;
 import io.pbft.protocol.ProtocolParameters;
 import io.pbft.replica.core.ExecutionParameters;
 import io.pbft.replica.core.GenesisRegistry;
+import io.pbft.replica.server.FolderMarkers;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.TestCluster;
 import java.nio.file.Files;
@@ -138,7 +139,7 @@ class KeptConfigurationTest {
                 "Do not start it with --rejoin");
         new KeptConfiguration(folder, CONFIG);
 
-        folder = new ReplicaFolder(ReplicaFolder.made(directory.resolve("administered")));
+        folder = new ReplicaFolder(Files.createDirectories(directory.resolve("administered")));
         new KeptConfiguration(folder, administered(CONFIG, 1));
         refused(
                 CONFIG,
@@ -185,7 +186,7 @@ class KeptConfigurationTest {
                 folder.firstCluster().toString(),
                 "delete that file");
         assertThat(new KeptConfiguration(folder, made).ignored()).isEmpty();
-        folder.setStarted();
+        FolderMarkers.setStarted(folder);
         assertThat(new KeptConfiguration(folder, edited).ignored())
                 .hasValueSatisfying(what -> assertThat(what).contains("clients", "by hand", "pbft client"));
 
