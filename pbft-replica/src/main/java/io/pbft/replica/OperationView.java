@@ -51,7 +51,7 @@ public final class OperationView implements State {
     @Override
     public Optional<Bytes> get(Bytes key) {
         requireAlive();
-        if (!possible(key)) {
+        if (!WriteLimits.isValidKey(key)) {
             return Optional.empty();
         }
         return ask(() -> state.get(key));
@@ -81,10 +81,7 @@ public final class OperationView implements State {
     @Override
     public void put(Bytes key, Bytes value) {
         requireWritable(key);
-        if (value.size() > Limits.VALUE_BYTES_MAX) {
-            throw new IllegalArgumentException(
-                    "a value has at most " + Limits.VALUE_BYTES_MAX + " bytes, this one has " + value.size());
-        }
+        WriteLimits.requireValue(value);
         ask(() -> {
             state.put(key, value);
             return true;
@@ -103,14 +100,7 @@ public final class OperationView implements State {
         if (!writable) {
             throw new IllegalStateException("a query emits nothing");
         }
-        if (key.size() > Limits.KEY_BYTES_MAX) {
-            throw new IllegalArgumentException(
-                    "an event's key has at most " + Limits.KEY_BYTES_MAX + " bytes, this one has " + key.size());
-        }
-        if (body.size() > Limits.VALUE_BYTES_MAX) {
-            throw new IllegalArgumentException(
-                    "an event has at most " + Limits.VALUE_BYTES_MAX + " bytes, this one has " + body.size());
-        }
+        WriteLimits.requireEvent(key, body);
         int bytes = Limits.EMITTED_EVENT_BYTES + key.size() + body.size();
         if (bytes > room.left) {
             throw new IllegalStateException(
@@ -174,13 +164,6 @@ public final class OperationView implements State {
         if (!writable) {
             throw new IllegalStateException("a query changes nothing");
         }
-        if (!possible(key)) {
-            throw new IllegalArgumentException(
-                    "a key has 1 to " + Limits.KEY_BYTES_MAX + " bytes, this one has " + key.size());
-        }
-    }
-
-    private static boolean possible(Bytes key) {
-        return !key.isEmpty() && key.size() <= Limits.KEY_BYTES_MAX;
+        WriteLimits.requireKey(key);
     }
 }

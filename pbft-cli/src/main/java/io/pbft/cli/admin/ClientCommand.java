@@ -4,6 +4,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.cli.cluster.ClusterFolder;
 import io.pbft.cli.cluster.PublicKeyConverter;
 import io.pbft.cli.support.CliException;
+import io.pbft.cli.support.CommandGroup;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Json;
 import io.pbft.client.admin.internal.ClientChanges;
@@ -23,7 +24,6 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
-import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
@@ -32,15 +32,7 @@ import picocli.CommandLine.Spec;
         name = "client",
         description = "Add or revoke clients of a running cluster.",
         subcommands = {ClientCommand.Add.class, ClientCommand.Revoke.class})
-public final class ClientCommand implements Runnable {
-    @Spec
-    private CommandSpec spec;
-
-    @Override
-    public void run() {
-        throw new ParameterException(spec.commandLine(), "missing command: expected add or revoke");
-    }
-
+public final class ClientCommand extends CommandGroup {
     /** {@code pbft client add}. */
     @Command(
             name = "add",

@@ -6,6 +6,7 @@ import io.pbft.cli.cluster.ClusterDirOption;
 import io.pbft.cli.cluster.ClusterFolder;
 import io.pbft.cli.cluster.GeneratedKeys;
 import io.pbft.cli.support.CliException;
+import io.pbft.cli.support.CommandGroup;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Failures;
 import io.pbft.cli.support.Json;
@@ -27,7 +28,6 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
-import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
@@ -36,15 +36,7 @@ import picocli.CommandLine.Spec;
         name = "key",
         description = "Generate, install and rotate keys.",
         subcommands = {KeyCommand.Generate.class, KeyCommand.Install.class, KeyRotateCommand.class})
-public final class KeyCommand implements Runnable {
-    @Spec
-    private CommandSpec spec;
-
-    @Override
-    public void run() {
-        throw new ParameterException(spec.commandLine(), "missing command: expected generate, install or rotate");
-    }
-
+public final class KeyCommand extends CommandGroup {
     /** {@code pbft key generate}. */
     @Command(
             name = "generate",

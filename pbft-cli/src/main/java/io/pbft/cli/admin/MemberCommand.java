@@ -5,6 +5,7 @@ import io.pbft.cli.cluster.ClusterFolder;
 import io.pbft.cli.cluster.PublicKeyConverter;
 import io.pbft.cli.cluster.PublicPack;
 import io.pbft.cli.support.CliException;
+import io.pbft.cli.support.CommandGroup;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Failures;
 import io.pbft.cli.support.Json;
@@ -31,7 +32,6 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
-import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
@@ -46,18 +46,9 @@ import picocli.CommandLine.Spec;
             MemberCommand.Cancel.class,
             MemberWaitCommand.class
         })
-public final class MemberCommand implements Runnable {
+public final class MemberCommand extends CommandGroup {
     private static final String OLD_CLIENTS =
             "Upgrade clients of release 0.1.0 first, because they do not follow membership changes.";
-
-    @Spec
-    private CommandSpec spec;
-
-    @Override
-    public void run() {
-        throw new ParameterException(
-                spec.commandLine(), "missing command: expected add, replace, remove, cancel or wait");
-    }
 
     /** Computes and submits the next set of replicas. */
     private static final class Members {

@@ -3,6 +3,7 @@ package io.pbft.cli.admin;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.cli.support.CliException;
+import io.pbft.cli.support.CommandGroup;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Failures;
 import io.pbft.cli.support.Json;
@@ -24,7 +25,6 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
-import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
@@ -33,16 +33,8 @@ import picocli.CommandLine.Spec;
         name = "timer",
         description = "List or cancel the timers that clients have set.",
         subcommands = {TimerCommand.ListTimers.class, TimerCommand.Cancel.class})
-public final class TimerCommand implements Runnable {
+public final class TimerCommand extends CommandGroup {
     private static final Duration TIMEOUT = Duration.ofSeconds(30);
-
-    @Spec
-    private CommandSpec spec;
-
-    @Override
-    public void run() {
-        throw new ParameterException(spec.commandLine(), "missing command: expected list or cancel");
-    }
 
     /** Runs {@code work} on a connection with the administrators' keys. */
     private static int withConnection(AdminOptions options, ToIntFunction<AdminConnection> work) {

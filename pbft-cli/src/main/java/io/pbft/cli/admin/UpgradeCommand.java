@@ -5,6 +5,7 @@ import io.pbft.cli.cluster.ClusterDirOption;
 import io.pbft.cli.cluster.ClusterFolder;
 import io.pbft.cli.cluster.ReplicaRow;
 import io.pbft.cli.support.CliException;
+import io.pbft.cli.support.CommandGroup;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Json;
 import io.pbft.crypto.Ed25519;
@@ -27,7 +28,6 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
-import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
 
 /** {@code pbft upgrade}: shows and activates protocol and service versions. */
@@ -35,15 +35,7 @@ import picocli.CommandLine.Spec;
         name = "upgrade",
         description = "Upgrade a cluster's protocol or service version. Protocol version 2 adds administrators.",
         subcommands = {UpgradeCommand.Status.class, UpgradeCommand.Activate.class})
-public final class UpgradeCommand implements Runnable {
-    @Spec
-    private CommandSpec spec;
-
-    @Override
-    public void run() {
-        throw new ParameterException(spec.commandLine(), "missing command: expected status or activate");
-    }
-
+public final class UpgradeCommand extends CommandGroup {
     /** {@code pbft upgrade status}. */
     @Command(
             name = "status",

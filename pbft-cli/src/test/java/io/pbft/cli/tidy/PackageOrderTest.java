@@ -12,8 +12,8 @@ import org.junit.jupiter.api.Test;
 /** Checks that sibling packages depend on each other in one direction, and that every package documents its purpose. */
 class PackageOrderTest {
     /**
-     * For each parent package, its sub-packages. A sub-package may use only those that precede it, and those that it is
-     * joined to with a plus sign.
+     * For each parent package, its sub-packages. A sub-package may use only earlier packages in its list. Packages
+     * that are joined by a plus sign may use each other.
      */
     private static final Map<String, String> ORDER = Map.of(
             "io.pbft.protocol", "wire kv service membership message+codec validation proof",

@@ -12,12 +12,20 @@ import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.Consumer;
 
 /** Creates, verifies and encodes administrators' signatures, for example on a {@link Change} or a {@link Plan}. */
 final class Approvals {
     private Approvals() {}
 
-    /** Returns the bytes that administrators sign. */
+    /** Returns the bytes that administrators sign for the change that {@code encoder} writes. */
+    static byte[] payload(byte[] domain, Digest clusterId, Consumer<WireWriter> encoder) {
+        WireWriter content = new WireWriter();
+        encoder.accept(content);
+        return payload(domain, clusterId, Digest.of(content.toBytes()));
+    }
+
+    /** Returns the bytes that administrators sign for the change with this digest. */
     static byte[] payload(byte[] domain, Digest clusterId, Digest content) {
         byte[] payload = new byte[domain.length + 2 * Digest.SIZE];
         System.arraycopy(domain, 0, payload, 0, domain.length);

@@ -39,9 +39,7 @@ public record Change(Registration next, long validUntilMillis) {
 
     /** Returns the bytes that an administrator signs. */
     byte[] payload(Digest clusterId) {
-        WireWriter content = new WireWriter();
-        put(content);
-        return Approvals.payload(DOMAIN, clusterId, Digest.of(content.toBytes()));
+        return Approvals.payload(DOMAIN, clusterId, this::put);
     }
 
     /** Signs this change with the given administrators' keys. */

@@ -45,9 +45,7 @@ public record ServiceChange(String service, int from, int to, long validUntilMil
     }
 
     private byte[] payload(Digest clusterId) {
-        WireWriter content = new WireWriter();
-        put(content);
-        return Approvals.payload(DOMAIN, clusterId, Digest.of(content.toBytes()));
+        return Approvals.payload(DOMAIN, clusterId, this::put);
     }
 
     /** Signs this change with the given administrators' keys. */

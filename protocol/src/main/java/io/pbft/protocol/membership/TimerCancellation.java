@@ -53,9 +53,7 @@ public record TimerCancellation(int client, String name, long validUntilMillis) 
     }
 
     private byte[] payload(Digest clusterId) {
-        WireWriter content = new WireWriter();
-        put(content);
-        return Approvals.payload(DOMAIN, clusterId, Digest.of(content.toBytes()));
+        return Approvals.payload(DOMAIN, clusterId, this::put);
     }
 
     private void put(WireWriter out) {

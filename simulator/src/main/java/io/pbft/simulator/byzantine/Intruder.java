@@ -33,7 +33,7 @@ public final class Intruder {
 
     private final List<Integer> endpoints = new ArrayList<>();
 
-    /** The newest stolen key of each replica. Its older keys were retired before this one. */
+    /** The newest stolen key of each replica. Its older keys were retired earlier. */
     private final TreeMap<Integer, Sealer> stolen = new TreeMap<>();
 
     public Intruder(World world, List<ReplicaNode> replicas) {

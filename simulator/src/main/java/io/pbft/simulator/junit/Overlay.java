@@ -3,7 +3,7 @@ package io.pbft.simulator.junit;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
-import io.pbft.protocol.Limits;
+import io.pbft.replica.WriteLimits;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -53,17 +53,14 @@ final class Overlay implements State {
 
     @Override
     public void put(Bytes key, Bytes value) {
-        requireKey(key);
-        if (value.size() > Limits.VALUE_BYTES_MAX) {
-            throw new IllegalArgumentException(
-                    "a value has at most " + Limits.VALUE_BYTES_MAX + " bytes, this one has " + value.size());
-        }
+        WriteLimits.requireKey(key);
+        WriteLimits.requireValue(value);
         changes.put(key, Optional.of(value));
     }
 
     @Override
     public boolean delete(Bytes key) {
-        requireKey(key);
+        WriteLimits.requireKey(key);
         boolean there = get(key).isPresent();
         if (there) {
             changes.put(key, Optional.empty());
@@ -73,26 +70,12 @@ final class Overlay implements State {
 
     @Override
     public void emit(Bytes key, Bytes body) {
-        if (key.size() > Limits.KEY_BYTES_MAX) {
-            throw new IllegalArgumentException(
-                    "an event's key has at most " + Limits.KEY_BYTES_MAX + " bytes, this one has " + key.size());
-        }
-        if (body.size() > Limits.VALUE_BYTES_MAX) {
-            throw new IllegalArgumentException(
-                    "an event has at most " + Limits.VALUE_BYTES_MAX + " bytes, this one has " + body.size());
-        }
+        WriteLimits.requireEvent(key, body);
         events.add(new Entry(key, body));
     }
 
     /** Returns the key and body of each emitted event, in order. */
     List<Entry> events() {
         return List.copyOf(events);
-    }
-
-    private static void requireKey(Bytes key) {
-        if (key.isEmpty() || key.size() > Limits.KEY_BYTES_MAX) {
-            throw new IllegalArgumentException(
-                    "a key has 1 to " + Limits.KEY_BYTES_MAX + " bytes, this one has " + key.size());
-        }
     }
 }

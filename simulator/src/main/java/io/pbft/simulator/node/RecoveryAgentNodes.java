@@ -121,7 +121,7 @@ public final class RecoveryAgentNodes {
         });
     }
 
-    /** Submits a plan that breaks one rule for renewals and follows the others. */
+    /** Submits a plan that breaks exactly one of the rules for renewals. */
     private void abuse(Plan plan, RecoveryPolicy.Agent agent) {
         int own = agent.replica();
         int other = plan.members().ids().stream()
