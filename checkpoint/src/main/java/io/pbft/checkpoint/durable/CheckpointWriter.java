@@ -33,12 +33,17 @@ final class CheckpointWriter {
     private final LmdbEnvironment env;
     private final StateTables tables;
     private final Consumer<Runnable> grow;
+    private final Runnable renewReader;
 
-    /** @param grow enlarges the map while no read transaction is open */
-    CheckpointWriter(LmdbEnvironment env, StateTables tables, Consumer<Runnable> grow) {
+    /**
+     * @param grow enlarges the map while no read transaction is open
+     * @param renewReader moves the long-lived read transaction to the last commit
+     */
+    CheckpointWriter(LmdbEnvironment env, StateTables tables, Consumer<Runnable> grow, Runnable renewReader) {
         this.env = env;
         this.tables = tables;
         this.grow = grow;
+        this.renewReader = renewReader;
     }
 
     /**
@@ -48,18 +53,25 @@ final class CheckpointWriter {
      * @param onCorrupt receives corrupt records that the checkpoint did not need
      */
     Digest write(long seq, List<Overlay.Change> changes, long firstKept, Consumer<CorruptRecord> onCorrupt) {
-        List<TreeUpdate.Change> sorted = changes.stream()
-                .map(change ->
-                        TreeUpdate.Change.of(change.place(), change.value().orElse(null)))
-                .sorted()
-                .toList();
+        List<TreeUpdate.Change> sorted = new ArrayList<>(changes.size());
+        long bytes = 0;
+        for (Overlay.Change change : changes) {
+            Bytes value = change.value().orElse(null);
+            sorted.add(TreeUpdate.Change.of(change.place(), value));
+            bytes += NODE_BYTES_PER_CHANGE + change.place().size() + (value == null ? 0 : value.size());
+        }
+        long changedBytes = bytes;
+        sorted.sort(null);
+        if (changedBytes >= PART.bytes()) {
+            freePages(firstKept);
+        }
         Digest[] root = new Digest[1];
         env.writeInParts(
                 PART,
                 parts -> {
                     try (Txn<ByteBuffer> old = env.read()) {
                         Versions before = tables.versions(old);
-                        Version next = update(parts, old, before.current(), seq, sorted, onCorrupt);
+                        Version next = update(parts, old, before.current(), seq, sorted, changedBytes, onCorrupt);
                         tables.putVersions(parts.txn(), before.from(firstKept).then(next));
                         root[0] = next.root().digest();
                     } catch (CorruptRecord corrupt) {
@@ -70,14 +82,26 @@ final class CheckpointWriter {
         return root[0];
     }
 
+    /**
+     * Makes all pages that earlier checkpoints no longer need available to the next one. LMDB reuses a page only two
+     * transactions after it was freed. Without these two commits, the file would have to be larger by the size of two
+     * checkpoints, and it never shrinks.
+     */
+    private void freePages(long firstKept) {
+        env.write(txn -> tables.putVersions(txn, tables.versions(txn).from(firstKept)), grow);
+        env.write(tables::touch, grow);
+        renewReader.run();
+    }
+
     private Version update(
             LmdbEnvironment.Parts parts,
             Txn<ByteBuffer> old,
             Version before,
             long seq,
             List<TreeUpdate.Change> changes,
+            long changedBytes,
             Consumer<CorruptRecord> onCorrupt) {
-        Cleaning cleaning = tables.log().cleaning(old, before.root(), before.liveBytes(), estimateBytes(changes));
+        Cleaning cleaning = tables.log().cleaning(old, before.root(), before.liveBytes(), changedBytes);
         List<IndexChange> keys = new ArrayList<>();
         LogWriter log = new LogWriter(tables.log(), parts);
         TreeUpdate update = new TreeUpdate(
@@ -91,14 +115,5 @@ final class CheckpointWriter {
         keys.sort(Comparator.comparing(IndexChange::lmdbKey));
         keys.forEach(key -> tables.keys().write(parts.txn(), key.lmdbKey(), key.record(), false));
         return new Version(seq, root, before.liveBytes() + update.liveBytesAdded());
-    }
-
-    private static long estimateBytes(List<TreeUpdate.Change> changes) {
-        long bytes = 0;
-        for (TreeUpdate.Change change : changes) {
-            Bytes value = change.value();
-            bytes += NODE_BYTES_PER_CHANGE + change.key().size() + (value == null ? 0 : value.size());
-        }
-        return bytes;
     }
 }

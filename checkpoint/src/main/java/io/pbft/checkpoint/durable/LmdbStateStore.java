@@ -117,7 +117,7 @@ public final class LmdbStateStore implements StateStore {
         this.writer = new StateWriterThread(callbacks, onFailure);
         this.current = new CurrentVersion(databases);
         this.writerTables = new StateTables(databases);
-        this.checkpoints = new CheckpointWriter(env, writerTables, this::grow);
+        this.checkpoints = new CheckpointWriter(env, writerTables, this::grow, current::renew);
         this.damaged = new DamagedRecords(env, writerTables, this::grow, current::renew);
         this.state = new Overlay(current);
         this.staging = new StagingArea(writer::submit, this::stage);

@@ -53,7 +53,7 @@ final class LogReader {
 
     private @Nullable StoredNode node(long address, LogRecord record) {
         if (record.kind() == LogRecord.NODE) {
-            return new StoredNode(record.payload(), record.links(), new StoredNode.Base(address, record.payload()));
+            return new StoredNode(record.payload(), record.links(), new StoredNode.Base(address, record.payload(), record.links()));
         }
         long baseAddress = Patch.baseAddress(record.payload());
         LogRecord base = record.kind() == LogRecord.PATCH && baseAddress >= 0 ? record(baseAddress) : null;
@@ -63,7 +63,7 @@ final class LogReader {
         return new StoredNode(
                 Patch.apply(base.payload(), record.payload()),
                 record.links(),
-                new StoredNode.Base(baseAddress, base.payload()));
+                new StoredNode.Base(baseAddress, base.payload(), base.links()));
     }
 
     /** Returns the large value with this digest, or null if it is missing or corrupt. */

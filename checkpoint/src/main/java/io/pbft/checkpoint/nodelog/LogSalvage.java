@@ -138,10 +138,12 @@ public final class LogSalvage {
         Node found = null;
         for (long block : blocks.getOrDefault(NodeLog.block(address), List.of())) {
             LogRecord base = record(block + NodeLog.offset(address));
-            int size = base == null ? 0 : base.payload().length - patch.links() * StoredNode.LINK_BYTES;
-            if (base != null && base.kind() == LogRecord.NODE && size > 0) {
-                byte[] body = Patch.apply(base.payload(), patch.payload());
-                workLeft -= body.length / WORK_FACTOR;
+            byte[] body = base == null || base.kind() != LogRecord.NODE
+                    ? new byte[0]
+                    : Patch.apply(base.payload(), patch.payload());
+            workLeft -= body.length / WORK_FACTOR;
+            int size = body.length - patch.links() * StoredNode.LINK_BYTES;
+            if (size > 0) {
                 Bytes content = Bytes.wrap(body).view(0, size);
                 found = new Node(Digest.of(content), content);
                 if (LogRecord.checksum(body, patch.links(), found.digest()) == patch.checksum()) {

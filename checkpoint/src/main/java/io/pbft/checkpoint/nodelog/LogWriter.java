@@ -38,7 +38,7 @@ public final class LogWriter {
     NodeRef append(StoredNode node, StoredNode.@Nullable Base base) {
         Digest digest = Digest.of(node.content());
         int checksum = LogRecord.checksum(node.body(), node.links(), digest);
-        byte[] patch = base == null ? null : Patch.between(base.address(), base.body(), node.body());
+        byte[] patch = base == null ? null : Patch.between(base, node);
         if (base != null && patch != null) {
             long address = append(new LogRecord(LogRecord.PATCH, node.links(), checksum, patch));
             return new NodeRef(address, node.oldestBlockFrom(base.address()), node.count(), digest);

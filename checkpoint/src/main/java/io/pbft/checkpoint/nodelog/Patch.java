@@ -5,47 +5,102 @@ import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The difference between two node bodies of equal size. Overwriting one entry changes a small part of its leaf and of
- * each ancestor, so a patch is several times smaller than the node. A patch always refers to a complete record, the
- * <em>base</em>, and repeats the changes of earlier patches. A read therefore needs at most two records.
+ * The difference between two bodies of a node. Writing one entry changes a small part of its leaf and of each ancestor,
+ * so a patch is several times smaller than the node. A patch always refers to a complete record, the <em>base</em>, and
+ * repeats the changes of earlier patches. A read therefore needs at most two records.
  *
  * <pre>
- * patch   address of the base (8) | for each changed range: offset (2) | size (2) | bytes
+ * patch   address of the base (8) | edits, in ascending order of their offsets
+ * edit    offset in the base (2) | resizes (1 bit) | size (15 bits) | if it resizes, the replaced size (2) | bytes
  * </pre>
  */
 final class Patch {
     /** A patch may be a third of the size of its node. Beyond that, a new base writes fewer bytes in the long run. */
     private static final int SIZE_DIVISOR = 3;
 
-    private static final int RANGE_HEADER_BYTES = 2 * Short.BYTES;
+    private static final int EDIT_HEADER_BYTES = 2 * Short.BYTES;
+    private static final int RESIZES = 0x8000;
     private static final int BODY_BYTES_MAX = 0xffff;
 
-    private Patch() {}
+    private final byte[] base;
+    private final byte[] body;
+    private final ByteBuffer out;
 
-    /** Returns the patch that turns {@code base} into {@code body}, or null if a complete record is better. */
-    static byte @Nullable [] between(long baseAddress, byte[] base, byte[] body) {
-        int size = body.length;
-        if (base.length != size || size > BODY_BYTES_MAX || size / SIZE_DIVISOR < Long.BYTES) {
+    private Patch(long baseAddress, byte[] base, byte[] body) {
+        this.base = base;
+        this.body = body;
+        this.out = ByteBuffer.allocate(body.length / SIZE_DIVISOR).putLong(baseAddress);
+    }
+
+    /** Returns the patch that turns {@code base} into {@code node}, or null if a complete record is better. */
+    static byte @Nullable [] between(StoredNode.Base base, StoredNode node) {
+        int size = node.body().length;
+        if (Math.max(size, base.body().length) > BODY_BYTES_MAX || size / SIZE_DIVISOR < Long.BYTES) {
             return null;
         }
-        ByteBuffer out = ByteBuffer.allocate(size / SIZE_DIVISOR).putLong(baseAddress);
+        Patch patch = new Patch(base.address(), base.body(), node.body());
+        boolean fits = base.body().length == size
+                ? patch.addChangedRanges()
+                : patch.addChangedParts(new StoredNode(base.body(), base.links(), null).parts(), node.parts());
+        return fits ? Arrays.copyOf(patch.out.array(), patch.out.position()) : null;
+    }
+
+    /** Compares bodies of equal size byte by byte, and returns whether the differences fit. */
+    private boolean addChangedRanges() {
+        int size = body.length;
         ByteBuffer before = ByteBuffer.wrap(base);
         ByteBuffer after = ByteBuffer.wrap(body);
         int end = 0;
         for (int equal; (equal = Arrays.mismatch(base, end, size, body, end, size)) >= 0; ) {
             int start = end + equal;
             end = start;
-            // A range ends before eight equal bytes, because a shorter gap saves less than a new range costs.
+            // A range ends before eight equal bytes, because a shorter gap saves less than a new edit costs.
             while (end + Long.BYTES <= size && before.getLong(end) != after.getLong(end)) {
                 end += Long.BYTES;
             }
             end = end + Long.BYTES > size ? size : end;
-            if (out.remaining() < RANGE_HEADER_BYTES + end - start) {
-                return null;
+            if (!add(start, end, start, end)) {
+                return false;
             }
-            out.putShort((short) start).putShort((short) (end - start)).put(body, start, end - start);
         }
-        return Arrays.copyOf(out.array(), out.position());
+        return true;
+    }
+
+    /** Keeps the {@linkplain StoredNode#parts parts} that both bodies have, and returns whether the others fit. */
+    private boolean addChangedParts(int[] old, int[] now) {
+        int nextOld = 0;
+        int nextNew = 0;
+        for (int part = 0; part + 1 < now.length; part++) {
+            for (int match = nextOld; match + 1 < old.length; match++) {
+                if (Arrays.equals(base, old[match], old[match + 1], body, now[part], now[part + 1])) {
+                    if (!add(old[nextOld], old[match], now[nextNew], now[part])) {
+                        return false;
+                    }
+                    nextOld = match + 1;
+                    nextNew = part + 1;
+                    break;
+                }
+            }
+        }
+        return add(old[nextOld], base.length, now[nextNew], body.length);
+    }
+
+    /** Replaces a range of the base with a range of the body, and returns whether the edit fits. */
+    private boolean add(int baseFrom, int baseTo, int from, int to) {
+        int size = to - from;
+        boolean resizes = baseTo - baseFrom != size;
+        if (size == 0 && !resizes) {
+            return true;
+        }
+        if (out.remaining() < EDIT_HEADER_BYTES + (resizes ? Short.BYTES : 0) + size) {
+            return false;
+        }
+        out.putShort((short) baseFrom).putShort((short) (resizes ? size | RESIZES : size));
+        if (resizes) {
+            out.putShort((short) (baseTo - baseFrom));
+        }
+        out.put(body, from, size);
+        return true;
     }
 
     /** Returns the address of the base, or -1 if the patch is too short. */
@@ -53,18 +108,45 @@ final class Patch {
         return patch.length < Long.BYTES ? -1 : ByteBuffer.wrap(patch).getLong();
     }
 
-    /** Returns a patched copy of {@code base}. It stops at a malformed range, which the record's checksum reveals. */
+    /** Returns a patched copy of {@code base}. It stops at a malformed edit, which the record's checksum reveals. */
     static byte[] apply(byte[] base, byte[] patch) {
-        byte[] body = base.clone();
-        ByteBuffer in = ByteBuffer.wrap(patch).position(Long.BYTES);
-        while (in.remaining() >= RANGE_HEADER_BYTES) {
-            int start = in.getChar();
-            int size = in.getChar();
-            if (size > in.remaining() || start + size > body.length) {
+        byte[] body = new byte[apply(base, patch, null)];
+        apply(base, patch, body);
+        return body;
+    }
+
+    /** Returns the size of the patched body, and writes it to {@code body} if that is given. */
+    private static int apply(byte[] base, byte[] patch, byte @Nullable [] body) {
+        int read = 0;
+        int written = 0;
+        for (int at = Long.BYTES; at + EDIT_HEADER_BYTES <= patch.length; ) {
+            int kept = unsignedShort(patch, at) - read;
+            int sizeField = unsignedShort(patch, at + Short.BYTES);
+            int size = sizeField & ~RESIZES;
+            boolean resizes = size != sizeField;
+            at += EDIT_HEADER_BYTES + (resizes ? Short.BYTES : 0);
+            if (kept < 0 || at + size > patch.length) {
                 break;
             }
-            in.get(body, start, size);
+            int replaced = resizes ? unsignedShort(patch, at - Short.BYTES) : size;
+            if (read + kept + replaced > base.length) {
+                break;
+            }
+            if (body != null) {
+                System.arraycopy(base, read, body, written, kept);
+                System.arraycopy(patch, at, body, written + kept, size);
+            }
+            read += kept + replaced;
+            written += kept + size;
+            at += size;
         }
-        return body;
+        if (body != null) {
+            System.arraycopy(base, read, body, written, base.length - read);
+        }
+        return written + base.length - read;
+    }
+
+    private static int unsignedShort(byte[] bytes, int at) {
+        return (bytes[at] & 0xff) << Byte.SIZE | (bytes[at + 1] & 0xff);
     }
 }

@@ -28,7 +28,7 @@ final class StoredNode {
 
     /** The complete record that a stored node was read from, or that its patch refers to. */
     @SuppressWarnings("ArrayRecordComponent") // Bases are never compared.
-    record Base(long address, byte[] body) {}
+    record Base(long address, byte[] body, int links) {}
 
     private final byte[] body;
     private final Bytes view;
@@ -170,6 +170,20 @@ final class StoredNode {
 
     long oldestBlock(int link) {
         return NodeLog.block(address(link)) - view.getInt(linkAt(link) + Long.BYTES);
+    }
+
+    /** Returns the offsets of the header, of each entry or child and of each link, followed by the size of the body. */
+    int[] parts() {
+        int[] offsets = new int[(isLeaf() ? body[1] : links) + links + 2];
+        int part = 1;
+        for (int at = isLeaf() ? LEAF_HEADER_BYTES : INNER_HEADER_BYTES; at < linkAt(0); ) {
+            offsets[part++] = at;
+            at = isLeaf() ? itemEnd(at, view.getInt(keyEnd(at))) : at + CHILD_BYTES;
+        }
+        for (int link = 0; link <= links; link++) {
+            offsets[part++] = linkAt(link);
+        }
+        return offsets;
     }
 
     // Inner nodes.

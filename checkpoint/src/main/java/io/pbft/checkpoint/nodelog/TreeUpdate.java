@@ -31,6 +31,11 @@ public final class TreeUpdate {
             return new Change(hash.getLong(0), hash, key, value);
         }
 
+        /** Equals {@link StateTree#step}, but avoids a cache miss on the hash. */
+        int step(int depth) {
+            return depth < 2 * Long.BYTES ? (int) (hashPrefix << 4 * depth >>> 60) : StateTree.step(hash, depth);
+        }
+
         @Override
         public int compareTo(Change other) {
             int order = Long.compareUnsigned(hashPrefix, other.hashPrefix);
@@ -113,7 +118,7 @@ public final class TreeUpdate {
         long count = node.count();
         for (int step = 0, from = 0; step < StateTree.FANOUT; step++) {
             int to = from;
-            while (to < changes.size() && StateTree.step(changes.get(to).hash(), depth) == step) {
+            while (to < changes.size() && changes.get(to).step(depth) == step) {
                 to++;
             }
             int link = node.linkOf(step);

@@ -1,5 +1,6 @@
 package io.pbft.checkpoint.durable;
 
+import java.io.IOException;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.checkpoint.lmdb.LmdbEnvironment;
@@ -176,6 +177,24 @@ class CleaningTest {
             BulkLoad.checkpoint(store, callbacks);
         }
         assertThat((log().bytes() - before) / 100).isLessThan(1_200);
+    }
+
+    /** Two retained checkpoints and the one being written need three times the data. */
+    @Test
+    void largeCheckpointsReuseThePagesOfDiscardedOnes() throws IOException {
+        int keys = 90;
+        int valueBytes = 100_000;
+        Random random = new Random(1);
+        try (LmdbStateStore store = BulkLoad.open(folder, callbacks)) {
+            for (int round = 0; round < 6; round++) {
+                for (int i = 0; i < keys; i++) {
+                    store.state().put(BulkLoad.key(i), BulkLoad.value(random, valueBytes));
+                }
+                BulkLoad.checkpoint(store, callbacks);
+                store.release(store.seq(), Set.of());
+            }
+            assertThat(store.fileBytes()).isLessThan(7L * keys * valueBytes / 2);
+        }
     }
 
     private void overwrite(int keys, int rounds) {
