@@ -185,10 +185,13 @@ final class Comparison {
         MachineUsage machineBefore = MachineUsage.now();
         ProcessUsage serversBefore = ProcessUsage.ofAll(pids);
         ProcessUsage clientBefore = ProcessUsage.of(client.pid());
+        Path data = Path.of(System.getProperty("java.io.tmpdir"));
+        long deviceBefore = Device.writtenBytes(data);
         long from = System.nanoTime();
         client.say("go");
         client.await("END");
         ProcessUsage servers = ProcessUsage.ofAll(pids).since(serversBefore);
+        long deviceBytes = Device.writtenBytes(data) - deviceBefore;
         ProcessUsage own = ProcessUsage.of(client.pid()).since(clientBefore);
         double busy = MachineUsage.now().busySince(machineBefore);
         double processorSeconds =
@@ -206,6 +209,7 @@ final class Comparison {
                 .put("serverResidentBytes", resident)
                 .put("contextSwitches", servers.waits() + servers.preemptions())
                 .put("writtenBytes", servers.writtenBytes())
+                .put("deviceBytes", deviceBytes)
                 .put("clientCpuSeconds", own.cpuSeconds())
                 .put("foreignShare", Math.max(0, busy - (servers.cpuSeconds() + own.cpuSeconds()) / processorSeconds));
     }

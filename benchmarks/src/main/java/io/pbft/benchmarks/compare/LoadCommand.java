@@ -1,5 +1,6 @@
 package io.pbft.benchmarks.compare;
 
+import java.util.function.IntFunction;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.benchmarks.Driver;
@@ -40,7 +41,8 @@ import picocli.CommandLine.Option;
  * out:  RESULT {...}
  * </pre>
  *
- * <p>If a cell has a key space, its missing keys are inserted before the warm-up. An INSERT cell measures that step.
+ * <p>If a cell has a key space, its missing keys are inserted before the warm-up, in ascending order because that is
+ * fastest. An INSERT cell instead inserts them in scattered order and measures that.
  */
 @Command(name = "load", hidden = true)
 public final class LoadCommand implements Callable<Integer> {
@@ -108,13 +110,13 @@ public final class LoadCommand implements Callable<Integer> {
         if (cell.operation() == Cell.Operation.INSERT) {
             out.println("STEADY true 0");
             if (in.readLine() != null) {
-                report(insertMissingKeys(driver, cell), cell);
+                report(insertMissingKeys(driver, cell, KeySpace::key), cell);
             }
             return;
         }
         KeySpace space = cell.keySpace();
         if (cell.keys() > loaded) {
-            insertMissingKeys(driver, new Cell(Cell.Operation.INSERT, cell.size(), 1, LOAD_OUTSTANDING, 0, space, 0));
+            insertMissingKeys(driver, new Cell(Cell.Operation.INSERT, cell.size(), 1, LOAD_OUTSTANDING, 0, space, 0), KeySpace.ascending(loaded, cell.keys()));
         }
         try (Load load = new Load(2, space == null ? ownKeys(driver, cell) : randomKeys(driver, cell, space))) {
             if (cell.rate() > 0) {
@@ -146,10 +148,10 @@ public final class LoadCommand implements Callable<Integer> {
         out.println("RESULT " + JSON.writeValueAsString(document));
     }
 
-    private Load.Measured insertMissingKeys(Driver driver, Cell cell) throws IOException {
+    private Load.Measured insertMissingKeys(Driver driver, Cell cell, IntFunction<Bytes> keys) throws IOException {
         AtomicInteger next = new AtomicInteger(loaded);
         Load.Source inserts = worker -> new Load.Started(
-                WRITE, driver.insert(worker, KeySpace.key(next.getAndIncrement()), KeySpace.randomValue(cell.size())));
+                WRITE, driver.insert(worker, keys.apply(next.getAndIncrement()), KeySpace.randomValue(cell.size())));
         try (Load load = new Load(1, inserts)) {
             load.beginMeasuring();
             load.startClosed(cell.outstanding(), (long) cell.keys() - loaded);

@@ -13,7 +13,8 @@ import java.util.Objects;
  * @param serverCpuSeconds the total CPU time of the servers during the measurement
  * @param serverResidentBytes the largest resident set of any server at the end
  * @param contextSwitches the total for all server threads
- * @param writtenBytes the bytes that the servers wrote to disk
+ * @param writtenBytes the bytes that Linux charged to the servers for writing to disk
+ * @param deviceBytes the bytes that the disk received from all processes, or 0 if that is unknown
  * @param clientCpuSeconds the CPU time of the client process
  * @param foreignShare the fraction of all CPUs used by unrelated processes, which is small in an undisturbed run
  * @param errors the number of failed operations by kind
@@ -40,6 +41,7 @@ record Outcome(
         long serverResidentBytes,
         long contextSwitches,
         long writtenBytes,
+        long deviceBytes,
         double clientCpuSeconds,
         double foreignShare,
         Map<String, Long> errors,

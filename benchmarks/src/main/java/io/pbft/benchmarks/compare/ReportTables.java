@@ -45,6 +45,9 @@ final class ReportTables {
             new Column("View changes", (o, f) -> f.viewChanges(), spread -> whole(spread.max())),
             new Column("Errors", (o, f) -> o.failures(), spread -> whole(spread.max())),
             new Column("Written per put (KB)", (o, f) -> ratio(o.writtenBytes(), 1e3 * f.writes() * o.servers())),
+            new Column(
+                    "Device per put (KB)",
+                    (o, f) -> ratio(o.deviceBytes(), o.deviceBytes() == 0 ? 0 : 1e3 * f.writes() * o.servers())),
             new Column("Disk (MB)", (o, f) -> ratio(f.diskBytes(), f.diskBytes() == 0 ? 0 : MB)),
             new Column("State / data", (o, f) -> ratio(f.stateBytes(), (double) f.dataBytes())),
             new Column(

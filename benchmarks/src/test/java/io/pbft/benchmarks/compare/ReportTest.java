@@ -83,7 +83,7 @@ class ReportTest {
         assertThat(Files.readString(temp.resolve("report.md")))
                 .contains("### Put, 100 B, 1,000,000 keys, zipfian, 90% reads")
                 .contains("| pbft | 100 | 2,000 (1,000\u20133,000) |"
-                        + " 1.0 | 3.0 | 4.0 | 5.0 | 1 | 0 | 0.25 | 50 | 3.5 | 300 |")
+                        + " 1.0 | 3.0 | 4.0 | 5.0 | 1 | 0 | 0.25 | 0.50 | 50 | 3.5 | 300 |")
                 .doesNotContain("Restart");
     }
 
@@ -127,6 +127,7 @@ class ReportTest {
                 200 << 20,
                 1_000,
                 2_000,
+                4_000,
                 0.5,
                 foreign,
                 Map.of(),

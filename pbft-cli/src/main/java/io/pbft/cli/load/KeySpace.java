@@ -1,5 +1,7 @@
 package io.pbft.cli.load;
 
+import java.util.Arrays;
+import java.util.function.IntFunction;
 import io.pbft.crypto.Bytes;
 import java.util.HexFormat;
 import java.util.concurrent.ThreadLocalRandom;
@@ -33,7 +35,20 @@ public record KeySpace(int keys, Distribution distribution) {
 
     /** Returns the key with the given index. Consecutive indexes are far apart in key order. */
     public static Bytes key(int index) {
-        return Bytes.utf8("bench/" + HexFormat.of().toHexDigits(index * SCRAMBLE));
+        return named(index * SCRAMBLE);
+    }
+
+    private static Bytes named(long number) {
+        return Bytes.utf8("bench/" + HexFormat.of().toHexDigits(number));
+    }
+
+    /** Returns a function that reorders the keys with indexes from {@code from} up to {@code to} so that they ascend. */
+    public static IntFunction<Bytes> ascending(int from, int to) {
+        // Flipping the sign bit makes the signed order equal the order of the hexadecimal digits.
+        long[] numbers = new long[to - from];
+        Arrays.setAll(numbers, i -> ((from + i) * SCRAMBLE) ^ Long.MIN_VALUE);
+        Arrays.sort(numbers);
+        return index -> named(numbers[index - from] ^ Long.MIN_VALUE);
     }
 
     /** Returns a new random value, so that a store can neither compress it nor skip an unchanged entry. */

@@ -14,6 +14,12 @@ import org.junit.jupiter.params.provider.CsvSource;
 class KeySpaceTest {
     private static final int SAMPLES = 400_000;
 
+    @Test
+    void ascendingSortsTheKeysOfARange() {
+        assertThat(IntStream.range(40, 300).mapToObj(KeySpace.ascending(40, 300)))
+                .isEqualTo(IntStream.range(40, 300).mapToObj(KeySpace::key).sorted().toList());
+    }
+
     @ParameterizedTest
     @CsvSource({"UNIFORM, 0, 10", "ZIPFIAN, 0.99, 1", "ZIPFIAN, 0.99, 10", "ZIPFIAN, 0.99, 1000000"})
     void frequenciesFollowTheDistribution(KeySpace.Distribution distribution, double exponent, int keys) {
