@@ -24,7 +24,8 @@ final class Device {
         long minor = (device & 0xff) | ((device >> 12) & 0xfff00);
         Path counters = Path.of("/sys/dev/block", major + ":" + minor, "stat");
         return Files.exists(counters)
-                ? SECTOR_BYTES * Long.parseLong(Files.readString(counters).trim().split("\\s+")[SECTORS_WRITTEN_FIELD])
+                ? SECTOR_BYTES
+                        * Long.parseLong(Files.readString(counters).trim().split("\\s+")[SECTORS_WRITTEN_FIELD])
                 : 0;
     }
 }

@@ -1,6 +1,5 @@
 package io.pbft.benchmarks.compare;
 
-import java.util.function.IntFunction;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.benchmarks.Driver;
@@ -25,6 +24,7 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.IntFunction;
 import org.HdrHistogram.Histogram;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -116,7 +116,10 @@ public final class LoadCommand implements Callable<Integer> {
         }
         KeySpace space = cell.keySpace();
         if (cell.keys() > loaded) {
-            insertMissingKeys(driver, new Cell(Cell.Operation.INSERT, cell.size(), 1, LOAD_OUTSTANDING, 0, space, 0), KeySpace.ascending(loaded, cell.keys()));
+            insertMissingKeys(
+                    driver,
+                    new Cell(Cell.Operation.INSERT, cell.size(), 1, LOAD_OUTSTANDING, 0, space, 0),
+                    KeySpace.ascending(loaded, cell.keys()));
         }
         try (Load load = new Load(2, space == null ? ownKeys(driver, cell) : randomKeys(driver, cell, space))) {
             if (cell.rate() > 0) {

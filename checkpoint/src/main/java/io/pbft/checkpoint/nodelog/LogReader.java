@@ -53,7 +53,8 @@ final class LogReader {
 
     private @Nullable StoredNode node(long address, LogRecord record) {
         if (record.kind() == LogRecord.NODE) {
-            return new StoredNode(record.payload(), record.links(), new StoredNode.Base(address, record.payload(), record.links()));
+            return new StoredNode(
+                    record.payload(), record.links(), new StoredNode.Base(address, record.payload(), record.links()));
         }
         long baseAddress = Patch.baseAddress(record.payload());
         LogRecord base = record.kind() == LogRecord.PATCH && baseAddress >= 0 ? record(baseAddress) : null;

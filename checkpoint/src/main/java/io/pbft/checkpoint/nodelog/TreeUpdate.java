@@ -33,7 +33,7 @@ public final class TreeUpdate {
 
         /** Equals {@link StateTree#step}, but avoids a cache miss on the hash. */
         int step(int depth) {
-            return depth < 2 * Long.BYTES ? (int) (hashPrefix << 4 * depth >>> 60) : StateTree.step(hash, depth);
+            return depth < 2 * Long.BYTES ? (int) ((hashPrefix << (4 * depth)) >>> 60) : StateTree.step(hash, depth);
         }
 
         @Override

@@ -1,6 +1,5 @@
 package io.pbft.checkpoint.durable;
 
-import java.io.IOException;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.checkpoint.lmdb.LmdbEnvironment;
@@ -11,6 +10,7 @@ import io.pbft.checkpoint.store.StateStoreContract;
 import io.pbft.checkpoint.tree.StateInstall;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
+import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.ArrayList;

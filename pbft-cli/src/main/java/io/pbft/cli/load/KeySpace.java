@@ -1,10 +1,10 @@
 package io.pbft.cli.load;
 
-import java.util.Arrays;
-import java.util.function.IntFunction;
 import io.pbft.crypto.Bytes;
+import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.concurrent.ThreadLocalRandom;
+import java.util.function.IntFunction;
 import java.util.random.RandomGenerator;
 
 /** The keys of a workload, and the distribution from which operations choose them. Thread-safe. */

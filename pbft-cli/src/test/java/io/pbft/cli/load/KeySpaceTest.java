@@ -17,7 +17,10 @@ class KeySpaceTest {
     @Test
     void ascendingSortsTheKeysOfARange() {
         assertThat(IntStream.range(40, 300).mapToObj(KeySpace.ascending(40, 300)))
-                .isEqualTo(IntStream.range(40, 300).mapToObj(KeySpace::key).sorted().toList());
+                .isEqualTo(IntStream.range(40, 300)
+                        .mapToObj(KeySpace::key)
+                        .sorted()
+                        .toList());
     }
 
     @ParameterizedTest
