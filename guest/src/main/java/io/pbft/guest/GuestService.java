@@ -11,7 +11,7 @@ public final class GuestService {
     private static final Logger LOG = LoggerFactory.getLogger(GuestService.class);
 
     /** Unchanged pages of guests may occupy one part in this many of the heap. */
-    private static final int HEAP_PARTS = 4;
+    private static final int HEAP_PARTS = 6;
 
     private GuestService() {}
 

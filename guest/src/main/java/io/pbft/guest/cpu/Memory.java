@@ -16,7 +16,9 @@ import org.jspecify.annotations.Nullable;
  * page-aligned ranges within {@link #SIZE}, and change no mapping or content if they return false.
  *
  * <p>The guest is {@linkplain #takeCharge charged} for work that the host may have to do. Every access can change the
- * charge, so use the memory only from replicated operations.
+ * charge, so use the memory only from replicated operations. A page is evicted only if the guest must pay before it can
+ * use the page again. The cache therefore retains recently read pages, and executable pages, which are paid for when
+ * they are mapped.
  */
 public final class Memory {
     public static final int PAGE_SIZE = 4096;
@@ -32,17 +34,17 @@ public final class Memory {
     public static final long ANONYMOUS = -1;
 
     public static final int MAPPINGS_MAX = 8192;
-    /** The limit on the total length of executable mappings. Fetching instructions is not charged, so it needs a bound. */
-    public static final long EXECUTABLE_BYTES_MAX = 128L << 20;
+    /** The limit on the total length of executable mappings, whose pages the cache retains once they are loaded. */
+    public static final long EXECUTABLE_BYTES_MAX = 32L << 20;
     /** The budget units that it costs to make a page dirty. */
     public static final int PAGE_CHARGE = 1024;
     /** The budget units that it costs to read a clean page that was not read recently, whether or not it is loaded. */
-    public static final int READ_CHARGE = 256;
+    public static final int READ_CHARGE = 512;
 
+    /** The budget units that it costs to access a page that is not in the TLB. */
+    static final int MISS_CHARGE = 16;
     /** The number of clean pages that count as recently read, and that the cache must therefore retain. */
-    static final int RECENT_PAGES_MAX = 8192;
-    /** The size by which fetched instructions can exceed the cache limit, so that a small limit does not slow programs. */
-    static final long CODE_RESERVE_BYTES = 16L << 20;
+    static final int RECENT_PAGES_MAX = 2048;
 
     private static final int PAGE_SHIFT = 12;
     private static final int OFFSET_MASK = PAGE_SIZE - 1;
@@ -56,9 +58,10 @@ public final class Memory {
 
     private final Mappings mappings = new Mappings();
     private final Pages pages;
-    private final long limitBytes;
+    private long limitBytes;
 
     // A direct-mapped translation lookaside buffer (TLB). A tag is the address of the page if the access is allowed.
+    // Misses are charged, so the tags must be the same on every replica. That does not apply to the tags for code.
     private final long[] readTags = new long[TLB_SIZE];
     private final long[] writeTags = new long[TLB_SIZE];
     private final byte[][] tlb = new byte[TLB_SIZE][];
@@ -79,7 +82,13 @@ public final class Memory {
     public Memory(PageSource source, long limitBytes) {
         this.pages = new Pages(source);
         this.limitBytes = limitBytes;
-        evictCleanPages();
+        invalidate(0, SIZE);
+        Arrays.fill(codeTags, NO_PAGE);
+    }
+
+    /** Changes the limit on private pages. */
+    public void limit(long bytes) {
+        limitBytes = bytes;
     }
 
     private static VarHandle view(Class<?> type) {
@@ -97,9 +106,9 @@ public final class Memory {
         if (isTooMuchCode(start, length, permissions) || isFull(2)) {
             return false;
         }
-        discard(start, length);
+        release(start, length);
         if (length > 0) {
-            mappings.put(mapping);
+            add(mapping);
         }
         return true;
     }
@@ -110,7 +119,7 @@ public final class Memory {
         if (first != null && first.start() < start && first.end() > end(start, length) && isFull(1)) {
             return false;
         }
-        discard(start, length);
+        release(start, length);
         mappings.clear(start, start + length);
         return true;
     }
@@ -122,15 +131,25 @@ public final class Memory {
             return false;
         }
         for (Mapping part : parts) {
-            mappings.put(new Mapping(part.start(), part.end(), permissions, part.file(), part.offset()));
+            if (part.executableBytes() > 0) {
+                pages.evict(part.start(), part.end());
+            }
+            add(new Mapping(part.start(), part.end(), permissions, part.file(), part.offset()));
         }
         return true;
     }
 
     /** Releases the private pages of a range, so that it reads as zeros or as its file again ({@code MADV_DONTNEED}). */
     public void discard(long start, long length) {
+        release(start, length);
+        mappings(start, length).forEach(this::chargeForCode);
+    }
+
+    private void release(long start, long length) {
+        int before = pages.privateCount();
         beginChange(start, length);
         pages.discard(start, start + length);
+        charge += (long) (before - pages.privateCount()) * MISS_CHARGE;
     }
 
     /**
@@ -148,10 +167,9 @@ public final class Memory {
                 pages.move(page, part, page + shift);
                 charge += PAGE_CHARGE;
             }
-            mappings.put(new Mapping(
-                    part.start() + shift, part.end() + shift, part.permissions(), part.file(), part.offset()));
+            add(new Mapping(part.start() + shift, part.end() + shift, part.permissions(), part.file(), part.offset()));
         }
-        discard(start, length);
+        release(start, length);
         mappings.clear(start, start + length);
         return true;
     }
@@ -171,6 +189,16 @@ public final class Memory {
         List<Mapping> parts = mappings.within(start, start + length);
         charge += parts.size() * 64L;
         return parts;
+    }
+
+    private void add(Mapping mapping) {
+        mappings.put(mapping);
+        chargeForCode(mapping);
+    }
+
+    /** Pays for loading every page once, because translated code fetches nothing that could be charged. */
+    private void chargeForCode(Mapping mapping) {
+        charge += mapping.executableBytes() / PAGE_SIZE * READ_CHARGE;
     }
 
     private static long end(long start, long length) {
@@ -204,8 +232,7 @@ public final class Memory {
             if (part.executableBytes() > 0) {
                 codeVersion = new Object();
                 Arrays.fill(codeTags, NO_PAGE);
-                pages.evict(part.start(), part.end());
-                charge += CODE_CHANGE_CHARGE + part.executableBytes() / PAGE_SIZE * READ_CHARGE;
+                charge += CODE_CHANGE_CHARGE;
             }
         }
         return parts;
@@ -278,20 +305,31 @@ public final class Memory {
     }
 
     /**
-     * Sets the size above which clean pages are evicted. The cache can exceed it by 32 MiB of recently read pages and by
-     * 16 MiB of executable pages. The guest cannot observe the limit.
+     * Sets the size that the clean pages should not exceed, which the guest cannot observe. The executable pages and 8 MiB
+     * of recently read pages are retained even if they exceed it.
      */
     public void limitCache(long bytes) {
+        boolean lower = bytes < cacheLimit;
         cacheLimit = bytes;
+        if (lower) {
+            trimCache();
+        }
     }
 
-    /** Evicts recently read pages only here, so that the guest is charged for every read that must load one again. */
     private void resetRecentPages() {
         pages.recent.clear();
-        if (cachedBytes() > cacheLimit) {
-            evictCleanPages();
-        } else {
-            invalidate(0, SIZE);
+        invalidate(0, SIZE);
+        trimCache();
+    }
+
+    /** Leaves space for the pages that the guest can read before the next call. */
+    private void trimCache() {
+        if (cachedBytes() + (long) RECENT_PAGES_MAX * PAGE_SIZE > cacheLimit) {
+            for (Mapping mapping : mappings.all()) {
+                if (mapping.executableBytes() == 0) {
+                    pages.evict(mapping.start(), mapping.end());
+                }
+            }
         }
     }
 
@@ -303,11 +341,10 @@ public final class Memory {
         }
     }
 
-    /** Evicts all clean pages, which the guest cannot observe. */
+    /** Evicts all clean pages that were not read recently, including executable ones. The guest cannot observe this. */
     public void evictCleanPages() {
         pages.evict(0, SIZE);
         Arrays.fill(codeTags, NO_PAGE);
-        invalidate(0, SIZE);
     }
 
     /** Compares one loaded clean page, in rotation, with its source. Returns false if it was corrupt and is now repaired. */
@@ -430,8 +467,9 @@ public final class Memory {
     private byte[] loadForReading(long address) {
         long page = address & -PAGE_SIZE;
         Mapping mapping = require(address, READ | WRITE);
-        if (!pages.recent.contains(page) && pages.hasSource(page, mapping)) {
-            addCharge(READ_CHARGE);
+        boolean first = !pages.recent.contains(page) && pages.hasSource(page, mapping);
+        addCharge(first ? READ_CHARGE : MISS_CHARGE);
+        if (first) {
             if (pages.recent.size() == RECENT_PAGES_MAX) {
                 resetRecentPages();
             }
@@ -443,12 +481,11 @@ public final class Memory {
     private byte[] loadForWriting(long address) {
         long page = address & -PAGE_SIZE;
         Mapping mapping = require(address, WRITE);
-        if (!pages.isDirty(page)) {
-            if (!pages.isStored(page) && privateBytes() + PAGE_SIZE > limitBytes) {
-                throw new Fault(Trap.OUT_OF_MEMORY, address);
-            }
-            addCharge(PAGE_CHARGE);
+        boolean dirty = pages.isDirty(page);
+        if (!dirty && !pages.isStored(page) && privateBytes() + PAGE_SIZE > limitBytes) {
+            throw new Fault(Trap.OUT_OF_MEMORY, address);
         }
+        addCharge(dirty ? MISS_CHARGE : PAGE_CHARGE);
         return enter(page, pages.forWriting(page, mapping), page);
     }
 
@@ -497,21 +534,11 @@ public final class Memory {
         int slot = slot(address) & (CODE_TLB_SIZE - 1);
         long page = address & -PAGE_SIZE;
         if (codeTags[slot] != page) {
-            makeRoomForCode();
             codeTlb[slot] = pages.forReading(page, require(address, EXECUTE));
             // A write replaces the shared page of zeros, but changes any other page in place.
             codeTags[slot] = codeTlb[slot] == Pages.ZEROS ? NO_PAGE : page;
         }
         return (short) SHORT.get(codeTlb[slot], offset(address)) & 0xffff;
-    }
-
-    /** Keeps the recently read pages. They are the only clean pages in the data TLB, which therefore remains valid. */
-    private void makeRoomForCode() {
-        long recentBytes = (long) pages.recent.size() * PAGE_SIZE;
-        if (cachedBytes() - recentBytes - CODE_RESERVE_BYTES >= cacheLimit) {
-            pages.evictAllButRecent();
-            Arrays.fill(codeTags, NO_PAGE);
-        }
     }
 
     private Mapping require(long address, int anyOf) {

@@ -12,6 +12,9 @@ import java.util.TreeSet;
  */
 final class Pages {
     static final byte[] ZEROS = new byte[Memory.PAGE_SIZE];
+    static final int DELETES_PER_SNAPSHOT = 4096;
+
+    private static final long END_OF_RANGES = -1;
 
     /** The clean pages that the guest has been charged for reading. It is empty after a snapshot. */
     final TreeSet<Long> recent = new TreeSet<>();
@@ -20,7 +23,7 @@ final class Pages {
     private final TreeMap<Long, byte[]> dirty = new TreeMap<>();
     /** Private pages that have not changed since the last snapshot. */
     private final TreeSet<Long> stored = new TreeSet<>();
-    /** Pages of the last snapshot that the next one must overwrite or delete. */
+    /** Pages of earlier snapshots that a later one must overwrite or delete. */
     private final TreeSet<Long> outdated = new TreeSet<>();
     /** Loaded copies of stored pages and of file pages. */
     private final TreeMap<Long, byte[]> clean = new TreeMap<>();
@@ -119,12 +122,9 @@ final class Pages {
         evict(start, end);
     }
 
+    /** Retains the recently read pages, which are the only clean pages that the data TLB can refer to. */
     void evict(long start, long end) {
-        clean.subMap(start, end).clear();
-    }
-
-    void evictAllButRecent() {
-        clean.keySet().retainAll(recent);
+        clean.subMap(start, end).keySet().retainAll(recent);
     }
 
     /** Compares the next loaded clean page with its source. Returns false if it differed and was repaired. */
@@ -142,39 +142,48 @@ final class Pages {
         return intact;
     }
 
+    /** Deletes more outdated pages than it writes, so that they cannot accumulate, and leaves the rest for later. */
     void flush(PageSink sink) {
-        for (long page : outdated) {
-            if (!isDirty(page)) {
-                sink.delete(page);
-            }
+        dirty.keySet().forEach(outdated::remove);
+        for (int left = DELETES_PER_SNAPSHOT + dirty.size(); left > 0 && !outdated.isEmpty(); left--) {
+            sink.delete(outdated.pollFirst());
         }
         dirty.forEach(sink::put);
         stored.addAll(dirty.keySet());
         clean.putAll(dirty);
         dirty.clear();
-        outdated.clear();
     }
 
-    /** Encodes the addresses of the stored pages as ranges. */
+    /** Encodes the addresses of the stored and the outdated pages as ranges. */
     byte[] saveRanges() {
-        ByteBuffer out = ByteBuffer.allocate(stored.size() * 2 * Long.BYTES);
-        long end = -1;
-        for (long page : stored) {
+        ByteBuffer out = ByteBuffer.allocate((stored.size() + outdated.size() + 1) * 2 * Long.BYTES);
+        putRanges(out, stored);
+        putRanges(out, outdated);
+        return Arrays.copyOf(out.array(), out.position());
+    }
+
+    private static void putRanges(ByteBuffer out, TreeSet<Long> pages) {
+        long end = END_OF_RANGES;
+        for (long page : pages) {
             if (page != end) {
                 out.putLong(page).putLong(0);
             }
             end = page + Memory.PAGE_SIZE;
             out.putLong(out.position() - Long.BYTES, end);
         }
-        return Arrays.copyOf(out.array(), out.position());
+        out.putLong(END_OF_RANGES);
     }
 
     void restoreRanges(ByteBuffer in) {
-        while (in.hasRemaining()) {
-            long start = in.getLong();
+        readRanges(in, stored);
+        readRanges(in, outdated);
+    }
+
+    private static void readRanges(ByteBuffer in, TreeSet<Long> pages) {
+        for (long start; (start = in.getLong()) != END_OF_RANGES; ) {
             long end = in.getLong();
             for (long page = start; page < end; page += Memory.PAGE_SIZE) {
-                stored.add(page);
+                pages.add(page);
             }
         }
     }

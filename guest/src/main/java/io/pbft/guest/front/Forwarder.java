@@ -118,7 +118,7 @@ public final class Forwarder implements AutoCloseable {
 
     /** Subscribes to the notifications of output that the steps of other forwarders produce. */
     private void subscribe() {
-        var unused = client.follow(GuestClient.PREFIX, Place.NOW, new Follower<Emitted>() {
+        var unused = client.follow(GuestClient.PREFIX.concat(GuestRequest.GRANT), Place.NOW, new Follower<Emitted>() {
             @Override
             public void onEvents(List<Emitted> events) {
                 for (Emitted event : events) {

@@ -12,6 +12,7 @@ import io.pbft.guest.wire.GuestStatus;
 import io.pbft.guest.wire.Launch;
 import io.pbft.guest.wire.StepResult;
 import io.pbft.protocol.service.Service;
+import io.pbft.protocol.wire.WireReader;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
@@ -32,6 +33,16 @@ public final class GuestClient {
     private static final long IDLE_MILLIS = 50;
 
     private final PbftClient client;
+
+    /** Reports that the rate limit on snapshots has prevented a start or restart. */
+    public static final class ThrottledException extends RuntimeException {
+        private static final long serialVersionUID = 1;
+
+        private ThrottledException() {
+            super(
+                    "Cannot start the guest, because running guests are changing too much memory. Reduce their load and retry");
+        }
+    }
 
     /** The caller remains responsible for closing {@code client}. */
     public GuestClient(PbftClient client) {
@@ -109,8 +120,7 @@ public final class GuestClient {
     private void launch(GuestRequest request) {
         for (int attempt = 1; !flag(request); attempt++) {
             if (attempt == LAUNCH_ATTEMPTS_MAX) {
-                throw new IllegalStateException("Cannot start the guest, because running guests are changing too much"
-                        + " memory. Reduce their load and retry");
+                throw new ThrottledException();
             }
         }
     }
@@ -134,13 +144,20 @@ public final class GuestClient {
         return call(new GuestRequest.Log(name));
     }
 
-    /** Copies a file of a guest. A large file is read in parts, between which the guest may change it. */
-    public void readFile(String name, String path, Consumer<Bytes> parts) {
+    /**
+     * Copies a file of a guest, or returns false if the path is not a regular file. A large file is read in parts, between
+     * which the guest may change it.
+     */
+    public boolean readFile(String name, String path, Consumer<Bytes> parts) {
         for (long position = 0; ; position += GuestLimits.STEP_BYTES_MAX) {
-            Bytes part = call(new GuestRequest.ReadFile(name, path, position));
+            WireReader in = WireReader.ofViews(call(new GuestRequest.ReadFile(name, path, position)));
+            if (!in.bool("found")) {
+                return false;
+            }
+            Bytes part = in.bytes("content", GuestLimits.STEP_BYTES_MAX);
             parts.accept(part);
             if (part.size() < GuestLimits.STEP_BYTES_MAX) {
-                return;
+                return true;
             }
         }
     }

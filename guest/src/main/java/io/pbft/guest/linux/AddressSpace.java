@@ -16,9 +16,7 @@ import io.pbft.guest.cpu.PageSink;
 import io.pbft.guest.cpu.PageSource;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
-import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.List;
 import java.util.Objects;
 
 /** Implements the memory calls, copies arguments and results of system calls, and stores pages in snapshots. */
@@ -31,7 +29,7 @@ final class AddressSpace implements PageSource {
     static final long MAP_END = Memory.SIZE - (128 << 20);
     static final int READ_WRITE = Memory.READ | Memory.WRITE;
     /** The most memory that one call copies or moves, which bounds the duration of that call. */
-    static final int COPY_MAX = 16 << 20;
+    static final int COPY_MAX = 4 << 20;
 
     private static final int MAP_PRIVATE = 2;
     private static final int MAP_FIXED = 0x10;
@@ -48,8 +46,6 @@ final class AddressSpace implements PageSource {
 
     private final Kernel kernel;
     private final Store store;
-    /** Pages of a previous process that the next snapshot deletes. */
-    private final List<Long> obsolete = new ArrayList<>();
 
     AddressSpace(Kernel kernel, Store store) {
         this.kernel = kernel;
@@ -60,21 +56,9 @@ final class AddressSpace implements PageSource {
         memory.unmap(0, Memory.SIZE);
     }
 
-    /** Replaces the memory, which has no mappings, by one with a new limit. */
-    void reset(long limit) {
-        memory.snapshot(new PageSink() {
-            @Override
-            public void put(long address, byte[] page) {
-                throw new IllegalStateException("Unmapped memory has a dirty page");
-            }
-
-            @Override
-            public void delete(long address) {
-                obsolete.add(address);
-            }
-        });
-        limitBytes = limit;
-        memory = new Memory(this, limit);
+    void limit(long bytes) {
+        limitBytes = bytes;
+        memory.limit(bytes);
     }
 
     static long roundUp(long length) {
@@ -300,8 +284,6 @@ final class AddressSpace implements PageSource {
             memory = Memory.restore(this, coder.bytes(new byte[0]));
             return;
         }
-        obsolete.forEach(address -> store.delete(key(address)));
-        obsolete.clear();
         coder.bytes(memory.snapshot(new PageSink() {
             @Override
             public void put(long address, byte[] page) {

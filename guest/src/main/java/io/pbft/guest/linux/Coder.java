@@ -6,6 +6,7 @@ import java.util.Arrays;
 import java.util.BitSet;
 import java.util.Collection;
 import java.util.SortedMap;
+import java.util.function.Consumer;
 import java.util.function.UnaryOperator;
 
 /**
@@ -13,26 +14,32 @@ import java.util.function.UnaryOperator;
  * directions cannot disagree. An encoder writes and returns each argument. A decoder ignores it and returns the stored value.
  */
 final class Coder {
-    final boolean decoding;
-    private ByteBuffer buffer;
+    static final int PART_BYTES = 16 << 10;
 
-    private Coder(boolean decoding, ByteBuffer buffer) {
+    final boolean decoding;
+    private final ByteBuffer buffer;
+    private final Consumer<byte[]> parts;
+
+    private Coder(boolean decoding, ByteBuffer buffer, Consumer<byte[]> parts) {
         this.decoding = decoding;
         this.buffer = buffer;
+        this.parts = parts;
     }
 
-    static Coder encoder() {
-        return new Coder(false, ByteBuffer.allocate(1 << 16));
+    /** Returns an encoder that emits parts of up to {@link #PART_BYTES}, so that it never holds the whole encoding. */
+    static Coder encoder(Consumer<byte[]> parts) {
+        return new Coder(false, ByteBuffer.allocate(PART_BYTES), parts);
     }
 
     static Coder decoder(byte[] encoded) {
-        return new Coder(true, ByteBuffer.wrap(encoded));
+        return new Coder(true, ByteBuffer.wrap(encoded), part -> {});
     }
 
-    byte[] encoded() {
-        byte[] bytes = new byte[buffer.position()];
-        buffer.get(0, bytes);
-        return bytes;
+    /** Emits the bytes that an encoder has buffered. */
+    void flush() {
+        byte[] part = new byte[buffer.position()];
+        buffer.get(0, part).clear();
+        parts.accept(part);
     }
 
     long number(long value) {
@@ -66,7 +73,11 @@ final class Coder {
             buffer.get(stored);
             return stored;
         }
-        reserve(length).put(value);
+        for (int done = 0; done < length; ) {
+            int count = Math.min(length - done, reserve(1).remaining());
+            buffer.put(value, done, count);
+            done += count;
+        }
         return value;
     }
 
@@ -114,7 +125,7 @@ final class Coder {
 
     private ByteBuffer reserve(int length) {
         if (buffer.remaining() < length) {
-            buffer = ByteBuffer.allocate(2 * (buffer.position() + length)).put(buffer.flip());
+            flush();
         }
         return buffer;
     }

@@ -28,6 +28,10 @@ final class FileCalls {
     private static final int RENAME_NOREPLACE = 1;
     private static final long UTIME_NOW = (1 << 30) - 1;
     private static final long UTIME_OMIT = (1 << 30) - 2;
+    /** The cost after which {@code getdents} returns the entries that it has found so far. */
+    private static final int LISTING_CHARGE_MAX = 100_000;
+    /** Each open directory retains its path, so this limits the size of the descriptor table. */
+    private static final int DIRECTORY_PATH_MAX = 1024;
 
     private final Kernel kernel;
     private String workingDirectory = "/";
@@ -82,6 +86,7 @@ final class FileCalls {
             require(node.type == FileType.DIRECTORY || (flags & O_DIRECTORY) == 0, ENOTDIR);
             require(node.type != FileType.SYMLINK, Errno.ELOOP);
             require(node.type != FileType.DIRECTORY || !(modify || create), EISDIR);
+            require(node.type != FileType.DIRECTORY || path.length() <= DIRECTORY_PATH_MAX, Errno.ENAMETOOLONG);
             node = modify ? kernel.files.writable(path, !truncate) : node;
             if (truncate && node.type == FileType.FILE) {
                 resize(node, 0);
@@ -295,7 +300,7 @@ final class FileCalls {
     long getdents(int fd, long buffer, int size) {
         Named directory = directory(fd);
         int written = 0;
-        while (written < 32 << 10) {
+        while (written == 0 || kernel.files.charge() < LISTING_CHARGE_MAX) {
             String name = directory.position < 2
                     ? ".".repeat((int) directory.position + 1)
                     : kernel.files.nextName(directory.path, directory.listed);

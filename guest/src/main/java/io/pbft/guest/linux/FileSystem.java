@@ -28,9 +28,9 @@ final class FileSystem {
     static final int PATH_MAX = 4095;
     static final int BLOCK = 4096;
     /** The largest file of the image that can be modified. The first modification copies the whole file. */
-    private static final int COPY_MAX = 16 << 20;
+    private static final int COPY_MAX = 4 << 20;
     /** The limit for the names and nodes of the writable layer, which every snapshot encodes. */
-    private static final int METADATA_MAX = 4 << 20;
+    private static final int METADATA_MAX = 1 << 20;
 
     private static final int ENTRY_BYTES = 96;
     private static final int DELETES_PER_SNAPSHOT = 16_384;
@@ -63,10 +63,6 @@ final class FileSystem {
 
     static String toBytes(String text) {
         return new String(text.getBytes(StandardCharsets.UTF_8), StandardCharsets.ISO_8859_1);
-    }
-
-    static String fromBytes(String path) {
-        return new String(path.getBytes(StandardCharsets.ISO_8859_1), StandardCharsets.UTF_8);
     }
 
     /** Returns the content of a file that programs expect, for images that lack it. */
@@ -132,6 +128,11 @@ final class FileSystem {
         long taken = charge;
         charge = 0;
         return taken;
+    }
+
+    /** Returns the cost of the current system call so far. */
+    long charge() {
+        return charge;
     }
 
     long dirtyBytes() {
@@ -205,13 +206,18 @@ final class FileSystem {
     /** Returns the first name in a directory that sorts after the given one, or null. */
     @Nullable
     String nextName(String directory, String after) {
-        String name = after;
-        do {
-            String written = nextName(upper, child(directory, ""), name);
-            name = nextName(lower, child(directory, ""), name);
-            name = name == null || (written != null && written.compareTo(name) < 0) ? written : name;
-        } while (name != null && find(child(directory, name)) == null);
-        return name;
+        String prefix = child(directory, "");
+        String written = nextName(upper, prefix, after);
+        String original = nextName(lower, prefix, after);
+        while (true) {
+            String name = original == null || (written != null && written.compareTo(original) < 0) ? written : original;
+            if (name == null || find(prefix + name) != null) {
+                return name;
+            }
+            // Searching a layer can skip many entries, so neither search is repeated.
+            written = name.equals(written) ? nextName(upper, prefix, name) : written;
+            original = name.equals(original) ? nextName(lower, prefix, name) : original;
+        }
     }
 
     private @Nullable String nextName(NavigableMap<String, Node> layer, String prefix, String after) {

@@ -4,7 +4,6 @@ import io.pbft.guest.cpu.Memory;
 import io.pbft.guest.cpu.Processor;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.List;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -20,7 +19,6 @@ import org.jspecify.annotations.Nullable;
 public final class Guest {
     public static final int SIGKILL = 9;
     public static final int SIGTERM = 15;
-    private static final int PART_BYTES = 16 << 10;
 
     /**
      * The end of a process.
@@ -54,7 +52,7 @@ public final class Guest {
         for (byte[] part; (part = store.get(partKey(parts.size()))) != null; ) {
             parts.add(part);
         }
-        ByteBuffer encoded = ByteBuffer.allocate(parts.size() * PART_BYTES);
+        ByteBuffer encoded = ByteBuffer.allocate(parts.size() * Coder.PART_BYTES);
         parts.forEach(encoded::put);
         guest.kernel.code(Coder.decoder(encoded.array()));
         return guest;
@@ -223,16 +221,12 @@ public final class Guest {
 
     /** Writes all changes to the store. */
     public void snapshot() {
-        Coder coder = Coder.encoder();
+        int[] parts = {0};
+        Coder coder = Coder.encoder(part -> store.put(partKey(parts[0]++), part));
         kernel.code(coder);
-        byte[] encoded = coder.encoded();
-        int index = 0;
-        for (int start = 0; start < encoded.length; start += PART_BYTES) {
-            store.put(
-                    partKey(index++), Arrays.copyOfRange(encoded, start, Math.min(start + PART_BYTES, encoded.length)));
-        }
-        while (store.get(partKey(index)) != null) {
-            store.delete(partKey(index++));
+        coder.flush();
+        for (int index = parts[0]; store.get(partKey(index)) != null; index++) {
+            store.delete(partKey(index));
         }
     }
 

@@ -59,7 +59,7 @@ final class Kernel {
         exit = null;
         cpuNanos = 0;
         files.mount(image, program.filesMax());
-        space.reset(program.memoryMax());
+        space.limit(program.memoryMax());
         process.reset();
         signals.reset();
         paths.reset();

@@ -91,7 +91,8 @@ final class Loader {
     }
 
     private Failure failure(String cause) {
-        return new Failure("Cannot load " + FileSystem.fromBytes(loading) + " because " + cause + ".");
+        // The path is not decoded, because Java versions may differ in how they replace invalid UTF-8.
+        return new Failure("Cannot load " + loading.replaceAll("[^ -~]", "?") + " because " + cause + ".");
     }
 
     private void check(boolean condition, String cause) throws Failure {

@@ -20,10 +20,10 @@ import org.jspecify.annotations.Nullable;
 
 /** Creates sockets and pipes on a network that has only a loopback interface, and accepts connections from outside. */
 final class Network {
-    // Together, these limits bound all buffers to 2 * 8 MiB + 6,144 * 4 KiB = 40 MiB.
-    static final int CONNECTIONS_MAX = 2048;
-    private static final int SOCKETS_MAX = 6144;
-    private static final int BUFFERS_SOFT_MAX = 8 << 20;
+    // Together, these limits bound all buffers to 2 * 4 MiB + 3,072 * 4 KiB = 20 MiB.
+    static final int CONNECTIONS_MAX = 1024;
+    private static final int SOCKETS_MAX = 3072;
+    private static final int BUFFERS_SOFT_MAX = 4 << 20;
     private static final int INBOUND_WINDOW = 64 << 10;
     private static final int PIPE_WINDOW = 64 << 10;
 

@@ -2,42 +2,86 @@ package io.pbft.guest.machine;
 
 import io.pbft.checkpoint.State;
 import io.pbft.guest.wire.Fields;
+import io.pbft.protocol.wire.WireReader;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
 
 /**
- * Limits the instructions that all guests together execute in one batch, so that no guest can occupy a replica long
- * enough to stall other services or cause a view change. Once the main budget is spent, each further step gets a small
- * grant from a reserve, so that a busy guest cannot starve the others.
+ * Limits the work that the service does in one batch, so that it cannot occupy a replica long enough to stall other
+ * services or cause a view change. Work is measured in instructions. Once the main budget is spent, each account still
+ * gets small grants from its own reserve, so that a busy guest cannot starve the others.
+ *
+ * <p>A charge is lost if its operation is rolled back. An operation must therefore fail before it does expensive work, or
+ * not at all.
  */
 final class BatchBudget {
     static final long MAIN = 2_000_000;
-    static final long RESERVE = 2_000_000;
+    static final long RESERVE = 200_000;
     static final long RESERVE_GRANT = 50_000;
+
+    // The accounts other than the guests, whose names cannot contain a space.
+    static final String INSPECTION = " inspection";
+    static final String COLLECTION = " collection";
 
     private final State state;
     private final long seq;
-    private long spent;
+    private final String account;
+    private final Map<String, Long> reserveSpent = new TreeMap<>();
+    private long mainSpent;
+    private boolean snapshotTaken;
 
-    BatchBudget(State state, long seq) {
+    BatchBudget(State state, long seq, String account) {
         this.state = state;
         this.seq = seq;
-        this.spent = state.get(Keys.BUDGET)
+        this.account = account;
+        state.get(Keys.BUDGET)
                 .filter(value -> value.getLong(0) == seq)
-                .map(value -> value.getLong(Long.BYTES))
-                .orElse(0L);
+                .ifPresent(value -> read(WireReader.ofViews(value)));
     }
 
-    /** Returns the instructions that the next step may execute. */
+    /** Returns the instructions that the next operation may execute. If there are none, it must not run. */
     long grant() {
-        return spent >= MAIN + RESERVE ? 0 : Math.max(MAIN - spent, RESERVE_GRANT);
+        return reserveSpent.getOrDefault(account, 0L) >= RESERVE ? 0 : Math.max(MAIN - mainSpent, RESERVE_GRANT);
+    }
+
+    /** Returns false once the batch contains a snapshot, so that the pauses of several guests do not add up. */
+    boolean allowsSnapshot() {
+        return !snapshotTaken;
+    }
+
+    void chargeSnapshot() {
+        snapshotTaken = true;
+        save();
     }
 
     void charge(long instructions) {
-        if (instructions > 0) {
-            spent += instructions;
-            state.put(Keys.BUDGET, Fields.encode(out -> {
-                out.i64(seq);
-                out.i64(spent);
-            }));
+        long fromMain = Math.min(instructions, MAIN - mainSpent);
+        mainSpent += fromMain;
+        if (instructions > fromMain) {
+            reserveSpent.merge(account, instructions - fromMain, Long::sum);
+        }
+        save();
+    }
+
+    private void save() {
+        state.put(Keys.BUDGET, Fields.encode(out -> {
+            out.i64(seq);
+            out.i64(mainSpent);
+            out.bool(snapshotTaken);
+            Fields.putList(out, List.copyOf(reserveSpent.entrySet()), spent -> {
+                Fields.putText(out, spent.getKey());
+                out.i64(spent.getValue());
+            });
+        }));
+    }
+
+    private void read(WireReader in) {
+        in.i64("seq");
+        mainSpent = in.i64("spent");
+        snapshotTaken = in.bool("snapshot");
+        for (int left = Fields.number(in, "accounts"); left > 0; left--) {
+            reserveSpent.put(Fields.text(in, "account"), in.i64("spent"));
         }
     }
 }

@@ -46,12 +46,8 @@ final class CachedGuest {
     void attach(@Nullable State current, long bytes) {
         state = current;
         cacheBytes = bytes;
-    }
-
-    /** Evicts the unchanged pages if they exceed their share of the heap, even if the guest is idle. */
-    void trim() {
-        if (guest != null && guest.memory().cachedBytes() > cacheBytes) {
-            guest.memory().evictCleanPages();
+        if (guest != null) {
+            guest.memory().limitCache(bytes);
         }
     }
 
@@ -97,6 +93,7 @@ final class CachedGuest {
         if (head.starts == 0) {
             space = definition.space();
             guest = Guest.create(image, new SnapshotStore());
+            guest.memory().limitCache(cacheBytes);
         }
         guest().start(image, definition.program(), timeMillis, seed.toBytes().toByteArray());
         head.extend(definition.encode());
@@ -107,7 +104,6 @@ final class CachedGuest {
     /** Executes an entry on the loaded guest, without writing to the state. */
     LogEntry.Effect execute(LogEntry entry) {
         digest = null;
-        guest().memory().limitCache(cacheBytes);
         if (!guest().memory().verifyCleanPage()) {
             listener.pageRepaired(name);
         }

@@ -9,7 +9,9 @@ import io.pbft.guest.wire.Fields;
 import io.pbft.guest.wire.GuestLimits;
 import io.pbft.guest.wire.GuestRequest;
 import io.pbft.guest.wire.Launch;
-import io.pbft.protocol.Rights;
+import io.pbft.guest.wire.SocketOutput;
+import io.pbft.guest.wire.StepResult;
+import io.pbft.protocol.Limits;
 import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
 import java.util.List;
@@ -25,6 +27,15 @@ import java.util.function.Consumer;
 public final class GuestMachine implements StateMachine {
     private static final Launch DEFAULTS =
             new Launch(Digest.ZERO, List.of(), List.of(), GuestLimits.MEMORY_BYTES_DEFAULT);
+
+    /**
+     * The result of an operation that does not run because its real result might not fit. The client receives {@code
+     * RESULTS_FULL} either way, but a rollback after running would erase the charge and make the guest reload.
+     */
+    private static final Bytes TOO_LARGE = Bytes.wrap(new byte[Limits.RESULT_BYTES_MAX]);
+
+    private static final long INSPECTION_CHARGE = 50_000;
+    private static final long COLLECTION_CHARGE = 500_000;
 
     private final SnapshotPolicy policy;
     private final long cacheBytes;
@@ -44,10 +55,7 @@ public final class GuestMachine implements StateMachine {
 
     @Override
     public Bytes apply(Operation operation, State state) {
-        if (!operation.rights().equals(Rights.ALL)) {
-            throw new IllegalStateException("Client " + operation.client()
-                    + " cannot use guests, because its permissions are restricted. Use an unrestricted client");
-        }
+        Permissions.requireUser(operation);
         GuestRequest request = GuestRequest.decode(operation.payloadView());
         try {
             return execute(request, operation, state);
@@ -62,10 +70,26 @@ public final class GuestMachine implements StateMachine {
     }
 
     private Bytes execute(GuestRequest request, Operation operation, State state) {
-        Images images = new Images(state, operation.client());
         if (request instanceof GuestRequest.Step step) {
-            return supervisor(step.name(), operation, state).step(step).encode();
-        } else if (request instanceof GuestRequest.Prepare prepare) {
+            int space = operation.resultBytesMax()
+                    - StepResult.HEADER_BYTES
+                    - step.inputs().size() * SocketOutput.HEADER_BYTES;
+            if (space <= SocketOutput.HEADER_BYTES) {
+                return TOO_LARGE;
+            }
+            return supervisor(step.name(), operation, state)
+                    .step(step, Math.min(space, GuestLimits.STEP_BYTES_MAX))
+                    .encode();
+        } else if (request instanceof GuestRequest.Inspection inspection) {
+            return operation.resultBytesMax() < TOO_LARGE.size() ? TOO_LARGE : inspect(inspection, operation, state);
+        }
+        Permissions.requireCreator(operation);
+        return manage(request, operation, state);
+    }
+
+    private Bytes manage(GuestRequest request, Operation operation, State state) {
+        Images images = new Images(state, operation.client());
+        if (request instanceof GuestRequest.Prepare prepare) {
             boolean complete = images.prepare(prepare, operation.timeMillis());
             return Fields.encode(out -> out.bool(complete));
         } else if (request instanceof GuestRequest.Upload upload) {
@@ -73,24 +97,36 @@ public final class GuestMachine implements StateMachine {
         } else if (request instanceof GuestRequest.Start start) {
             return launch(operation, state, () -> start(start, operation, state, images));
         } else if (request instanceof GuestRequest.Stop stop) {
-            owned(stop.name(), operation, state);
+            Permissions.requireOwnerOrOperator(operation, Definition.of(state, stop.name()), stop.name());
             supervisor(stop.name(), operation, state).stop();
         } else if (request instanceof GuestRequest.Restart restart) {
             Definition old = owned(restart.name(), operation, state);
             return launch(operation, state, () -> restart(restart, old, operation, state, images));
         } else if (request instanceof GuestRequest.Remove remove) {
             remove(remove.name(), operation, state, images);
-        } else if (request instanceof GuestRequest.Collect) {
-            images.expire(operation.timeMillis());
-            boolean more = Spaces.collect(state);
-            return Fields.encode(out -> out.bool(more));
         } else {
-            return inspect(request, operation, state);
+            boolean more = collect(operation, state, images);
+            return Fields.encode(out -> out.bool(more));
         }
         return Bytes.EMPTY;
     }
 
-    private Bytes inspect(GuestRequest request, Operation operation, State state) {
+    private static boolean collect(Operation operation, State state, Images images) {
+        BatchBudget budget = new BatchBudget(state, operation.seq(), BatchBudget.COLLECTION);
+        if (budget.grant() == 0) {
+            return true;
+        }
+        budget.charge(COLLECTION_CHARGE);
+        images.expire(operation.timeMillis());
+        return Spaces.collect(state);
+    }
+
+    private Bytes inspect(GuestRequest.Inspection request, Operation operation, State state) {
+        BatchBudget budget = new BatchBudget(state, operation.seq(), BatchBudget.INSPECTION);
+        if (budget.grant() == 0) {
+            throw new IllegalStateException("Too many clients are inspecting guests at the same time. Try again");
+        }
+        budget.charge(INSPECTION_CHARGE);
         if (request instanceof GuestRequest.Status status) {
             return supervisor(status.name(), operation, state).status().encode();
         } else if (request instanceof GuestRequest.Log log) {
@@ -101,10 +137,10 @@ public final class GuestMachine implements StateMachine {
             byte[] content = supervisor(read.name(), operation, state)
                     .guest()
                     .readFile(read.path(), read.position(), GuestLimits.STEP_BYTES_MAX);
-            if (content == null) {
-                throw new IllegalArgumentException("The guest " + read.name() + " has no regular file " + read.path());
-            }
-            return Bytes.wrap(content);
+            return Fields.encode(out -> {
+                out.bool(content != null);
+                out.bytes(content == null ? Bytes.EMPTY : Bytes.wrap(content));
+            });
         }
         List<String> names = List.copyOf(Definition.all(state).keySet());
         return Fields.encode(out -> Fields.putWords(out, names));
@@ -148,9 +184,10 @@ public final class GuestMachine implements StateMachine {
         return new Definition(operation.client(), space, image.space(), image.chunks(), launch);
     }
 
-    /** Works without loading the guest, so that its owner can always get rid of it. */
+    /** Works without loading the guest, so that it can always be removed. */
     private void remove(String name, Operation operation, State state, Images images) {
-        Definition definition = owned(name, operation, state);
+        Definition definition = Definition.of(state, name);
+        Permissions.requireOwnerOrOperator(operation, definition, name);
         state.delete(Keys.definition(name));
         state.delete(Keys.head(name));
         Spaces.discard(state, definition.space());
@@ -160,10 +197,7 @@ public final class GuestMachine implements StateMachine {
 
     private static Definition owned(String name, Operation operation, State state) {
         Definition definition = Definition.of(state, name);
-        if (definition.owner() != operation.client()) {
-            throw new IllegalStateException("Only client " + definition.owner()
-                    + " may do this, because it started the guest " + name + ". Use that client");
-        }
+        Permissions.requireOwner(operation, definition, name);
         return definition;
     }
 
@@ -193,7 +227,6 @@ public final class GuestMachine implements StateMachine {
     private void detach() {
         for (CachedGuest cache : caches.values()) {
             cache.attach(null, cacheBytes / caches.size());
-            cache.trim();
         }
     }
 }

@@ -4,9 +4,11 @@ import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
+import io.pbft.guest.image.PackedImage;
 import io.pbft.guest.wire.Fields;
 import io.pbft.guest.wire.GuestLimits;
 import io.pbft.guest.wire.GuestRequest;
+import io.pbft.protocol.MalformedMessage;
 import java.util.List;
 import java.util.Optional;
 
@@ -70,9 +72,23 @@ final class Images {
         Bytes key = Keys.chunk(image.space(), request.index());
         if (state.get(key).isEmpty()) {
             state.put(key, request.chunk());
-            save(
-                    request.image(),
-                    new Stored(image.space(), image.chunks(), image.received() + 1, image.announcedMillis()));
+            Stored updated = new Stored(image.space(), image.chunks(), image.received() + 1, image.announcedMillis());
+            save(request.image(), updated);
+            if (updated.received() == updated.chunks() && !isValid(updated)) {
+                release(request.image());
+            }
+        }
+    }
+
+    /** Checks an image once. A start that failed after reading the index could be repeated at no cost to the client. */
+    private boolean isValid(Stored image) {
+        try {
+            var unused = new PackedImage(
+                    image.chunks(),
+                    index -> state.get(Keys.chunk(image.space(), index)).orElseThrow());
+            return true;
+        } catch (IllegalArgumentException | MalformedMessage e) {
+            return false;
         }
     }
 
@@ -81,25 +97,32 @@ final class Images {
     }
 
     private static IllegalStateException missing() {
-        return new IllegalStateException("The image is incomplete or has expired. Upload it again");
+        return new IllegalStateException("The image is incomplete, is invalid or has expired. Upload it again");
     }
 
     /** Deletes an image of this client, unless a guest uses it. */
     void release(Digest digest) {
-        find(digest).ifPresent(image -> deleteIfUnused(Keys.image(client, digest), image));
+        find(digest).ifPresent(image -> deleteIfUnused(Keys.image(client, digest), image, usedSpaces()));
     }
 
     void expire(long timeMillis) {
+        List<Long> used = usedSpaces();
         for (StateView.Entry entry : all()) {
             Stored image = Stored.decode(entry.value());
             if (timeMillis - image.announcedMillis() >= RETENTION_MILLIS) {
-                deleteIfUnused(entry.key(), image);
+                deleteIfUnused(entry.key(), image, used);
             }
         }
     }
 
-    private void deleteIfUnused(Bytes key, Stored image) {
-        if (Definition.all(state).values().stream().noneMatch(guest -> guest.imageSpace() == image.space())) {
+    private List<Long> usedSpaces() {
+        return Definition.all(state).values().stream()
+                .map(Definition::imageSpace)
+                .toList();
+    }
+
+    private void deleteIfUnused(Bytes key, Stored image, List<Long> used) {
+        if (!used.contains(image.space())) {
             state.delete(key);
             Spaces.discard(state, image.space());
         }

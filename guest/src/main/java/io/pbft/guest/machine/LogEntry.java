@@ -19,6 +19,7 @@ import java.util.TreeSet;
 /**
  * Everything that happens to a guest in one step. The first execution and a replay both call {@link #execute}.
  *
+ * @param outputBytes the space in the result for the output of the guest, including a header for each connection
  * @param signal the signal to send, or 0
  * @param serial the session that receives output, or 0
  * @param ended the sessions whose connections are closed
@@ -27,6 +28,7 @@ record LogEntry(
         long timeMillis,
         Digest seed,
         long budget,
+        int outputBytes,
         int signal,
         int client,
         int serial,
@@ -51,7 +53,7 @@ record LogEntry(
 
     /** Returns an entry that kills the process instead of running it. */
     LogEntry asKill() {
-        return new LogEntry(timeMillis, seed, 0, Guest.SIGKILL, client, serial, inputs, blocked, ended);
+        return new LogEntry(timeMillis, seed, 0, outputBytes, Guest.SIGKILL, client, serial, inputs, blocked, ended);
     }
 
     Effect execute(Guest guest) {
@@ -99,13 +101,13 @@ record LogEntry(
         }
         // Start at a different connection in each step, so that a large response cannot starve the others.
         Collections.rotate(ready, (int) seed.prefix());
-        int space = GuestLimits.STEP_BYTES_MAX;
+        int space = outputBytes - SocketOutput.HEADER_BYTES;
         int served = 0;
         for (; served < Math.min(ready.size(), GuestLimits.STEP_CONNECTIONS_MAX) && space > 0; served++) {
             int connection = ready.get(served);
             long id = id(connection);
             byte[] data = guest.receive(id, space);
-            space -= data.length;
+            space -= data.length + SocketOutput.HEADER_BYTES;
             SocketOutput.End end = SocketOutput.End.NONE;
             if (guest.ended(id)) {
                 end = guest.closed(id) ? SocketOutput.End.CLOSE : SocketOutput.End.SHUTDOWN;
@@ -119,7 +121,7 @@ record LogEntry(
         }
         accepted.forEach((connection, count) -> outputs.add(new SocketOutput(
                 connection, count, guest.capacity(id(connection)), Bytes.EMPTY, SocketOutput.End.NONE)));
-        return space == 0 || served < ready.size();
+        return (served > 0 && space <= 0) || served < ready.size();
     }
 
     Bytes encode() {
@@ -127,6 +129,7 @@ record LogEntry(
             out.i64(timeMillis);
             out.digest(seed);
             out.i64(budget);
+            out.u32(outputBytes);
             out.u8(signal);
             out.u32(client);
             out.u32(serial);
@@ -141,6 +144,7 @@ record LogEntry(
                 in.i64("time"),
                 in.digest("seed"),
                 in.i64("budget"),
+                Fields.number(in, "output"),
                 in.u8("signal", 0xFF),
                 Fields.number(in, "client"),
                 Fields.number(in, "serial"),

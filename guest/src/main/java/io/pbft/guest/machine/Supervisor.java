@@ -18,6 +18,12 @@ final class Supervisor {
     /** The minimum time between two automatic starts of a program. */
     static final long RESTART_MILLIS = 1_000;
 
+    /** The cost of a step in addition to its instructions. It covers scanning the connections and writing the log. */
+    static final long STEP_CHARGE = 10_000;
+
+    /** The number of bytes that a guest can change or send for the cost of one instruction. */
+    private static final int BYTES_PER_INSTRUCTION = 4;
+
     private static final int TEXT_CHARS_MAX = 300;
     private static final int CALLS_SHOWN_MAX = 256;
 
@@ -72,14 +78,19 @@ final class Supervisor {
     }
 
     void stop() {
+        if (head.stopping) {
+            // Only steps take snapshots, so repeated requests must not extend the log.
+            return;
+        }
         cache.load(head);
         head.stopping = true;
         run(new LogEntry(
-                operation.timeMillis(), operation.seed(), 0, Guest.SIGTERM, 0, 0, List.of(), List.of(), List.of()));
+                operation.timeMillis(), operation.seed(), 0, 0, Guest.SIGTERM, 0, 0, List.of(), List.of(), List.of()));
         cache.commit(head);
     }
 
-    StepResult step(GuestRequest.Step step) {
+    /** Runs a step whose result has space for {@code outputBytes} of output. */
+    StepResult step(GuestRequest.Step step, int outputBytes) {
         Sessions.Session session = null;
         if (step.session() != 0) {
             session = head.sessions.admit(step, operation.client());
@@ -87,33 +98,57 @@ final class Supervisor {
                 return StepResult.OUT_OF_SEQUENCE;
             }
         }
-        List<Integer> ended = head.sessions.advance(operation.timeMillis(), session, step.last());
-        if (cache.load(head).exit() != null && millisUntilDue() == 0 && head.maySnapshot(operation.seq())) {
-            boot(Definition.of(state, name));
+        BatchBudget budget = new BatchBudget(state, operation.seq(), name);
+        if (budget.grant() == 0) {
+            return StepResult.DEFERRED;
         }
-        BatchBudget budget = new BatchBudget(state, operation.seq());
-        // If a snapshot is still due from an earlier step, it had to be postponed, and the guest waits for it.
-        long grant = isSnapshotDue() ? 0 : budget.grant();
+        boolean restart = cache.load(head).exit() != null && millisUntilDue() == 0;
+        if (maySnapshot(budget) && (restart || isSnapshotDue())) {
+            budget.chargeSnapshot();
+            if (restart) {
+                boot(Definition.of(state, name));
+            } else {
+                snapshot();
+            }
+        } else if (isSnapshotDue()) {
+            return StepResult.DEFERRED;
+        }
+        List<Integer> ended = head.sessions.advance(operation.timeMillis(), session, step.last());
         LogEntry.Effect effect = run(new LogEntry(
                 operation.timeMillis(),
                 operation.seed(),
-                grant,
+                grant(budget),
+                outputBytes,
                 0,
                 operation.client(),
                 session == null ? 0 : session.serial,
                 step.inputs(),
                 step.blocked(),
                 ended));
-        budget.charge(effect.instructions());
+        int sent = effect.outputs().stream()
+                .mapToInt(output -> output.data().size())
+                .sum();
+        budget.charge(STEP_CHARGE + effect.instructions() + sent / BYTES_PER_INSTRUCTION);
         if (effect.instructions() > 0) {
             notifyOthers(session == null ? 0 : session.serial);
         }
-        if (isSnapshotDue() && head.maySnapshot(operation.seq())) {
+        if (isSnapshotDue() && maySnapshot(budget)) {
+            budget.chargeSnapshot();
             snapshot();
         }
         cache.commit(head);
         boolean busy = effect.truncated() || cache.guest().runnable();
         return new StepResult(true, busy, millisUntilDue(), effect.outputs());
+    }
+
+    private boolean maySnapshot(BatchBudget budget) {
+        return budget.allowsSnapshot() && head.maySnapshot(operation.seq());
+    }
+
+    /** Keeps the dirty pages close to their threshold if they would have to wait on the heap for a snapshot. */
+    private long grant(BatchBudget budget) {
+        long headroom = Math.max(0, policy.dirtyBytes() - cache.guest().dirtyBytes()) / BYTES_PER_INSTRUCTION;
+        return maySnapshot(budget) ? budget.grant() : Math.min(budget.grant(), headroom + BatchBudget.RESERVE_GRANT);
     }
 
     private LogEntry.Effect run(LogEntry entry) {

@@ -4,8 +4,8 @@ import java.util.regex.Pattern;
 
 /** The limits of the guest service. They affect replicated results, so all replicas need the same values. */
 public final class GuestLimits {
-    public static final int GUESTS_MAX = 8;
-    public static final int IMAGES_MAX = 16;
+    public static final int GUESTS_MAX = 4;
+    public static final int IMAGES_MAX = 8;
     public static final int CHUNK_BYTES = 64 << 10;
     public static final int CHUNKS_MAX = 4_096;
     public static final long IMAGE_BYTES_MAX = (long) CHUNKS_MAX * CHUNK_BYTES;

@@ -11,6 +11,9 @@ public sealed interface GuestRequest {
     /** The name of the service in a cluster. */
     String SERVICE = "guest";
 
+    /** The key prefix with which administrators permit a client to create guests. All event keys start with it. */
+    Bytes GRANT = Bytes.utf8("pbft/guests");
+
     /** Writes the request's code and fields. */
     void put(WireWriter out);
 
@@ -20,6 +23,12 @@ public sealed interface GuestRequest {
 
     /** Announces an upload. The result is a flag that is set if the caller has already uploaded the whole image. */
     record Prepare(Digest image, int chunks) implements GuestRequest {
+        public Prepare {
+            if (chunks < 1) {
+                throw new IllegalArgumentException("An image has at least one chunk");
+            }
+        }
+
         @Override
         public void put(WireWriter out) {
             out.u8(0);
@@ -104,7 +113,7 @@ public sealed interface GuestRequest {
         }
     }
 
-    /** Sends SIGTERM and disables automatic restarts. Only for the owner. */
+    /** Sends SIGTERM and disables automatic restarts. Only for the owner and client 0. */
     record Stop(String name) implements GuestRequest {
         @Override
         public void put(WireWriter out) {
@@ -124,7 +133,7 @@ public sealed interface GuestRequest {
         }
     }
 
-    /** Deletes a guest immediately. Only for the owner. */
+    /** Deletes a guest immediately. Only for the owner and client 0. */
     record Remove(String name) implements GuestRequest {
         @Override
         public void put(WireWriter out) {
@@ -140,8 +149,11 @@ public sealed interface GuestRequest {
         }
     }
 
+    /** A request that changes no guest. */
+    sealed interface Inspection extends GuestRequest {}
+
     /** Returns the names of all guests. */
-    record Names() implements GuestRequest {
+    record Names() implements Inspection {
         @Override
         public void put(WireWriter out) {
             out.u8(8);
@@ -149,7 +161,7 @@ public sealed interface GuestRequest {
     }
 
     /** Returns a {@link GuestStatus}. */
-    record Status(String name) implements GuestRequest {
+    record Status(String name) implements Inspection {
         @Override
         public void put(WireWriter out) {
             begin(out, 9, name);
@@ -157,15 +169,18 @@ public sealed interface GuestRequest {
     }
 
     /** Returns the end of the guest's standard output and standard error. Only for the owner. */
-    record Log(String name) implements GuestRequest {
+    record Log(String name) implements Inspection {
         @Override
         public void put(WireWriter out) {
             begin(out, 10, name);
         }
     }
 
-    /** Returns {@link GuestLimits#STEP_BYTES_MAX} bytes of a file, or fewer at its end. Only for the owner. */
-    record ReadFile(String name, String path, long position) implements GuestRequest {
+    /**
+     * Returns a flag that is set if the file exists, and {@link GuestLimits#STEP_BYTES_MAX} bytes of it, or fewer at its
+     * end. Only for the owner.
+     */
+    record ReadFile(String name, String path, long position) implements Inspection {
         @Override
         public void put(WireWriter out) {
             begin(out, 11, name);
@@ -176,7 +191,7 @@ public sealed interface GuestRequest {
 
     /** Returns the key of the event that notifies a session of output that a step of another session produced. */
     static Bytes wakeKey(long session) {
-        return Fields.encode(out -> out.i64(session));
+        return GRANT.concat(Fields.encode(out -> out.i64(session)));
     }
 
     /** Decodes untrusted bytes. The request shares memory with them. */

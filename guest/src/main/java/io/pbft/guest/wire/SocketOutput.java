@@ -11,6 +11,9 @@ import io.pbft.protocol.wire.WireWriter;
  * @param capacity how much further input the guest can accept
  */
 public record SocketOutput(int connection, int accepted, int capacity, Bytes data, End end) {
+    /** The encoded size of an output without data. */
+    public static final int HEADER_BYTES = 17;
+
     /** What follows the data. */
     public enum End {
         NONE,

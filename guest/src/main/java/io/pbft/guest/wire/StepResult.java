@@ -6,12 +6,19 @@ import java.util.List;
 /**
  * The result of a {@link GuestRequest.Step}.
  *
- * @param executed false if the session has expired or the step's number is not the next one. The step then had no effect
+ * @param executed false if the step had no effect; see {@link #OUT_OF_SEQUENCE} and {@link #DEFERRED}
  * @param busy whether the guest has work or output left, so that the next step should follow immediately
  * @param waitMillis the time until the guest's next timer is due
  */
 public record StepResult(boolean executed, boolean busy, int waitMillis, List<SocketOutput> outputs) {
+    /** The session has expired, or the step's number is not the next one. */
     public static final StepResult OUT_OF_SEQUENCE = new StepResult(false, false, 0, List.of());
+
+    /** The guest cannot run in this batch. The limits count batches, so the step should be sent again immediately. */
+    public static final StepResult DEFERRED = new StepResult(false, true, 0, List.of());
+
+    /** The encoded size of a result without outputs. */
+    public static final int HEADER_BYTES = 10;
 
     public StepResult {
         outputs = List.copyOf(outputs);

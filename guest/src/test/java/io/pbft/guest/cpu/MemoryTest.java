@@ -112,36 +112,94 @@ class MemoryTest {
     }
 
     @Test
-    void fetchingInstructionsKeepsTheCacheBoundedAndChangesNoCharge() {
-        long limit = 1 << 20;
-        memory.map(0, Memory.EXECUTABLE_BYTES_MAX, READ | EXECUTE, 0, 0);
-        memory.limitCache(limit);
-        memory.readByte(PAGE);
-        memory.takeCharge();
-        long peak = 0;
-        for (long pc = 0; pc < Memory.EXECUTABLE_BYTES_MAX; pc += PAGE) {
-            memory.fetch(pc);
-            peak = Math.max(peak, memory.cachedBytes());
+    void hostNeverLoadsMorePagesThanTheGuestHasPaidFor() {
+        long[] loads = {0};
+        Memory counted = new Memory(
+                new PageSource() {
+                    @Override
+                    public void readFile(long file, long offset, byte[] into) {
+                        loads[0]++;
+                    }
+
+                    @Override
+                    public void readStored(long address, byte[] into) {
+                        throw new AssertionError("No page is written");
+                    }
+                },
+                0);
+        long size = Memory.EXECUTABLE_BYTES_MAX / 8;
+        counted.map(0, 16 * size, READ, 0, 0);
+        counted.limitCache(0);
+        Random random = new Random(1);
+        long code = 0;
+        for (int i = 0; i < 200; i++) {
+            switch (i == 0 ? 0 : random.nextInt(6)) {
+                case 0 -> {
+                    counted.protect(code, size, READ);
+                    code = (code + size) % (16 * size);
+                    counted.protect(code, size, READ | EXECUTE);
+                }
+                case 1 -> counted.discard(code, size);
+                case 2 -> assertThat(counted.protect(0, Memory.SIZE, READ)).isFalse();
+                case 3 -> counted.snapshot(store);
+                default -> {
+                    long start = random.nextInt(16) * size;
+                    for (long address = start; address < start + size; address += PAGE) {
+                        counted.readByte(address);
+                    }
+                }
+            }
+            for (long pc = code; pc < code + size; pc += PAGE) {
+                counted.fetch(pc);
+            }
+            assertThat(counted.takeCharge()).as("round %d", i).isGreaterThanOrEqualTo(loads[0] * Memory.READ_CHARGE);
+            assertThat(counted.cachedBytes()).isLessThanOrEqualTo(size + Memory.RECENT_PAGES_MAX * PAGE);
+            loads[0] = 0;
         }
-        assertThat(peak).isEqualTo(limit + Memory.CODE_RESERVE_BYTES + PAGE);
-        assertThat(memory.fetch(0)).isEqualTo(0x0101);
-        assertThat(memory.readByte(PAGE)).isEqualTo((byte) 2);
-        assertThat(memory.takeCharge()).isZero();
     }
 
     @Test
-    void fetchSeesAWriteToAPageThatAnotherFetchEvicted() {
-        memory.map(0, 2 * Memory.CODE_RESERVE_BYTES, WRITE | EXECUTE, 0, 0);
-        memory.limitCache(0);
-        for (long pc = PAGE; pc < Memory.CODE_RESERVE_BYTES; pc += PAGE) {
-            memory.fetch(pc);
+    void pagesThatShareATlbSlotAreChargedForEachMiss() {
+        long other = 1L << 32;
+        memory.map(0, other + PAGE, WRITE);
+        memory.writeLong(0, 1);
+        memory.takeCharge();
+        for (int i = 0; i < 10; i++) {
+            memory.readLong(other);
+            memory.writeLong(0, 1);
+            memory.readLong(0);
         }
-        assertThat(memory.fetch(0)).isEqualTo(0x0101);
-        memory.fetch(Memory.CODE_RESERVE_BYTES + PAGE);
-        assertThat(memory.cachedBytes()).isEqualTo(PAGE);
+        assertThat(memory.takeCharge()).isEqualTo(20L * Memory.MISS_CHARGE);
+    }
 
+    @Test
+    void fetchSeesAWriteToAPageThatWasEvicted() {
+        memory.map(0, PAGE, WRITE | EXECUTE, 0, 0);
+        assertThat(memory.fetch(0)).isEqualTo(0x0101);
+        memory.evictCleanPages();
         memory.writeShort(0, (short) 0x0505);
         assertThat(memory.fetch(0)).isEqualTo(0x0505);
+    }
+
+    @Test
+    void releasedPagesAreDeletedOverSeveralSnapshots() {
+        int pages = Pages.DELETES_PER_SNAPSHOT + 100;
+        memory.limit(pages * PAGE);
+        memory.map(0, pages * PAGE, WRITE);
+        for (int i = 0; i < pages; i++) {
+            memory.writeLong(i * PAGE, 1);
+        }
+        memory.snapshot(store);
+        memory.discard(0, pages * PAGE);
+        Memory restored = Memory.restore(store, memory.snapshot(store));
+        assertThat(store.storedPages).hasSize(100);
+
+        long last = (pages - 1) * PAGE;
+        assertThat(restored.readLong(last)).isZero();
+        restored.writeLong(last + 8, 2);
+        assertThat(restored.readLong(last)).isZero();
+        restored.snapshot(store);
+        assertThat(store.storedPages).containsOnlyKeys(last);
     }
 
     @Test

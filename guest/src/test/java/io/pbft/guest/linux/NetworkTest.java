@@ -136,7 +136,7 @@ class NetworkTest {
             accepted += process.guest.capacity(id);
         }
         assertThat(process.guest.connections()).hasSize(Network.CONNECTIONS_MAX);
-        assertThat(accepted).isLessThan(16 << 20);
+        assertThat(accepted).isLessThan(8 << 20);
         assertThat(process.guest.send(0, new byte[1 << 20])).isEqualTo(64 << 10);
         assertThat(process.guest.capacity(0)).isZero();
     }
@@ -150,8 +150,8 @@ class NetworkTest {
                 buffered += process.call(Call.WRITE, process.guest.memory().readInt(BUFFER + 4L * i), BUFFER, 1 << 20);
             }
         }
-        assertThat(result).isEqualTo(-Errno.EMFILE);
-        assertThat(buffered).isBetween(8L << 20, 25L << 20);
+        assertThat(result).isEqualTo(-Errno.ENFILE);
+        assertThat(buffered).isBetween(4L << 20, 16L << 20);
         process.restart();
         assertThat(process.guest.kernel.network.bufferedBytes).isZero();
     }

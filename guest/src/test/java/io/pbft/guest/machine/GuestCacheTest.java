@@ -9,6 +9,7 @@ import io.pbft.guest.linux.TestGuests;
 import io.pbft.guest.wire.GuestRequest;
 import io.pbft.guest.wire.Launch;
 import io.pbft.guest.wire.SocketInput;
+import io.pbft.guest.wire.StepResult;
 import io.pbft.replica.Operation;
 import java.util.ArrayList;
 import java.util.List;
@@ -51,10 +52,13 @@ class GuestCacheTest {
                 default -> {}
             }
             GuestRequest request = request(random);
-            nextStep += request instanceof GuestRequest.Step ? 1 : 0;
             Operation operation = operation(request, random);
             sinceCheckpoint.add(operation);
             Bytes result = steady.apply(operation, true);
+            nextStep += request instanceof GuestRequest.Step
+                            && StepResult.decode(result).executed()
+                    ? 1
+                    : 0;
             outputBytes += result.size();
             assertThat(disturbed.apply(operation, true)).as("result %d", i).isEqualTo(result);
             assertThat(disturbed.root()).as("root %d", i).isEqualTo(steady.root());

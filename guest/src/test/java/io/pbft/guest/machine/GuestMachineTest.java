@@ -26,6 +26,8 @@ import org.junit.jupiter.api.Test;
 class GuestMachineTest {
     private static final String NAME = "counter";
 
+    private static final Rights GRANTED = new Rights(false, List.of(GuestRequest.GRANT));
+
     private final TestReplica replica = new TestReplica(SnapshotPolicy.DEFAULT);
 
     @BeforeEach
@@ -56,8 +58,28 @@ class GuestMachineTest {
     }
 
     @Test
+    void creatingAGuestNeedsAGrant() {
+        List<GuestRequest> requests = TestReplica.startRequests("other", TestGuests.counterServer(), 0);
+        replica.client = 1;
+        for (GuestRequest request : requests.subList(0, 3)) {
+            assertThatThrownBy(() -> replica.call(request)).hasMessageContaining("--prefix pbft/guests");
+        }
+        replica.rights = GRANTED;
+        requests.forEach(replica::call);
+        assertThat(replica.status("other").ports()).containsExactly(TestGuests.PORT);
+
+        replica.rights = Rights.ALL;
+        assertThatThrownBy(() -> replica.call(new GuestRequest.Restart("other", Launch.UNCHANGED)))
+                .hasMessageContaining("no permission");
+        replica.client = 0;
+        replica.call(new GuestRequest.Stop("other"));
+        replica.call(new GuestRequest.Remove("other"));
+    }
+
+    @Test
     void onlyTheOwnerManagesAGuest() {
         replica.client = 1;
+        replica.rights = GRANTED;
         for (GuestRequest request : List.of(
                 new GuestRequest.Stop(NAME),
                 new GuestRequest.Restart(NAME, Launch.UNCHANGED),
@@ -72,7 +94,11 @@ class GuestMachineTest {
     @Test
     void restrictedClientsAreRejected() {
         Operation step = replica.operation(GuestRequest.Step.idle(NAME).encode());
-        for (Rights rights : List.of(new Rights(true, List.of()), new Rights(false, List.of(Bytes.utf8("a"))))) {
+        for (Rights rights : List.of(
+                new Rights(true, List.of()),
+                new Rights(true, GRANTED.prefixes()),
+                new Rights(false, List.of(Bytes.utf8("pbft"))),
+                new Rights(false, List.of(Bytes.utf8("a"))))) {
             assertThatThrownBy(() -> replica.apply(step.withRights(rights), true))
                     .hasMessageContaining("restricted");
         }
@@ -85,14 +111,26 @@ class GuestMachineTest {
                 new GuestRequest.Upload(launch.image(), 0, Bytes.wrap(new byte[GuestLimits.CHUNK_BYTES]));
         replica.call(overwrite);
         replica.client = 1;
+        replica.rights = GRANTED;
         assertThatThrownBy(() -> replica.call(new GuestRequest.Start("copy", launch)))
                 .hasMessageContaining("Upload it again");
         replica.call(new GuestRequest.Prepare(launch.image(), 1));
         replica.call(overwrite);
         replica.client = 0;
         replica.dropCache(Long.MAX_VALUE);
-        assertThat(replica.call(new GuestRequest.ReadFile(NAME, TestGuests.PATH, 0)))
-                .isEqualTo(Bytes.wrap(TestGuests.counterServer()));
+        assertThat(replica.call(new GuestRequest.ReadFile(NAME, TestGuests.PATH, 0))
+                        .toByteArray())
+                .endsWith(TestGuests.counterServer());
+    }
+
+    @Test
+    void invalidImageIsDiscardedWhenItsUploadEnds() {
+        Digest image = Digest.of(Bytes.utf8("invalid"));
+        replica.call(new GuestRequest.Prepare(image, 1));
+        replica.call(new GuestRequest.Upload(image, 0, Bytes.wrap(new byte[GuestLimits.CHUNK_BYTES])));
+        assertThatThrownBy(() ->
+                        replica.call(new GuestRequest.Start("other", new Launch(image, List.of("/a"), List.of(), 0))))
+                .hasMessageContaining("Upload it again");
     }
 
     @Test
@@ -207,7 +245,7 @@ class GuestMachineTest {
             replica.start("guest-" + i, TestGuests.counterServer());
         }
         assertThatThrownBy(() -> replica.start("more", TestGuests.counterServer()))
-                .hasMessageContaining("already runs 8 guests");
+                .hasMessageContaining("already runs 4 guests");
         assertThatThrownBy(() -> replica.start(NAME, TestGuests.counterServer()))
                 .hasMessageContaining("already exists");
     }

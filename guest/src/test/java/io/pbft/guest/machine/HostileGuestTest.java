@@ -2,18 +2,29 @@ package io.pbft.guest.machine;
 
 import static io.pbft.guest.cpu.assembler.Assembler.A0;
 import static io.pbft.guest.cpu.assembler.Assembler.T0;
+import static io.pbft.guest.cpu.assembler.Assembler.T1;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.pbft.checkpoint.State;
 import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
 import io.pbft.guest.cpu.assembler.Assembler;
+import io.pbft.guest.cpu.assembler.ElfWriter;
 import io.pbft.guest.linux.TestGuests;
 import io.pbft.guest.wire.GuestRequest;
 import io.pbft.guest.wire.GuestStatus;
+import io.pbft.guest.wire.SocketInput;
 import io.pbft.guest.wire.SocketOutput;
 import io.pbft.guest.wire.StepResult;
 import io.pbft.replica.Operation;
+import java.io.ByteArrayOutputStream;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.nio.LongBuffer;
+import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.BeforeEach;
@@ -37,16 +48,116 @@ class HostileGuestTest {
         replica.start(HOSTILE, TestGuests.endlessLoop());
         long before = replica.status(HOSTILE).instructions();
         replica.sameBatch = true;
-        assertThat(replica.idle(HOSTILE).busy()).isTrue();
-        assertThat(replica.increment(NEIGHBOR, 2)).isEqualTo(1);
         for (int i = 0; i < 200; i++) {
             assertThat(replica.idle(HOSTILE).busy()).isTrue();
         }
-        long limit = BatchBudget.MAIN + BatchBudget.RESERVE;
+        assertThat(replica.increment(NEIGHBOR, 2)).isEqualTo(1);
         assertThat(replica.status(HOSTILE).instructions() - before)
-                .isBetween(limit - BatchBudget.RESERVE_GRANT, limit + BatchBudget.RESERVE_GRANT);
+                .isBetween(BatchBudget.MAIN, BatchBudget.MAIN + BatchBudget.RESERVE + BatchBudget.RESERVE_GRANT);
         replica.sameBatch = false;
-        assertThat(replica.increment(NEIGHBOR, 3)).isEqualTo(2);
+        assertThat(replica.idle(HOSTILE).executed()).isTrue();
+    }
+
+    @Test
+    void floodOfEmptyStepsIsDeferredWithoutEffect() {
+        replica.seq++;
+        replica.sameBatch = true;
+        int number = 2;
+        while (replica.step(NEIGHBOR, 1, number).executed()) {
+            assertThat((number++ - 2) * Supervisor.STEP_CHARGE).isLessThan(BatchBudget.MAIN + BatchBudget.RESERVE);
+        }
+        Digest root = replica.root();
+        assertThat(replica.step(NEIGHBOR, 1, number, TestReplica.oneByte())).isEqualTo(StepResult.DEFERRED);
+        assertThat(replica.root()).isEqualTo(root);
+        replica.sameBatch = false;
+        assertThat(replica.increment(NEIGHBOR, number)).isEqualTo(1);
+    }
+
+    @Test
+    void floodOfFileReadsIsLimitedEvenIfTheFileIsMissing() {
+        replica.sameBatch = true;
+        assertThatThrownBy(() -> {
+                    for (int i = 0; i < 50; i++) {
+                        replica.call(new GuestRequest.ReadFile(NEIGHBOR, "/missing", 0));
+                    }
+                })
+                .hasMessageContaining("Too many clients");
+        assertThat(replica.increment(NEIGHBOR, 2)).isEqualTo(1);
+    }
+
+    @Test
+    void clientWithoutSpaceForResultsCannotMakeTheGuestReload() {
+        ByteArrayOutputStream received = new ByteArrayOutputStream();
+        SocketInput input = new SocketInput(0, 0, Bytes.wrap(new byte[200]), SocketInput.End.NONE);
+        int number = 2;
+        for (int space = 0; received.size() < 200 * Long.BYTES; space++) {
+            assertThat(space).isLessThan(200);
+            List<SocketInput> inputs =
+                    number == 2 ? List.of(input, new SocketInput(1, 1, Bytes.EMPTY, SocketInput.End.NONE)) : List.of();
+            Operation step = replica.operation(
+                            new GuestRequest.Step(NEIGHBOR, 1, number, inputs, List.of(), false).encode())
+                    .withResultBytesMax(space);
+            Digest root = replica.root();
+            Bytes result = replica.apply(step, true);
+            if (result.size() > space) {
+                assertThat(replica.root())
+                        .as("a step that will be rolled back has no effect")
+                        .isEqualTo(root);
+            } else {
+                StepResult.decode(result)
+                        .outputs()
+                        .forEach(output -> received.writeBytes(output.data().toByteArray()));
+                number++;
+            }
+        }
+        LongBuffer counters = ByteBuffer.wrap(received.toByteArray())
+                .order(ByteOrder.LITTLE_ENDIAN)
+                .asLongBuffer();
+        for (long expected = 1; expected <= 200; expected++) {
+            assertThat(counters.get()).isEqualTo(expected);
+        }
+        assertThat(replica.notes).isEmpty();
+    }
+
+    @Test
+    void guestsTakeOneSnapshotPerBatchAndWaitWithFewDirtyPages() {
+        SnapshotPolicy policy = new SnapshotPolicy(1 << 20, Long.MAX_VALUE, Long.MAX_VALUE, Integer.MAX_VALUE, 4 << 20);
+        TestReplica busy = new TestReplica(policy);
+        Assembler writer = new Assembler().li(T0, 4_096).li(T1, ElfWriter.DATA + TestGuests.DATA_BYTES);
+        writer.label("all")
+                .li(A0, ElfWriter.DATA)
+                .label("next")
+                .sd(A0, A0, 0)
+                .add(A0, A0, T0)
+                .bne(A0, T1, "next")
+                .j("all");
+        List<String> names = new ArrayList<>(List.of("a", "b"));
+        for (String name : names) {
+            busy.seq += 10;
+            busy.start(name, TestGuests.executable(writer));
+        }
+        long before = busy.snapshots;
+        busy.sameBatch = true;
+        for (int batch = 1; batch <= 12; batch++) {
+            busy.seq++;
+            long snapshots = busy.snapshots;
+            for (int i = 0; i < 10; i++) {
+                names.forEach(busy::idle);
+            }
+            assertThat(busy.snapshots - snapshots).isLessThanOrEqualTo(1);
+            for (String name : names) {
+                busy.transact(true, state -> {
+                    busy.machine.injectFault(
+                            name,
+                            Operation.of(Bytes.EMPTY),
+                            state,
+                            memory -> assertThat(memory.dirtyBytes()).isLessThan(policy.dirtyBytes() + (256 << 10)));
+                    return true;
+                });
+            }
+            Collections.rotate(names, batch % 3);
+        }
+        assertThat(busy.snapshots - before).isGreaterThan(5);
     }
 
     @Test

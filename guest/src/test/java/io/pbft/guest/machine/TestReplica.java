@@ -14,6 +14,7 @@ import io.pbft.guest.wire.Launch;
 import io.pbft.guest.wire.SocketInput;
 import io.pbft.guest.wire.SocketOutput;
 import io.pbft.guest.wire.StepResult;
+import io.pbft.protocol.Rights;
 import io.pbft.replica.Operation;
 import io.pbft.replica.OperationView;
 import java.util.ArrayList;
@@ -35,8 +36,10 @@ final class TestReplica implements GuestListener {
     long seq;
     long timeMillis = 1_700_000_000_000L;
     int client;
+    Rights rights = Rights.ALL;
     boolean sameBatch;
     long snapshotBytes;
+    long snapshots;
 
     private final SnapshotPolicy policy;
 
@@ -52,6 +55,7 @@ final class TestReplica implements GuestListener {
     @Override
     public void snapshotTaken(String guest, long bytes) {
         snapshotBytes += bytes;
+        snapshots++;
     }
 
     @Override
@@ -76,7 +80,7 @@ final class TestReplica implements GuestListener {
 
     Operation operation(Bytes payload) {
         seq += sameBatch ? 0 : 1;
-        return new Operation(payload, client, seq, timeMillis, Digest.of(Fields.encode(out -> out.i64(seq))));
+        return new Operation(payload, client, seq, timeMillis, Digest.of(Fields.encode(out -> out.i64(seq))), rights);
     }
 
     /** Runs {@code work} as a replica runs an operation. Its writes are undone if it throws, or unless {@code keep}. */

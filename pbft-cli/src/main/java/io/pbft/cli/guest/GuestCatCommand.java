@@ -1,6 +1,8 @@
 package io.pbft.cli.guest;
 
+import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
+import io.pbft.cli.text.Screen;
 import io.pbft.cli.text.Words;
 import io.pbft.guest.front.GuestClient;
 import java.io.PrintWriter;
@@ -24,7 +26,9 @@ final class GuestCatCommand extends GuestClientCommand {
 
     @Override
     int run(GuestClient guests, PrintWriter out) {
-        guests.readFile(checked(name), Words.shown(path), part -> out.print(Words.of(part)));
+        if (!guests.readFile(checked(name), Words.shown(path), part -> out.print(Words.of(part)))) {
+            throw CliException.failed("The guest " + name + " has no regular file " + Screen.line(path));
+        }
         return Exit.OK;
     }
 }

@@ -70,6 +70,8 @@ abstract class GuestClientCommand implements Callable<Integer> {
                         + " run " + activate + " --service guest=2");
             }
             throw e;
+        } catch (GuestClient.ThrottledException e) {
+            throw CliException.failed(String.valueOf(e.getMessage()));
         } catch (NotSentException | OutcomeUnknownException e) {
             throw CliException.unreachable(
                     "The cluster did not respond in time, so the command may or may not have taken effect."

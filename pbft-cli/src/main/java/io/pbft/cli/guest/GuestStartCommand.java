@@ -14,8 +14,9 @@ import picocli.CommandLine.Mixin;
         name = "start",
         description = {
             "Upload an image and start a program from it.",
-            "The client that starts a guest becomes its owner. If the program ends during its start, the command"
-                    + " prints its output and removes the guest."
+            "This needs client 0, or a client that was added with --prefix pbft/guests. The client becomes the"
+                    + " guest's owner. If the program ends during its start, the command prints its output and"
+                    + " removes the guest."
         },
         footer = {
             "Examples:",

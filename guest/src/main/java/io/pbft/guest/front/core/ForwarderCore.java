@@ -27,7 +27,7 @@ public final class ForwarderCore {
     static final long HEARTBEAT_MILLIS = 1_000;
     static final long TIMER_MILLIS_MIN = 50;
 
-    /** Long, because a step that the replicas had to undo makes each of them reload the guest. */
+    /** The delay before a step is sent again after the cluster failed to return its result. */
     static final long RETRY_MILLIS = 1_000;
 
     static final long WARNING_MILLIS = 10_000;
@@ -200,6 +200,10 @@ public final class ForwarderCore {
 
     /** Reports the result of the outstanding step, as confirmed by f + 1 replicas. */
     public void completed(StepResult result, long nowMillis) {
+        if (result.equals(StepResult.DEFERRED)) {
+            outstanding = false;
+            return;
+        }
         if (!result.executed()) {
             reset("Its session has expired, or a result was lost", nowMillis);
             return;

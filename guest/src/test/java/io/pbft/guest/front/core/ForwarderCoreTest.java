@@ -80,6 +80,14 @@ class ForwarderCoreTest {
     }
 
     @Test
+    void deferredStepIsRepeatedImmediately() {
+        core.received(1, Bytes.utf8("a"));
+        GuestRequest.Step first = next();
+        core.completed(StepResult.DEFERRED, now);
+        assertThat(next()).isEqualTo(first);
+    }
+
+    @Test
     void lostResultResetsAllConnectionsAndBeginsANewSession() {
         core.received(1, Bytes.utf8("a"));
         long session = next().session();

@@ -1,0 +1,52 @@
+package io.pbft.guest.machine;
+
+import io.pbft.guest.wire.GuestRequest;
+import io.pbft.protocol.Rights;
+import io.pbft.replica.Operation;
+
+/**
+ * Decides which clients may use and create guests. A guest is an arbitrary program that occupies the heap and disk of
+ * every replica, so unrestricted access to the data is not enough to create one. Administrators grant that permission as
+ * the key prefix {@link GuestRequest#GRANT}. The operator, which is client 0, has it unless it is restricted.
+ */
+final class Permissions {
+    private static final int OPERATOR = 0;
+    private static final String REMEDY = ", or a client that an administrator has added with: pbft client add --prefix "
+            + GuestRequest.GRANT.toUtf8();
+
+    private Permissions() {}
+
+    static void requireUser(Operation operation) {
+        if (!operation.rights().equals(Rights.ALL) && !hasGrant(operation)) {
+            throw new IllegalStateException("Client " + operation.client()
+                    + " cannot use guests, because its permissions are restricted. Use an unrestricted client"
+                    + REMEDY);
+        }
+    }
+
+    /** The caller must have passed {@link #requireUser}. */
+    static void requireCreator(Operation operation) {
+        if (operation.client() != OPERATOR && !hasGrant(operation)) {
+            throw new IllegalStateException("Client " + operation.client()
+                    + " has no permission to manage guests. Use client " + OPERATOR + REMEDY);
+        }
+    }
+
+    static void requireOwner(Operation operation, Definition definition, String name) {
+        if (definition.owner() != operation.client()) {
+            throw new IllegalStateException("Only client " + definition.owner()
+                    + " may do this, because it started the guest " + name + ". Use that client");
+        }
+    }
+
+    /** Also admits the operator, so that a guest can be removed after its owner was revoked. */
+    static void requireOwnerOrOperator(Operation operation, Definition definition, String name) {
+        if (operation.client() != OPERATOR) {
+            requireOwner(operation, definition, name);
+        }
+    }
+
+    private static boolean hasGrant(Operation operation) {
+        return !operation.rights().readOnly() && operation.rights().prefixes().contains(GuestRequest.GRANT);
+    }
+}
