@@ -5,19 +5,18 @@ import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.benchmarks.etcd.RandomRequests.Request;
 import io.pbft.benchmarks.programs.EtcdCluster;
-import java.io.BufferedReader;
 import java.io.IOException;
-import java.io.InputStreamReader;
-import java.net.HttpURLConnection;
-import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.stream.Stream;
 
 /**
- * Sends the same random requests to etcd and to pbft, and compares responses, errors and watch events.
+ * Sends the same random requests to etcd and to pbft, and compares responses, errors and watch events. The rounds
+ * alternate between the JSON gateway and gRPC.
  *
  * <p>The first half of a round compacts, and the second half has watchers. They do not overlap, because the outcome of a
  * compaction during a watch depends on timing.
@@ -28,55 +27,59 @@ final class DifferentialTrial implements Trial {
     private static final int DIFFERENCES_MAX = 10;
     private static final int PRINTED_CHARS_MAX = 1_500;
 
-    private record Watcher(ObjectNode request, HttpURLConnection etcd, HttpURLConnection pbft) {}
+    private record Watcher(ObjectNode request, Stream<JsonNode> etcd, Stream<JsonNode> pbft) {}
 
+    private final long seed;
     private final RandomRequests random;
     private final int rounds;
     private final Map<String, Integer> errors = new TreeMap<>();
-    private String etcdUrl = "";
-    private String pbftUrl = "";
     private long revision = 1;
     private int requests;
     private int events;
     private int differences;
 
-    DifferentialTrial(long seed, int rounds) throws IOException, InterruptedException {
+    DifferentialTrial(long seed, int rounds) {
+        this.seed = seed;
         this.random = new RandomRequests(seed);
         this.rounds = rounds;
-        EtcdCluster.binaries();
     }
 
     @Override
     public void run(Steps steps) throws Exception {
         try (EtcdCluster etcd = EtcdCluster.start(steps.file("etcd"), 1)) {
-            etcdUrl = etcd.endpoints().get(0) + "/v3/";
-            EmbeddedCluster.serve(steps, url -> {
-                pbftUrl = url + "/v3/";
-                for (int round = 0; round < rounds; round++) {
-                    round();
+            String etcdUrl = etcd.endpoints().get(0);
+            EmbeddedCluster.serve(steps, pbftUrl -> {
+                try (Grpc etcdGrpc = new Grpc(etcdUrl);
+                        Grpc pbftGrpc = new Grpc(pbftUrl)) {
+                    for (int round = 0; round < rounds; round++) {
+                        if (round % 2 == 0) {
+                            round(new Protocol.Gateway(etcdUrl), new Protocol.Gateway(pbftUrl));
+                        } else {
+                            round(etcdGrpc, pbftGrpc);
+                        }
+                    }
                 }
             });
         }
         errors.forEach((error, count) -> steps.report(count + " times: " + error));
         steps.check(
-                requests + " responses and " + events + " events are equal",
+                "with seed " + seed + ", " + requests + " responses and " + events + " events are equal",
                 differences == 0 && events > 0,
                 differences + " differences");
     }
 
-    private void round() throws IOException {
+    private void round(Protocol etcd, Protocol pbft) throws IOException {
         List<Watcher> watchers = new ArrayList<>();
         for (int i = 0; i < REQUESTS_PER_ROUND; i++) {
             boolean watching = i >= REQUESTS_PER_ROUND / 2;
             if (watching && i % REQUESTS_PER_WATCHER == 0) {
                 ObjectNode watch = Http.JSON.createObjectNode().set("create_request", random.watcher());
-                watchers.add(new Watcher(
-                        watch, Http.startPost(etcdUrl + "watch", watch), Http.startPost(pbftUrl + "watch", watch)));
+                watchers.add(new Watcher(watch, etcd.watch(watch), pbft.watch(watch)));
             }
-            send(random.next(!watching));
+            send(random.next(!watching), etcd, pbft);
         }
         for (Request request : RandomRequests.touchAllKeys()) {
-            send(request);
+            send(request, etcd, pbft);
         }
         for (Watcher watcher : watchers) {
             long last = watcher.request().toString().contains("NODELETE") ? revision - 1 : revision;
@@ -86,9 +89,9 @@ final class DifferentialTrial implements Trial {
         }
     }
 
-    private void send(Request request) throws IOException {
-        JsonNode expected = normalize(request.method(), Http.post(etcdUrl + request.method(), request.body()));
-        JsonNode actual = normalize(request.method(), Http.post(pbftUrl + request.method(), request.body()));
+    private void send(Request request, Protocol etcd, Protocol pbft) throws IOException {
+        JsonNode expected = normalize(request.method(), etcd.call(request.method(), request.body()));
+        JsonNode actual = normalize(request.method(), pbft.call(request.method(), request.body()));
         requests++;
         if (expected.has("message")) {
             errors.merge(expected.get("message").asText(), 1, Integer::sum);
@@ -99,13 +102,11 @@ final class DifferentialTrial implements Trial {
     }
 
     /** Returns the creation response, then each event up to revision {@code last} or else the cancellation. */
-    private static ArrayNode transcript(HttpURLConnection watch, long last) throws IOException {
+    private static ArrayNode transcript(Stream<JsonNode> watch, long last) {
         ArrayNode transcript = Http.JSON.createArrayNode();
-        try {
-            var lines = new BufferedReader(new InputStreamReader(watch.getInputStream(), StandardCharsets.UTF_8));
-            for (String line = lines.readLine(); line != null; line = lines.readLine()) {
-                ObjectNode response =
-                        normalize("watch", Http.JSON.readTree(line)).withObject("/result");
+        try (watch) {
+            for (Iterator<JsonNode> responses = watch.iterator(); responses.hasNext(); ) {
+                ObjectNode response = (ObjectNode) normalize("watch", responses.next());
                 if (!response.has("created")) {
                     // The header of a later response depends on how the server groups events.
                     response.remove("header");
@@ -126,8 +127,6 @@ final class DifferentialTrial implements Trial {
                     break;
                 }
             }
-        } finally {
-            watch.disconnect();
         }
         return transcript;
     }

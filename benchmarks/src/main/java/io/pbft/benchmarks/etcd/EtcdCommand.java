@@ -1,6 +1,7 @@
 package io.pbft.benchmarks.etcd;
 
 import io.pbft.benchmarks.compare.PbftService;
+import io.pbft.benchmarks.programs.EtcdCluster;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -36,8 +37,14 @@ public final class EtcdCommand implements Callable<Integer> {
     @SuppressWarnings("FieldCanBeFinal") // picocli assigns it.
     private List<Name> names = List.of(Name.values());
 
-    @Option(names = "--seed", paramLabel = "S", description = "Seed of the differential trial (${DEFAULT-VALUE}).")
-    private long seed;
+    @Option(
+            names = "--seed",
+            paramLabel = "S",
+            split = ",",
+            defaultValue = "0,1,2",
+            description = "Run the differential trial once for each seed (${DEFAULT-VALUE}).")
+    @SuppressWarnings("FieldCanBeFinal") // picocli assigns it.
+    private List<Long> seeds = new ArrayList<>();
 
     @Option(names = "--rounds", paramLabel = "N", description = "Rounds of the differential trial (${DEFAULT-VALUE}).")
     private int rounds = 20;
@@ -56,9 +63,10 @@ public final class EtcdCommand implements Callable<Integer> {
         List<String> failed = new ArrayList<>();
         for (Name name : names) {
             String label = name.name().toLowerCase(Locale.ROOT);
-            Trial trial = install(name);
-            if (!installOnly && !passes(label, trial)) {
-                failed.add(label);
+            for (Trial trial : install(name)) {
+                if (!installOnly && !passes(label, trial)) {
+                    failed.add(label);
+                }
             }
         }
         if (!failed.isEmpty()) {
@@ -67,16 +75,21 @@ public final class EtcdCommand implements Callable<Integer> {
         return failed.isEmpty() ? 0 : 1;
     }
 
-    private Trial install(Name name) throws IOException, InterruptedException {
+    private List<Trial> install(Name name) throws IOException, InterruptedException {
         return switch (name) {
-            case DIFFERENTIAL -> new DifferentialTrial(seed, rounds);
-            case ETCDCTL -> new EtcdctlTrial();
-            case JETCD -> LibraryTrial.jetcd();
-            case NODE -> LibraryTrial.node();
-            case PYTHON -> LibraryTrial.python();
-            case KUBERNETES -> new KubernetesTrial();
-            case PATRONI -> new PatroniTrial();
-            case RATE -> new RateTrial(seconds);
+            case DIFFERENTIAL -> {
+                EtcdCluster.binaries();
+                yield seeds.stream()
+                        .<Trial>map(seed -> new DifferentialTrial(seed, rounds))
+                        .toList();
+            }
+            case ETCDCTL -> List.of(new EtcdctlTrial());
+            case JETCD -> List.of(LibraryTrial.jetcd());
+            case NODE -> List.of(LibraryTrial.node());
+            case PYTHON -> List.of(LibraryTrial.python());
+            case KUBERNETES -> List.of(new KubernetesTrial());
+            case PATRONI -> List.of(new PatroniTrial());
+            case RATE -> List.of(new RateTrial(seconds));
         };
     }
 

@@ -107,7 +107,8 @@ public final class EtcdDriver implements Driver {
         return done;
     }
 
-    private static MethodDescriptor<byte[], byte[]> method(String name) {
+    /** Describes a method whose messages are passed as bytes. */
+    public static MethodDescriptor<byte[], byte[]> method(String name) {
         MethodDescriptor.Marshaller<byte[]> bytes = new MethodDescriptor.Marshaller<>() {
             @Override
             public InputStream stream(byte[] message) {
