@@ -62,9 +62,12 @@ final class Dispatcher {
     /** A page may fill a whole result, so each has its own command. */
     private final Lane pages = new Lane(Mode.STALE, 1);
 
+    /** Heartbeats expire leases without waiting for other writes, so renewals must not wait for them either. */
+    private final Lane renewals = new Lane(Mode.ORDERED, EtcdLimits.CALLS_MAX);
+
     private final Lane heartbeats = new Lane(Mode.ORDERED, 1);
     private final Lane uploads = new Lane(Mode.ORDERED, 1);
-    private final List<Lane> lanes = List.of(heartbeats, writes, reads, pages, uploads);
+    private final List<Lane> lanes = List.of(renewals, heartbeats, writes, reads, pages, uploads);
     private long lastId;
     private long nowMillis;
 
@@ -92,6 +95,15 @@ final class Dispatcher {
             uploads.add(encoded, callback);
         } else {
             (call.isReadOnly() ? reads : writes).add(encoded, callback);
+        }
+    }
+
+    /** Renews a lease, even if the queues of other calls are full. */
+    void renew(long lease, Callback<Result> callback) {
+        if (renewals.bytes > QUEUED_BYTES_MAX) {
+            callback.fail(new EtcdException(EtcdError.TOO_MANY_REQUESTS));
+        } else {
+            renewals.add(CallCodec.encode(new Call.KeepAlive(lease)), callback);
         }
     }
 

@@ -48,7 +48,7 @@ public final class LeaseCalls {
 
     /** Renews a lease. The response is sent only after the cluster has executed the renewal. */
     public void keepAlive(LeaseKeepAliveRequest request, Callback<LeaseKeepAliveResponse> callback) {
-        dispatcher.call(new Call.KeepAlive(request.id()), callback.after(result -> {
+        dispatcher.renew(request.id(), callback.after(result -> {
             Result.LeaseState lease = (Result.LeaseState) result;
             callback.succeed(new LeaseKeepAliveResponse(headers.at(lease.revision()), lease.id(), lease.grantedTtl()));
         }));

@@ -5,6 +5,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.etcd.api.EtcdError;
+import io.pbft.etcd.api.Kv.PutRequest;
+import io.pbft.etcd.api.Kv.PutResponse;
 import io.pbft.etcd.api.Lease.LeaseGrantRequest;
 import io.pbft.etcd.api.Lease.LeaseGrantResponse;
 import io.pbft.etcd.api.Lease.LeaseKeepAliveRequest;
@@ -68,6 +70,23 @@ class LeaseTest {
         assertThat(cluster.status().header().revision()).isEqualTo(revision + 1);
         assertThat(keepAlive(id)).isZero();
         assertThat(timeToLive(id)).isEqualTo(-1);
+    }
+
+    @Test
+    void backlogOfWritesDoesNotDelayOrRejectRenewals() {
+        long id = grant(3, 0).id();
+        cluster.held = command -> command.command().size() > 100_000;
+        PutRequest put = PutRequest.of(Bytes.utf8("k"), Bytes.wrap(new byte[200_000]), 0);
+        List<Object> outcome = List.of();
+        while (outcome.isEmpty()) {
+            outcome = cluster.<PutResponse>start(done -> cluster.core.put(put, done));
+            cluster.settle();
+        }
+        assertThat(outcome).containsExactly(EtcdError.TOO_MANY_REQUESTS);
+        for (int i = 0; i < 6; i++) {
+            cluster.advance(1_000);
+            assertThat(keepAlive(id)).isEqualTo(3);
+        }
     }
 
     @Test
