@@ -110,13 +110,16 @@ final class WatchStream implements Watch.Stream {
 
     @Override
     public void acknowledge() {
+        if (output.isFull() && !closed) {
+            watches.markBusy(this);
+        }
         output.acknowledge();
     }
 
     @Override
     public void close() {
         closed = true;
-        watchers.values().forEach(this::closeWatcher);
+        watchers.values().forEach(this::discard);
         watchers.clear();
         behind.clear();
         requests.clear();
@@ -130,7 +133,7 @@ final class WatchStream implements Watch.Stream {
         }
     }
 
-    /** Does the work that is currently possible, and returns whether any remains. */
+    /** Does the work that is currently possible, and returns whether more can be done before an acknowledgment. */
     boolean work() {
         while (!requests.isEmpty() && !output.isFull() && handle(requests.element())) {
             requestBytes -= requests.remove().bytes;
@@ -140,10 +143,14 @@ final class WatchStream implements Watch.Stream {
             progressRequests = 0;
         }
         boolean synced = behind.isEmpty() && !reading && feed.head() >= progressRevision;
+        if (synced && progressRequests > 0 && watchers.values().stream().anyMatch(w -> w.startsBeyond(feed.head()))) {
+            // The client would resume that watcher before its start revision.
+            progressRequests = 0;
+        }
         for (; synced && progressRequests > 0 && !output.isFull(); progressRequests--) {
             output.progress(WatchOutput.NO_WATCHER, feed.head());
         }
-        return !requests.isEmpty() || !behind.isEmpty() || progressRequests > 0;
+        return !output.isFull() && (!requests.isEmpty() || !behind.isEmpty() || progressRequests > 0);
     }
 
     /** Handles a request, or returns false if it has to wait. */
@@ -160,7 +167,7 @@ final class WatchStream implements Watch.Stream {
             }
             Watcher watcher = watchers.remove(cancel.watchId());
             if (watcher != null) {
-                closeWatcher(watcher);
+                discard(watcher);
                 output.canceled(watcher.id, "");
             }
         } else if (openWatchers > 0) {
@@ -180,6 +187,7 @@ final class WatchStream implements Watch.Stream {
         output.created(id, store.revision());
         Watcher watcher = new Watcher(watches.addWatcher(), id, this, request, store);
         watchers.put(id, watcher);
+        watches.addWatcherBytes(watcher.bytes());
         openWatchers++;
         progressRevision = Math.max(progressRevision, store.revision());
         if (request.startRevision() != 0 && request.startRevision() < store.compactRevision()) {
@@ -207,6 +215,12 @@ final class WatchStream implements Watch.Stream {
             return "mvcc: duplicate watch ID provided on the WatchStream";
         }
         return watches.isFull() ? "pbft: this front end has too many watchers; start another front end" : null;
+    }
+
+    /** Closes a watcher that is being removed from {@link #watchers}. */
+    private void discard(Watcher watcher) {
+        closeWatcher(watcher);
+        watches.addWatcherBytes(-watcher.bytes());
     }
 
     private void closeWatcher(Watcher watcher) {
@@ -301,7 +315,9 @@ final class WatchStream implements Watch.Stream {
         }
         periodicProgressMillis = watches.dispatcher.nowMillis() + watches.settings.progressMillis();
         for (Watcher watcher : watchers.values()) {
-            boolean synced = watcher.state == Watcher.State.SYNCED && feed.head() >= watcher.createdRevision;
+            boolean synced = watcher.state == Watcher.State.SYNCED
+                    && feed.head() >= watcher.createdRevision
+                    && !watcher.startsBeyond(feed.head());
             if (watcher.progressNotify && watcher.quiet && synced && !output.isFull()) {
                 output.progress(watcher.id, feed.head());
             }

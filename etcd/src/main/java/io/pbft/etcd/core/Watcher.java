@@ -21,6 +21,8 @@ final class Watcher {
         CLOSED
     }
 
+    private static final int OVERHEAD_BYTES = 256;
+
     /** Identifies the watcher within the front end. */
     final long number;
 
@@ -78,6 +80,16 @@ final class Watcher {
                 selected.add(withPrevious || event.prevKv() == null ? event : new Event(event.type(), kv, null));
             }
         }
+    }
+
+    /** Estimates the memory of this watcher. */
+    long bytes() {
+        return (long) OVERHEAD_BYTES + range.from().size() + range.to().size();
+    }
+
+    /** Returns whether this watcher has requested to skip a revision after {@code revision}. */
+    boolean startsBeyond(long revision) {
+        return state != State.CLOSED && next > revision + 1;
     }
 
     /** Estimates the memory of an event. */

@@ -11,7 +11,8 @@ import java.util.TreeSet;
 
 /** Holds the watch streams of a front end and the parts that they share. Not thread-safe. */
 final class Watches {
-    private static final int WATCHERS_MAX = 500_000;
+    /** Watchers may occupy this fraction of the memory for responses, in addition to it. */
+    private static final int WATCHER_MEMORY_DIVISOR = 4;
 
     /** How often to read the revision if the cluster sends no notifications. */
     private static final int POLL_MILLIS = 50;
@@ -29,11 +30,15 @@ final class Watches {
 
     private final Set<WatchStream> streams = new TreeSet<>(BY_NUMBER);
 
-    /** The streams that have unhandled requests, watchers that are behind, or a pending progress request. */
+    /**
+     * The streams that have unhandled requests, watchers that are behind, or a pending progress request, and
+     * that can send.
+     */
     private final Set<WatchStream> busy = new TreeSet<>(BY_NUMBER);
 
     private long lastNumber;
     private int watchers;
+    private long watcherBytes;
     private boolean notified;
     private boolean polling;
     private long pollMillis = Long.MIN_VALUE;
@@ -63,7 +68,12 @@ final class Watches {
     }
 
     boolean isFull() {
-        return watchers >= WATCHERS_MAX;
+        return watcherBytes >= settings.responseBytes() / WATCHER_MEMORY_DIVISOR;
+    }
+
+    /** Counts the memory of a watcher, or releases it if the number is negative. */
+    void addWatcherBytes(long bytes) {
+        watcherBytes += bytes;
     }
 
     /** Counts a new watcher and returns its number. */

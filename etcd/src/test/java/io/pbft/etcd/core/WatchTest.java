@@ -12,9 +12,12 @@ import io.pbft.etcd.api.Watch.WatchCreateRequest;
 import io.pbft.etcd.api.Watch.WatchProgressRequest;
 import io.pbft.etcd.api.Watch.WatchResponse;
 import io.pbft.etcd.store.EtcdMachine;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class WatchTest {
     private static final int WINDOW_BYTES = 50_000;
@@ -73,6 +76,36 @@ class WatchTest {
         client.send(WatchCreateRequest.of(utf8("k"), Bytes.EMPTY, 4));
         List.of("2", "3", "4").forEach(value -> cluster.put("k", value));
         assertThat(client.events()).extracting(event -> event.kv().value()).containsExactly(utf8("4"));
+    }
+
+    /** A client resumes after the revision of the last progress, so it would receive events before its start. */
+    @Test
+    void watcherFromAFutureRevisionReceivesNoEarlierProgress() {
+        client.send(new WatchCreateRequest(utf8("k"), utf8("l"), 4, true, List.of(), false, 0, false));
+        cluster.put("k", "2");
+        cluster.advance(5_000);
+        assertThat(client.send(new WatchProgressRequest())).isEmpty();
+        cluster.put("k", "3");
+        cluster.advance(5_000);
+        assertThat(client.send(new WatchProgressRequest()))
+                .extracting(WatchResponse::watchId, WatchTest::revision)
+                .containsExactly(tuple(0L, 3L), tuple(-1L, 3L));
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void watchersAreLimitedByTheirMemory(boolean compacted) {
+        cluster.compact(cluster.put("k", "v"));
+        WatchCreateRequest large = WatchCreateRequest.of(utf8("k".repeat(4_000)), Bytes.EMPTY, compacted ? 1 : 0);
+        List<WatchResponse> responses = new ArrayList<>();
+        for (int i = 0; i < 2_500; i++) {
+            responses.addAll(client.send(large));
+        }
+        assertThat(responses.get(responses.size() - 1).cancelReason()).contains("too many watchers");
+        client.send(new WatchCancelRequest(0));
+        assertThat(client.send(large).get(0).canceled()).isFalse();
+        client.stream.close();
+        assertThat(cluster.watch().send(large).get(0).canceled()).isFalse();
     }
 
     @Test
