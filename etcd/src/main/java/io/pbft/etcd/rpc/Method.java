@@ -14,6 +14,8 @@ public record Method(Kind kind, Class<?> requestType, Function<Call, Handler> st
         UNARY,
         /** Each request has one response, in order. The call ends after the last request's response. */
         PAIRED,
+        /** One request has any number of responses, which the handler sends through {@link Call#send}. */
+        SUBSCRIPTION,
         /** The handler sends responses through {@link Call#send}, even after the client has stopped sending. */
         OPEN_ENDED
     }

@@ -89,7 +89,7 @@ public final class Methods {
         add("v3electionpb.Election/Leader", unary(LeaderRequest.class, elections::leader), "election/leader");
         add(
                 "v3electionpb.Election/Observe",
-                method(Method.Kind.OPEN_ENDED, LeaderRequest.class, elections::observe),
+                method(Method.Kind.SUBSCRIPTION, LeaderRequest.class, elections::observe),
                 "election/observe");
         add("v3electionpb.Election/Resign", unary(ResignRequest.class, elections::resign), "election/resign");
     }

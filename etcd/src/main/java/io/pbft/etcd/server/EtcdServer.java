@@ -31,6 +31,7 @@ import org.jspecify.annotations.Nullable;
 public final class EtcdServer implements AutoCloseable {
     private static final int THREADS_MAX = 4;
     private static final int SHUTDOWN_SECONDS_MAX = 5;
+    private static final long BUFFER_BYTES_MAX = 1 << 30;
 
     private final EventLoopGroup loops;
     private final ClusterEtcd etcd;
@@ -50,12 +51,22 @@ public final class EtcdServer implements AutoCloseable {
      */
     public static EtcdServer start(ClientConfig cluster, ClusterEtcd.Options options, ListenOptions listen)
             throws IOException {
+        return start(
+                cluster,
+                options,
+                listen,
+                new BufferLimit(Math.min(BUFFER_BYTES_MAX, Runtime.getRuntime().maxMemory() / 3)));
+    }
+
+    static EtcdServer start(
+            ClientConfig cluster, ClusterEtcd.Options options, ListenOptions listen, BufferLimit buffers)
+            throws IOException {
         ServerTls tls = listen.tls() == null ? null : new ServerTls(listen.tls());
         EventLoopGroup loops = eventLoops();
         ClusterEtcd etcd = null;
         try {
             etcd = ClusterEtcd.start(cluster, loops.next(), options);
-            return new EtcdServer(loops, etcd, bind(loops, etcd, listen, tls));
+            return new EtcdServer(loops, etcd, bind(loops, etcd, listen, tls, buffers));
         } catch (IOException | RuntimeException e) {
             stop(loops, etcd);
             throw e;
@@ -63,7 +74,8 @@ public final class EtcdServer implements AutoCloseable {
     }
 
     private static InetSocketAddress bind(
-            EventLoopGroup loops, Etcd etcd, ListenOptions listen, @Nullable ServerTls tls) throws IOException {
+            EventLoopGroup loops, Etcd etcd, ListenOptions listen, @Nullable ServerTls tls, BufferLimit buffers)
+            throws IOException {
         Endpoint endpoint = new Endpoint(etcd, new Methods(etcd), listen, ConcurrentHashMap.newKeySet());
         etcd.onLeaderLost(
                 () -> endpoint.leaderStreams().forEach(call -> call.fail(new EtcdException(EtcdError.NO_LEADER))));
@@ -71,7 +83,7 @@ public final class EtcdServer implements AutoCloseable {
                 .group(loops)
                 .channel(NioServerSocketChannel.class)
                 .childOption(ChannelOption.SO_KEEPALIVE, true)
-                .childHandler(initializer(endpoint, tls))
+                .childHandler(initializer(endpoint, tls, buffers))
                 .bind(listen.address())
                 .awaitUninterruptibly();
         if (!bound.isSuccess()) {
@@ -89,14 +101,16 @@ public final class EtcdServer implements AutoCloseable {
         return new io.netty.channel.nio.NioEventLoopGroup(threads, new DefaultThreadFactory("pbft-etcd-server", true));
     }
 
-    private static ChannelInitializer<Channel> initializer(Endpoint endpoint, @Nullable ServerTls tls) {
+    private static ChannelInitializer<Channel> initializer(
+            Endpoint endpoint, @Nullable ServerTls tls, BufferLimit buffers) {
         return new ChannelInitializer<>() {
             @Override
             protected void initChannel(Channel channel) {
                 if (tls != null) {
                     channel.pipeline().addLast(tls.newHandler(channel.alloc()));
                 }
-                channel.pipeline().addLast(new ProtocolDetector(endpoint), ConnectionErrors.INSTANCE);
+                channel.pipeline()
+                        .addLast(new ProtocolDetector(endpoint, buffers.open(channel)), ConnectionErrors.INSTANCE);
             }
         };
     }
@@ -109,6 +123,11 @@ public final class EtcdServer implements AutoCloseable {
     /** Returns a future that completes when the cluster first responds, and fails if the cluster rejects the server. */
     public CompletableFuture<?> ready() {
         return etcd.ready();
+    }
+
+    /** Returns a future for an internal error, such as a lack of memory, after which the server must be replaced. */
+    public CompletableFuture<Throwable> crash() {
+        return etcd.crash();
     }
 
     /** Closes all connections, which cancels their calls. */

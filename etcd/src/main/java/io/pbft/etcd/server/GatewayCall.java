@@ -1,17 +1,17 @@
 package io.pbft.etcd.server;
 
+import com.fasterxml.jackson.core.util.ByteArrayBuilder;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.netty.buffer.ByteBuf;
-import io.netty.buffer.ByteBufOutputStream;
 import io.netty.buffer.Unpooled;
-import io.netty.channel.Channel;
 import io.netty.channel.ChannelFuture;
 import io.netty.handler.codec.http.DefaultFullHttpResponse;
 import io.netty.handler.codec.http.DefaultHttpContent;
 import io.netty.handler.codec.http.DefaultHttpResponse;
 import io.netty.handler.codec.http.DefaultLastHttpContent;
 import io.netty.handler.codec.http.FullHttpResponse;
+import io.netty.handler.codec.http.HttpContent;
 import io.netty.handler.codec.http.HttpHeaderNames;
 import io.netty.handler.codec.http.HttpHeaderValues;
 import io.netty.handler.codec.http.HttpResponse;
@@ -31,16 +31,16 @@ import org.jspecify.annotations.Nullable;
  * line per message, which is an object with the field {@code result} or {@code error}.
  */
 final class GatewayCall extends ServerCall {
-    private final Channel channel;
+    private final BufferLimit.Account account;
     private final GatewayJson.Reader requests;
     private final Runnable done;
     private boolean hadRequest;
     private boolean streaming;
 
     /** @param done runs when the response is completely written */
-    GatewayCall(Endpoint endpoint, Channel channel, Method method, byte[] body, Runnable done) {
-        super(endpoint, channel, method);
-        this.channel = channel;
+    GatewayCall(Endpoint endpoint, BufferLimit.Account account, Method method, byte[] body, Runnable done) {
+        super(endpoint, account.channel, method);
+        this.account = account;
         this.requests = new GatewayJson.Reader(body);
         this.done = done;
     }
@@ -73,9 +73,9 @@ final class GatewayCall extends ServerCall {
             HttpResponse head = new DefaultHttpResponse(HttpVersion.HTTP_1_1, HttpResponseStatus.OK);
             head.headers().set(HttpHeaderNames.CONTENT_TYPE, HttpHeaderValues.APPLICATION_JSON);
             HttpUtil.setTransferEncodingChunked(head, true);
-            channel.write(head);
+            account.channel.write(head);
         }
-        return channel.writeAndFlush(new DefaultHttpContent(line));
+        return writeContent(new DefaultHttpContent(line));
     }
 
     @Override
@@ -93,7 +93,12 @@ final class GatewayCall extends ServerCall {
     }
 
     private void writeLast(LastHttpContent last) {
-        channel.writeAndFlush(last).addListener(written -> done.run());
+        writeContent(last).addListener(written -> done.run());
+    }
+
+    private ChannelFuture writeContent(HttpContent content) {
+        int size = content.content().readableBytes();
+        return account.addUntilDone(size, account.channel.writeAndFlush(content));
     }
 
     /** etcd's builds differ in the fields of an error, and clients read either set, so both are present. */
@@ -126,12 +131,13 @@ final class GatewayCall extends ServerCall {
         return response;
     }
 
+    /** Collects the text in blocks, because a large ByteBuf grows in fixed steps and copies its content each time. */
     private static ByteBuf json(String before, Object message, String after) {
-        ByteBuf buffer = Unpooled.buffer();
-        buffer.writeCharSequence(before, StandardCharsets.US_ASCII);
-        GatewayJson.write(message, new ByteBufOutputStream(buffer));
-        buffer.writeCharSequence(after, StandardCharsets.US_ASCII);
-        return buffer;
+        ByteArrayBuilder text = new ByteArrayBuilder();
+        text.write(before.getBytes(StandardCharsets.US_ASCII));
+        GatewayJson.write(message, text);
+        text.write(after.getBytes(StandardCharsets.US_ASCII));
+        return Unpooled.wrappedBuffer(text.toByteArray());
     }
 
     private static ByteBuf utf8(String text) {

@@ -7,6 +7,8 @@ import io.netty.channel.ChannelHandler;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelPipeline;
 import io.netty.channel.SimpleChannelInboundHandler;
+import io.netty.handler.codec.DecoderResult;
+import io.netty.handler.codec.http.DefaultFullHttpRequest;
 import io.netty.handler.codec.http.FullHttpRequest;
 import io.netty.handler.codec.http.FullHttpResponse;
 import io.netty.handler.codec.http.HttpHeaderNames;
@@ -43,23 +45,30 @@ final class GatewayConnection extends SimpleChannelInboundHandler<FullHttpReques
     private static final Pattern ADMINISTRATION = Pattern.compile("(auth|cluster|maintenance)/.*");
 
     @SuppressWarnings("ArrayRecordComponent") // Requests are never compared.
-    private record Request(HttpMethod method, String path, HttpHeaders headers, byte[] body, boolean malformed) {}
+    private record Request(
+            HttpMethod method,
+            String path,
+            HttpHeaders headers,
+            byte[] body,
+            @Nullable Throwable failure) {}
 
     private final Endpoint endpoint;
+    private final BufferLimit.Account account;
     private final Queue<Request> waiting = new ArrayDeque<>();
     private @Nullable GatewayCall call;
     private boolean busy;
 
-    private GatewayConnection(Endpoint endpoint) {
+    private GatewayConnection(Endpoint endpoint, BufferLimit.Account account) {
         this.endpoint = endpoint;
+        this.account = account;
     }
 
-    static List<ChannelHandler> newHandlers(Endpoint endpoint) {
+    static List<ChannelHandler> newHandlers(Endpoint endpoint, BufferLimit.Account account) {
         return List.of(
                 new HttpServerCodec(),
                 new HttpServerKeepAliveHandler(),
                 new BodyLimit(),
-                new GatewayConnection(endpoint));
+                new GatewayConnection(endpoint, account));
     }
 
     @Override
@@ -68,12 +77,13 @@ final class GatewayConnection extends SimpleChannelInboundHandler<FullHttpReques
             context.close();
             return;
         }
+        account.add(request.content().readableBytes());
         waiting.add(new Request(
                 request.method(),
                 request.uri().split("\\?", 2)[0],
                 request.headers(),
                 ByteBufUtil.getBytes(request.content()),
-                request.decoderResult().isFailure()));
+                request.decoderResult().cause()));
         serveNext(context.channel());
     }
 
@@ -91,14 +101,16 @@ final class GatewayConnection extends SimpleChannelInboundHandler<FullHttpReques
             return;
         }
         busy = true;
+        Request request = waiting.remove();
         Runnable done = () -> {
+            account.add(-request.body().length);
             busy = false;
             call = null;
             channel.eventLoop().execute(() -> serveNext(channel));
         };
         FullHttpResponse immediate;
         try {
-            immediate = route(channel, waiting.remove(), done);
+            immediate = route(request, done);
         } catch (RuntimeException e) {
             immediate = GatewayCall.errorResponse(RpcException.of(e));
         }
@@ -108,8 +120,10 @@ final class GatewayConnection extends SimpleChannelInboundHandler<FullHttpReques
     }
 
     /** Returns the response, or null if a call has started that will write it. */
-    private @Nullable FullHttpResponse route(Channel channel, Request request, Runnable done) {
-        if (request.malformed()) {
+    private @Nullable FullHttpResponse route(Request request, Runnable done) {
+        if (request.failure() instanceof RpcException oversized) {
+            throw oversized;
+        } else if (request.failure() != null) {
             return closing(new RpcException(Code.INVALID_ARGUMENT, "malformed HTTP request"));
         }
         if (request.headers().contains(HttpHeaderNames.ORIGIN)) {
@@ -129,7 +143,7 @@ final class GatewayConnection extends SimpleChannelInboundHandler<FullHttpReques
         if (!request.method().equals(HttpMethod.POST)) {
             throw new RpcException(Code.UNIMPLEMENTED, "Method Not Allowed");
         }
-        GatewayCall started = new GatewayCall(endpoint, channel, method, request.body(), done);
+        GatewayCall started = new GatewayCall(endpoint, account, method, request.body(), done);
         call = started;
         if (request.headers().contains("grpc-metadata-hasleader", "true", true)) {
             started.requireLeader();
@@ -189,7 +203,10 @@ final class GatewayConnection extends SimpleChannelInboundHandler<FullHttpReques
 
         @Override
         protected void handleOversizedMessage(ChannelHandlerContext context, HttpMessage oversized) {
-            context.writeAndFlush(GatewayCall.errorResponse(oversized(oversized)));
+            // The error must not overtake the responses to earlier requests.
+            FullHttpRequest failed = new DefaultFullHttpRequest(oversized.protocolVersion(), HttpMethod.POST, "/");
+            failed.setDecoderResult(DecoderResult.failure(oversized(oversized)));
+            context.fireChannelRead(failed);
         }
 
         private static RpcException oversized(HttpMessage request) {

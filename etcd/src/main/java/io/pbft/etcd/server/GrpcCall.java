@@ -2,7 +2,6 @@ package io.pbft.etcd.server;
 
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
-import io.netty.channel.Channel;
 import io.netty.channel.ChannelFuture;
 import io.netty.handler.codec.http.HttpHeaderNames;
 import io.netty.handler.codec.http.HttpResponseStatus;
@@ -48,6 +47,7 @@ final class GrpcCall extends ServerCall {
             TimeUnit.MINUTES,
             TimeUnit.HOURS);
 
+    private final BufferLimit.Account account;
     private final GrpcConnection connection;
     private final Http2Stream stream;
 
@@ -57,11 +57,20 @@ final class GrpcCall extends ServerCall {
     /** Received bytes that still count against the stream's flow-control window. */
     private int withheld;
 
+    /** The memory of {@link #input} that the connection's account includes. */
+    private int accounted;
+
     private boolean inputEnded;
     private boolean headersWritten;
 
-    GrpcCall(Endpoint endpoint, Channel channel, Method method, GrpcConnection connection, Http2Stream stream) {
-        super(endpoint, channel, method);
+    GrpcCall(
+            Endpoint endpoint,
+            BufferLimit.Account account,
+            Method method,
+            GrpcConnection connection,
+            Http2Stream stream) {
+        super(endpoint, account.channel, method);
+        this.account = account;
         this.connection = connection;
         this.stream = stream;
     }
@@ -84,6 +93,16 @@ final class GrpcCall extends ServerCall {
         input.discardSomeReadBytes().writeBytes(data, data.readerIndex(), data.readableBytes());
         inputEnded = last;
         advance();
+        trimInput();
+    }
+
+    /** Frees the input buffer if it is no longer needed, and updates the connection's account. */
+    void trimInput() {
+        if (hasEnded() || !input.isReadable()) {
+            input = Unpooled.EMPTY_BUFFER;
+        }
+        account.add((long) input.capacity() - accounted);
+        accounted = input.capacity();
     }
 
     void endRequests() {
@@ -123,6 +142,10 @@ final class GrpcCall extends ServerCall {
             return Protobuf.decode(type, input.array(), offset, length);
         } catch (MalformedMessageException e) {
             throw new RpcException(Code.INTERNAL, "grpc: error unmarshalling request: " + e.getMessage());
+        } finally {
+            if (!input.isReadable()) {
+                trimInput();
+            }
         }
     }
 

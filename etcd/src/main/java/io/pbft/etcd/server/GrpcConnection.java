@@ -36,6 +36,7 @@ final class GrpcConnection extends Http2EventAdapter {
     private static final AsciiString HAS_LEADER = AsciiString.cached("hasleader");
 
     private final Endpoint endpoint;
+    private final BufferLimit.Account account;
     private final Channel channel;
     private final Http2Connection connection = new DefaultHttp2Connection(true);
     private final Http2Connection.PropertyKey callKey = connection.newKey();
@@ -43,9 +44,10 @@ final class GrpcConnection extends Http2EventAdapter {
     private @Nullable ChannelHandlerContext context;
     private boolean flushScheduled;
 
-    private GrpcConnection(Endpoint endpoint, Channel channel) {
+    private GrpcConnection(Endpoint endpoint, BufferLimit.Account account) {
         this.endpoint = endpoint;
-        this.channel = channel;
+        this.account = account;
+        this.channel = account.channel;
         // The connection's window refills automatically, so that one paused stream cannot block the others.
         connection.local().flowController(new DefaultHttp2LocalFlowController(connection, 0.5f, true));
         connection
@@ -66,8 +68,8 @@ final class GrpcConnection extends Http2EventAdapter {
                 .build();
     }
 
-    static ChannelHandler newHandler(Endpoint endpoint, Channel channel) {
-        return new GrpcConnection(endpoint, channel).handler;
+    static ChannelHandler newHandler(Endpoint endpoint, BufferLimit.Account account) {
+        return new GrpcConnection(endpoint, account).handler;
     }
 
     @Override
@@ -116,7 +118,7 @@ final class GrpcConnection extends Http2EventAdapter {
             writeHeaders(stream, GrpcCall.status(RpcException.unsupported("the method " + path), true), true);
             return;
         }
-        GrpcCall call = new GrpcCall(endpoint, channel, method, this, stream);
+        GrpcCall call = new GrpcCall(endpoint, account, method, this, stream);
         stream.setProperty(callKey, call);
         CharSequence timeout = headers.get(TIMEOUT);
         if (timeout != null) {
@@ -142,6 +144,7 @@ final class GrpcConnection extends Http2EventAdapter {
         GrpcCall call = stream.getProperty(callKey);
         if (call != null) {
             call.release();
+            call.trimInput();
         }
     }
 
@@ -164,7 +167,9 @@ final class GrpcConnection extends Http2EventAdapter {
     /** The future completes when flow control has allowed the data and the socket has accepted it. */
     ChannelFuture writeData(Http2Stream stream, ByteBuf data) {
         scheduleFlush();
-        return handler.encoder().writeData(context(), stream.id(), data, 0, false, channel.newPromise());
+        int size = data.readableBytes();
+        return account.addUntilDone(
+                size, handler.encoder().writeData(context(), stream.id(), data, 0, false, channel.newPromise()));
     }
 
     /** Flushes after the tasks that are already queued, so that the responses of a batch share one system call. */

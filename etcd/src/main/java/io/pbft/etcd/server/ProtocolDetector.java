@@ -13,8 +13,10 @@ final class ProtocolDetector extends ByteToMessageDecoder {
     private static final byte TLS_HANDSHAKE = 22;
 
     private final Endpoint endpoint;
+    private final BufferLimit.Account account;
 
-    ProtocolDetector(Endpoint endpoint) {
+    ProtocolDetector(Endpoint endpoint, BufferLimit.Account account) {
+        this.account = account;
         this.endpoint = endpoint;
     }
 
@@ -32,8 +34,8 @@ final class ProtocolDetector extends ByteToMessageDecoder {
         boolean http2 = in.toString(in.readerIndex(), HTTP2_PREFACE.length(), StandardCharsets.US_ASCII)
                 .equals(HTTP2_PREFACE);
         List<ChannelHandler> handlers = http2
-                ? List.of(GrpcConnection.newHandler(endpoint, context.channel()))
-                : GatewayConnection.newHandlers(endpoint);
+                ? List.of(GrpcConnection.newHandler(endpoint, account))
+                : GatewayConnection.newHandlers(endpoint, account);
         for (int i = handlers.size() - 1; i >= 0; i--) {
             context.pipeline().addAfter(context.name(), null, handlers.get(i));
         }

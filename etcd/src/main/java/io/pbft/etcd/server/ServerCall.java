@@ -114,14 +114,14 @@ abstract class ServerCall implements Call {
     }
 
     private boolean readRequest() {
-        boolean unary = method.kind() == Method.Kind.UNARY;
-        if ((unary && handler != null) || pending.size() + unwritten >= BACKLOG_MAX) {
+        boolean single = method.kind() == Method.Kind.UNARY || method.kind() == Method.Kind.SUBSCRIPTION;
+        if ((single && handler != null) || pending.size() + unwritten >= BACKLOG_MAX) {
             return false;
         }
         Object request = nextRequest(method.requestType());
         if (request == null) {
             if (requestsEnded() && pending.isEmpty() && (handler == null || method.kind() == Method.Kind.PAIRED)) {
-                finish(unary ? new RpcException(Code.INTERNAL, "the call ended without a request") : null);
+                finish(single ? new RpcException(Code.INTERNAL, "the call ended without a request") : null);
             }
             return false;
         }

@@ -30,7 +30,9 @@ import io.pbft.etcd.store.EtcdMachine;
 import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.service.Services;
 import io.pbft.testing.TestCluster;
+import java.io.BufferedReader;
 import java.io.IOException;
+import java.io.InputStreamReader;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.Socket;
@@ -41,9 +43,12 @@ import java.net.http.HttpResponse;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Base64;
 import java.util.Iterator;
 import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -54,6 +59,7 @@ import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests both protocols over real sockets, against a cluster in which one replica falsifies its responses. */
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
@@ -65,6 +71,9 @@ class EtcdServerTest {
     private static final InetSocketAddress ANY_PORT = new InetSocketAddress(InetAddress.getLoopbackAddress(), 0);
     private static final ObjectMapper JSON = new ObjectMapper();
     private static final HttpClient HTTP = HttpClient.newHttpClient();
+
+    private static final int BUFFER_BYTES_MAX = 8 << 20;
+    private static final BufferLimit BUFFERS = new BufferLimit(BUFFER_BYTES_MAX);
 
     private static TestCluster cluster;
     private static EtcdServer server;
@@ -91,7 +100,7 @@ class EtcdServerTest {
     }
 
     private static EtcdServer start(ListenOptions listen) throws IOException {
-        return EtcdServer.start(cluster.clientConfig(0), ClusterEtcd.Options.DEFAULT, listen);
+        return EtcdServer.start(cluster.clientConfig(0), ClusterEtcd.Options.DEFAULT, listen, BUFFERS);
     }
 
     @AfterAll
@@ -165,19 +174,86 @@ class EtcdServerTest {
         }
     }
 
+    /** Each stalled client is due 20 MB, which exceeds its flow-control window, socket buffers and the server's limit. */
     @Test
-    void stalledWatcherDelaysNoOtherStreamAndMissesNoEvent() throws Exception {
-        Stream stalled = watch("slow");
+    void stalledWatchersBufferBoundedBytesDelayNoOtherStreamAndMissNoEvent() throws Exception {
+        int watchers = 20;
+        int valueBytes = 50_000;
         Stream reading = watch("slow");
-        stalled.setReading(false);
-        List<Long> revisions = new ArrayList<>();
-        for (int i = 0; i < 20; i++) {
-            revisions.add(put("slow", Bytes.wrap(new byte[100_000])));
+        Stream stalled = grpc.open(WATCH);
+        for (int i = 0; i < watchers; i++) {
+            stalled.send(create("slow")).next(WatchResponse.class);
         }
+        stalled.setReading(false);
+        try (Socket gateway = connect()) {
+            String create = "{\"create_request\":{\"key\":\"" + base64("slow") + "\"}}";
+            gateway.getOutputStream().write(request("/v3/watch", "", create.repeat(watchers)));
+            var lines = new BufferedReader(new InputStreamReader(gateway.getInputStream(), UTF_8));
+            skipLines(lines, "\"created\"", watchers);
 
-        assertThat(events(reading, 20)).extracting(e -> e.kv().modRevision()).isEqualTo(revisions);
-        stalled.setReading(true);
-        assertThat(events(stalled, 20)).extracting(e -> e.kv().modRevision()).isEqualTo(revisions);
+            List<Long> revisions = new ArrayList<>();
+            for (int i = 0; i < 20; i++) {
+                revisions.add(put("slow", Bytes.wrap(new byte[valueBytes])));
+                assertThat(events(reading, 1).get(0).kv().modRevision()).isEqualTo(revisions.get(i));
+                // Each stream has its window and one further event, and base64 adds a third to the gateway's.
+                assertThat(BUFFERS.total()).isLessThan(((1 << 20) + 2 * valueBytes) * 7 / 3);
+            }
+            assertThat(BUFFERS.total()).isGreaterThan(900_000);
+
+            stalled.setReading(true);
+            Map<Long, List<Long>> received = new TreeMap<>();
+            for (int count = 0; count < watchers * revisions.size(); ) {
+                WatchResponse response = stalled.next(WatchResponse.class);
+                List<Long> ofWatcher = received.computeIfAbsent(response.watchId(), id -> new ArrayList<>());
+                response.events().forEach(event -> ofWatcher.add(event.kv().modRevision()));
+                count += response.events().size();
+            }
+            assertThat(received.values()).hasSize(watchers).containsOnly(revisions);
+            skipLines(lines, "\"mod_revision\":\"" + revisions.get(revisions.size() - 1) + "\"", watchers);
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"unread ranges", "unread watches", "incomplete requests"})
+    void connectionThatExceedsTheBufferLimitIsClosedAndOthersContinue(String cause) throws Exception {
+        Bytes key = Bytes.utf8("hoard");
+        long revision = put("hoard", Bytes.wrap(new byte[500_000]));
+        byte[] incomplete = Arrays.copyOf(GrpcTestClient.frame(putOfSize(600_000)), 500_000);
+        try (GrpcTestClient hoarder = new GrpcTestClient(server.address())) {
+            List<Stream> streams = new ArrayList<>();
+            for (int i = 0; i < 24; i++) {
+                Stream stream = hoarder.open(cause.equals("unread watches") ? WATCH : RANGE);
+                stream.setReading(false);
+                streams.add(stream);
+            }
+            for (Stream stream : streams) {
+                switch (cause) {
+                    case "unread ranges" -> stream.send(RangeRequest.of(key));
+                    case "unread watches" -> stream.send(new Create(WatchCreateRequest.of(key, Bytes.EMPTY, revision)));
+                    default -> stream.sendBytes(incomplete);
+                }
+            }
+            assertThat(hoarder.awaitClosed()).isTrue();
+        }
+        assertThat(grpc.call(RANGE, RangeRequest.of(key), RangeResponse.class).count())
+                .isOne();
+        assertThat(BUFFERS.total()).isLessThan(600_000);
+    }
+
+    @Test
+    void finishedAndCancelledCallsReleaseTheirBuffers() throws Exception {
+        put("released", Bytes.wrap(new byte[200_000]));
+        grpc.open(PUT).sendBytes(hex("0000000009")).cancel();
+        Stream unread = grpc.open(RANGE);
+        unread.setReading(false);
+        unread.send(RangeRequest.of(Bytes.utf8("released")));
+        post("kv/range", "{'key':'%s'}", base64("released"));
+        unread.cancel();
+        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(PATIENCE_SECONDS);
+        do {
+            grpc.ping(1);
+        } while (BUFFERS.total() != 0 && System.nanoTime() - deadline < 0);
+        assertThat(BUFFERS.total()).isZero();
     }
 
     @Test
@@ -213,8 +289,7 @@ class EtcdServerTest {
     void closingAGatewayConnectionLeavesTheLockQueue() throws Exception {
         Stream queue = watch("door/");
         post("lock/lock", "{'name':'%s'}", base64("door"));
-        try (Socket socket =
-                new Socket(server.address().getAddress(), server.address().getPort())) {
+        try (Socket socket = connect()) {
             socket.getOutputStream().write(request("/v3/lock/lock", "", "{\"name\":\"" + base64("door") + "\"}"));
             events(queue, 2);
         }
@@ -224,6 +299,8 @@ class EtcdServerTest {
     @Test
     void observerSeesEachLeaderAndProclamation() throws Exception {
         Stream observer = grpc.open("v3electionpb.Election/Observe")
+                .send(new Key(Bytes.utf8("vote")))
+                // A call has only one observer, so this request has no effect.
                 .send(new Key(Bytes.utf8("vote")))
                 .end();
         JsonNode leader = post("election/campaign", "{'name':'%s','value':'%s'}", base64("vote"), base64("one"))
@@ -241,6 +318,7 @@ class EtcdServerTest {
         assertThat(rival.status()).isEqualTo("0");
         assertThat(observer.next(Leader.class).kv().value().toUtf8()).isEqualTo("two");
         assertThat(observer.next(Leader.class).kv().value().toUtf8()).isEqualTo("three");
+        observer.cancel();
         assertThat(send("/v3/election/proclaim", "{\"leader\":" + leader + "}").body())
                 .contains("election: not leader");
     }
@@ -297,13 +375,13 @@ class EtcdServerTest {
 
     @Test
     void pipelinedRequestsAreAnsweredInOrderAndWebPagesAreRejected() throws Exception {
-        try (Socket socket =
-                new Socket(server.address().getAddress(), server.address().getPort())) {
+        try (Socket socket = connect()) {
             socket.getOutputStream().write(request("/v3/maintenance/status", "", "{}"));
+            socket.getOutputStream().write(request("/v3/kv/put", "", " ".repeat(4_200_000)));
             socket.getOutputStream()
                     .write(request("/v3/kv/put", "Origin: http://localhost\r\nConnection: close\r\n", "{}"));
             assertThat(new String(socket.getInputStream().readAllBytes(), UTF_8))
-                    .containsSubsequence("200 OK", "dbSize", "403 Forbidden", "web pages");
+                    .containsSubsequence("200 OK", "dbSize", "429 Too Many Requests", "403 Forbidden", "web pages");
         }
     }
 
@@ -397,6 +475,23 @@ class EtcdServerTest {
             events.addAll(watch.next(WatchResponse.class).events());
         }
         return events;
+    }
+
+    private static Socket connect() throws IOException {
+        Socket socket = new Socket();
+        socket.setReceiveBufferSize(64 << 10);
+        socket.setSoTimeout((int) TimeUnit.SECONDS.toMillis(PATIENCE_SECONDS));
+        socket.connect(server.address());
+        return socket;
+    }
+
+    /** Reads until {@code count} lines have contained the text. */
+    private static void skipLines(BufferedReader lines, String text, int count) {
+        assertThat(lines.lines()
+                        .filter(line -> line.contains(text))
+                        .limit(count)
+                        .count())
+                .isEqualTo(count);
     }
 
     private static byte[] hex(String digits) {

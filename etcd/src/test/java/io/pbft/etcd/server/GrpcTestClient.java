@@ -102,6 +102,11 @@ final class GrpcTestClient implements AutoCloseable {
         return pongs.poll(PATIENCE_SECONDS, TimeUnit.SECONDS);
     }
 
+    /** Returns whether the server closes the connection. */
+    boolean awaitClosed() throws InterruptedException {
+        return channel.closeFuture().await(PATIENCE_SECONDS, TimeUnit.SECONDS);
+    }
+
     @Override
     public void close() {
         loop.shutdownGracefully(0, 1, TimeUnit.SECONDS).syncUninterruptibly();
