@@ -91,6 +91,11 @@ public final class ClusterEtcd implements Etcd, AutoCloseable {
         return driver.ready();
     }
 
+    /** Returns a future for an internal error, such as a lack of memory, after which all requests fail. */
+    public CompletableFuture<Throwable> crash() {
+        return driver.crash();
+    }
+
     @Override
     public CompletableFuture<RangeResponse> range(RangeRequest request) {
         return driver.call((core, callback) -> core.range(request, callback));

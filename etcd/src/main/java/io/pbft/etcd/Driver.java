@@ -69,6 +69,7 @@ final class Driver {
     private final Queue<Runnable> inputs = new ConcurrentLinkedQueue<>();
     private final AtomicBoolean scheduled = new AtomicBoolean();
     private final CompletableFuture<Void> ready = new CompletableFuture<>();
+    private final CompletableFuture<Throwable> crash = new CompletableFuture<>();
     private final List<Runnable> leaderActions = new CopyOnWriteArrayList<>();
     private volatile ResponseHeader header;
     private volatile boolean hasLeader;
@@ -172,9 +173,10 @@ final class Driver {
                 core.flush();
                 publish();
             }
-        } catch (RuntimeException e) {
+        } catch (RuntimeException | Error e) {
             // The core may be inconsistent, and continuing could make a watcher miss events without noticing.
             LOG.error("The etcd front end stopped because of an internal error. Restart it.", e);
+            crash.complete(e);
             stop();
         }
         scheduled.set(false);
@@ -260,6 +262,10 @@ final class Driver {
 
     CompletableFuture<Void> ready() {
         return ready.copy();
+    }
+
+    CompletableFuture<Throwable> crash() {
+        return crash.copy();
     }
 
     ResponseHeader header() {

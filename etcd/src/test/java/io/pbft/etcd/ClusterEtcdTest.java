@@ -27,9 +27,13 @@ import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.MethodOrderer;
+import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestMethodOrder;
 
 /** Runs front ends on a real cluster in which one replica sends false replies, reads and events. */
+@TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 class ClusterEtcdTest {
     private static TestCluster cluster;
     private static ScheduledExecutorService loop;
@@ -63,6 +67,7 @@ class ClusterEtcdTest {
     }
 
     @Test
+    @Order(1) // It activates the service.
     void frontEndsShareTheStoreOnceTheServiceIsActive() throws Exception {
         Bytes key = utf8("k");
         Bytes value = utf8("0123456".repeat(100_000));
@@ -91,6 +96,25 @@ class ClusterEtcdTest {
         }
     }
 
+    /** An error must not leave a front end that reports good health but no longer runs. */
+    @Test
+    void errorStopsTheFrontEndAndIsReported() throws Exception {
+        Error thrown = new OutOfMemoryError("thrown by a test");
+        Responses failing = new Responses() {
+            @Override
+            public void onResponse(WatchResponse response) {
+                throw thrown;
+            }
+        };
+        try (ClusterEtcd etcd = frontEnd(cluster.clientConfig(0))) {
+            await(etcd.ready());
+            etcd.watch(failing).send(Watch.WatchCreateRequest.of(utf8("k"), Bytes.EMPTY, 0));
+            assertThat(await(etcd.crash())).isSameAs(thrown);
+            assertThat(await(failing.error)).isEqualTo(EtcdError.STOPPED);
+            assertThatThrownBy(() -> await(etcd.status())).hasMessageContaining(EtcdError.STOPPED.text());
+        }
+    }
+
     @Test
     void clusterThatMayContainRelease010IsRejected() {
         ClusterConfig now = cluster.config();
@@ -102,7 +126,7 @@ class ClusterEtcdTest {
                 .hasMessageContaining("protocol version 2");
     }
 
-    private static final class Responses implements Watch.Listener {
+    private static class Responses implements Watch.Listener {
         final CompletableFuture<EtcdError> error = new CompletableFuture<>();
         private final BlockingQueue<WatchResponse> queue = new LinkedBlockingQueue<>();
 

@@ -117,10 +117,11 @@ public final class EtcdCommand implements Callable<Integer> {
                                         listenOptions.address().getHostString(),
                                         server.address().getPort()));
                         out.flush();
-                        var unused = server.ready().exceptionally(failure -> {
+                        CompletableFuture<?> unused = server.ready().exceptionally(failure -> {
                             end.completeExceptionally(failure);
                             return null;
                         });
+                        unused = server.crash().thenApply(error -> end.complete(Exit.DOES_NOT_HOLD));
                         return end.join();
                     } catch (CompletionException e) {
                         throw CliException.usage(
