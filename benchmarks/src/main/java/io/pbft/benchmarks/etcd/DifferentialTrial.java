@@ -57,6 +57,7 @@ final class DifferentialTrial implements Trial {
                         } else {
                             round(etcdGrpc, pbftGrpc);
                         }
+                        steps.report("round " + round + " ended at revision " + revision);
                     }
                 }
             });
