@@ -57,7 +57,10 @@ final class GuestCluster implements AutoCloseable {
         }
         for (int id = 0; id < REPLICAS; id++) {
             int replica = id;
-            Shell.await("replica " + id + " runs", () -> status(replica).isPresent());
+            Shell.await("replica " + id + " runs", () -> {
+                replica(replica).checkAlive();
+                return status(replica).isPresent();
+            });
         }
         acceptDisturbances();
     }
@@ -137,6 +140,7 @@ final class GuestCluster implements AutoCloseable {
         int peer = (id + 1) % REPLICAS;
         long now = requireStatus(peer).lastExecuted();
         Shell.await("replica " + id + " agrees with replica " + peer, () -> {
+            replica(id).checkAlive();
             ReplicaStatus other = requireStatus(peer);
             return status(id)
                     .filter(own -> own.stableCheckpoint() > now && own.lastExecuted() > own.stableCheckpoint())

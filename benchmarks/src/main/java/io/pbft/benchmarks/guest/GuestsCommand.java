@@ -124,6 +124,9 @@ public final class GuestsCommand implements Callable<Integer> {
         stopServers();
         long rate = RateTrial.measure(
                 unreplicated ? "unreplicated guest" : "guest on four replicas", serve(Server.VALKEY), warmUp, seconds);
+        if (cluster != null) {
+            System.err.print(cluster.command("status", Server.VALKEY));
+        }
         if (noBaselines || cluster == null) {
             return;
         }

@@ -12,6 +12,7 @@ import io.pbft.guest.wire.Fields;
 import io.pbft.guest.wire.StepResult;
 import io.pbft.protocol.wire.WireWriter;
 import java.util.Objects;
+import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -32,7 +33,10 @@ final class CachedGuest {
     /** The state of the current operation, through which the guest loads pages on demand. */
     private @Nullable State state;
 
-    /** The keys and value digests that the current snapshot has written, and the size of the values. */
+    /**
+     * The keys and value checksums that the current snapshot has written. The chain already covers all inputs, so the
+     * checksums only have to reveal corrupt memory and need not resist an attacker.
+     */
     private final WireWriter written = new WireWriter();
 
     private long writtenBytes;
@@ -178,7 +182,9 @@ final class CachedGuest {
         public void put(byte[] key, byte[] value) {
             state().put(Keys.snapshot(space, key), Bytes.wrap(value));
             written.bytes(Bytes.wrap(key));
-            written.digest(Digest.of(value));
+            CRC32C checksum = new CRC32C();
+            checksum.update(value);
+            written.i64(checksum.getValue());
             writtenBytes += value.length;
         }
 
@@ -186,7 +192,7 @@ final class CachedGuest {
         public void delete(byte[] key) {
             state().delete(Keys.snapshot(space, key));
             written.bytes(Bytes.wrap(key));
-            written.digest(Digest.ZERO);
+            written.i64(-1);
         }
     }
 }

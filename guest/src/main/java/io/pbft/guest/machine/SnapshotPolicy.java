@@ -8,7 +8,7 @@ package io.pbft.guest.machine;
  *     of many batches in memory until their checkpoint is on disk, so this rate bounds its heap usage
  */
 record SnapshotPolicy(long dirtyBytes, long instructions, long logBytes, int logEntries, long bytesPerBatch) {
-    static final SnapshotPolicy DEFAULT = new SnapshotPolicy(8L << 20, 50_000_000, 4L << 20, 1_024, 256L << 10);
+    static final SnapshotPolicy DEFAULT = new SnapshotPolicy(16L << 20, 100_000_000, 4L << 20, 1_024, 256L << 10);
 
     boolean isDue(Head head, long dirty) {
         return dirty >= dirtyBytes
