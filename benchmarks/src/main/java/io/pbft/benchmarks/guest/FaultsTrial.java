@@ -24,9 +24,22 @@ final class FaultsTrial {
             trial.flipBit(GuestCluster.REPLICAS - 1);
             trial.loseDisk(2);
             trial.lie(1);
-            trial.killPrimary();
+            int primary = trial.killPrimary();
+            cluster.startReplica(primary);
+            cluster.awaitAgreement(primary);
+            cluster.acceptDisturbances();
             System.out.println("faults: " + clients.finish() + " increments on " + CounterClients.CONNECTIONS
                     + " connections, with no gap, repeat or broken connection");
+        }
+    }
+
+    /** Reports the pause that clients see if the primary is killed. That replica stays down. */
+    static void failover(GuestCluster cluster) throws IOException, InterruptedException {
+        try (CounterClients clients = new CounterClients(cluster.serve(Server.VALKEY))) {
+            FaultsTrial trial = new FaultsTrial(cluster, clients);
+            trial.report("no fault");
+            trial.killPrimary();
+            clients.finish();
         }
     }
 
@@ -65,16 +78,14 @@ final class FaultsTrial {
         report("that replica restarted from its disk");
     }
 
-    private void killPrimary() throws IOException, InterruptedException {
+    private int killPrimary() throws IOException, InterruptedException {
         long view = cluster.requireStatus(0).view();
         int primary = (int) (view % GuestCluster.REPLICAS);
         cluster.replica(primary).kill();
         report("the primary was killed");
         Shell.check(
                 cluster.requireStatus((primary + 1) % GuestCluster.REPLICAS).view() > view, "The view did not change");
-        cluster.startReplica(primary);
-        cluster.awaitAgreement(primary);
-        cluster.acceptDisturbances();
+        return primary;
     }
 
     private void report(String phase) throws IOException, InterruptedException {

@@ -130,8 +130,9 @@ public final class GuestsCommand implements Callable<Integer> {
         if (noBaselines || cluster == null) {
             return;
         }
-        RateTrial.keyValue(cluster.directory(), seconds);
+        RateTrial.keyValue(cluster.directory(), warmUp / 3, seconds);
         cluster.checkUndisturbed();
+        FaultsTrial.failover(cluster);
         stopServers();
         long alone = RateTrial.measure("unreplicated guest", serveLocally(Server.VALKEY), warmUp / 3, seconds);
         stopServers();

@@ -57,7 +57,7 @@ final class RateTrial {
     }
 
     /** Measures the cluster's own key-value service with as many outstanding writes of the same size. */
-    static void keyValue(Path directory, int seconds) throws IOException, InterruptedException {
+    static void keyValue(Path directory, int warmUp, int seconds) throws IOException, InterruptedException {
         String report = Shell.pbft(
                 "bench",
                 "--dir",
@@ -69,7 +69,7 @@ final class RateTrial {
                 "--size",
                 100,
                 "--warm-up",
-                seconds,
+                warmUp,
                 "--seconds",
                 seconds,
                 "--json");
