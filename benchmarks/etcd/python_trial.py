@@ -16,6 +16,8 @@ os.environ.update(
     # The library's generated classes are too old for protobuf's native implementation.
     PROTOCOL_BUFFERS_PYTHON_IMPLEMENTATION='python',
 )
+# Hypothesis writes its caches into the directory that is current when it is imported.
+os.chdir(tempfile.mkdtemp())
 
 import etcd3
 import hypothesis
@@ -49,7 +51,6 @@ etcd3.client = functools.partial(etcd3.client, host=urlparse(URL).hostname, port
 hypothesis.settings.register_profile('default', max_examples=10, suppress_health_check=list(hypothesis.HealthCheck))
 hypothesis.settings.load_profile('default')
 
-os.chdir(tempfile.mkdtemp())
 shutil.copytree(sys.argv[1], 'tests')
 # If a test stalls, the fault handler prints the stacks of all threads.
 OPTIONS = '-v -rsf --tb=short --disable-warnings --show-capture=no -o faulthandler_timeout=20'

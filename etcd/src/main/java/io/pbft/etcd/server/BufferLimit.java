@@ -15,7 +15,8 @@ import org.slf4j.LoggerFactory;
  * and a client can open many streams or request large ranges without reading them.
  *
  * <p>If the limit is exceeded, the connection that buffers the most is closed. Pausing all connections instead would let
- * one stalled client stop the others, and an error cannot replace the response to an executed write. Thread-safe.
+ * one stalled client block all other clients, and an error cannot replace the response to an executed write.
+ * Thread-safe.
  */
 final class BufferLimit {
     private static final Logger LOG = LoggerFactory.getLogger(BufferLimit.class);
