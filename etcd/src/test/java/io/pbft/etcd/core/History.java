@@ -22,7 +22,7 @@ import java.util.Set;
  * correct for its revision, and if revisions respect the order of requests that do not overlap.
  */
 final class History {
-    private record Completed(TxnRequest request, long minRevision, TxnResponse response) {}
+    private record Completed(TxnRequest request, long minRevision, long compacted, TxnResponse response) {}
 
     /** One logical watch, which may span several streams. */
     static final class Subscription {
@@ -35,14 +35,17 @@ final class History {
 
         /** Returns the revision at which a client would resume. */
         long next() {
-            if (responses.isEmpty()) {
-                return request.startRevision();
+            return responses.isEmpty() ? request.startRevision() : after(responses.get(responses.size() - 1));
+        }
+
+        private static long after(WatchResponse response) {
+            if (response.canceled()) {
+                return response.compactRevision();
             }
-            WatchResponse last = responses.get(responses.size() - 1);
-            List<Event> events = last.events();
+            List<Event> events = response.events();
             return 1
                     + (events.isEmpty()
-                            ? last.header().revision()
+                            ? response.header().revision()
                             : events.get(events.size() - 1).kv().modRevision());
         }
     }
@@ -54,11 +57,15 @@ final class History {
     /** The highest revision in any response so far. */
     long returned = 1;
 
+    /** The highest revision whose compaction has been acknowledged. */
+    long compacted = -1;
+
     Callback<TxnResponse> invoke(TxnRequest request) {
         long minRevision = returned;
+        long minCompacted = compacted;
         return Callback.of(
                 response -> {
-                    completed.add(new Completed(request, minRevision, response));
+                    completed.add(new Completed(request, minRevision, minCompacted, response));
                     returned = Math.max(returned, response.header().revision());
                 },
                 error -> errors.add(error.error()));
@@ -79,7 +86,7 @@ final class History {
             assertThat(before == revision || written.add(revision))
                     .as("two writes at %s", revision)
                     .isTrue();
-            TxnResponse expected = model.replay(call.request(), before);
+            TxnResponse expected = model.replay(call.request(), before, call.compacted());
             assertThat(new TxnResponse(
                             expected.header(),
                             call.response().succeeded(),
@@ -99,14 +106,33 @@ final class History {
     void checkWatches(Model model) {
         for (Subscription subscription : subscriptions) {
             long next = subscription.request.startRevision();
+            long resumeAt = next;
             for (WatchResponse response : subscription.responses) {
+                long oldestNeeded = resumeAt;
+                resumeAt = Subscription.after(response);
+                if (response.canceled()) {
+                    assertThat(response.compactRevision())
+                            .isGreaterThan(oldestNeeded)
+                            .isIn(model.compactions);
+                    next = Math.max(next, response.compactRevision());
+                    continue;
+                }
                 long revision = response.header().revision();
-                assertThat(response.events())
+                assertThat(comparable(response.events(), model))
                         .as("wrong events from %s to %s for %s", next, revision, subscription.request)
-                        .isEqualTo(model.events(subscription.request, next, revision));
+                        .isEqualTo(comparable(model.events(subscription.request, next, revision), model));
                 next = Math.max(next, revision + 1);
             }
             assertThat(next).as("incomplete watch %s", subscription.request).isGreaterThan(model.revision());
         }
+    }
+
+    /** Removes the previous values at compacted revisions, which a watcher receives only if it is early enough. */
+    private static List<Event> comparable(List<Event> events, Model model) {
+        return events.stream()
+                .map(event -> model.compactions.contains(event.kv().modRevision())
+                        ? new Event(event.type(), event.kv(), null)
+                        : event)
+                .toList();
     }
 }

@@ -28,6 +28,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.function.LongPredicate;
 
 /** A naive reference for etcd's semantics. It keeps a complete copy of the store for every revision. */
 final class Model {
@@ -38,6 +39,7 @@ final class Model {
 
     private final List<List<Event>> events = new ArrayList<>(List.of(List.of(), List.of()));
     final Set<Long> leases = new TreeSet<>();
+    final Set<Long> compactions = new TreeSet<>();
     long compacted = -1;
 
     long revision() {
@@ -68,26 +70,27 @@ final class Model {
     }
 
     TxnResponse txn(TxnRequest request) {
-        Run run = new Run(revision(), compacted);
+        Run run = new Run(revision(), compacted, leases::contains);
         TxnResponse response = run.outermost(request);
         run.commit();
         return response;
     }
 
-    /** Returns the response that a transaction would have had at a past revision, without any compaction. */
-    TxnResponse replay(TxnRequest request, long revision) {
-        return new Run(revision, -1).outermost(request);
+    /** Returns the response that a transaction would have had at a past revision, if all its leases existed. */
+    TxnResponse replay(TxnRequest request, long revision, long compactRevision) {
+        return new Run(revision, compactRevision, lease -> true).outermost(request);
     }
 
     void compact(long revision) {
         require(revision > compacted, EtcdError.COMPACTED);
         require(revision <= revision(), EtcdError.FUTURE_REVISION);
         compacted = revision;
+        compactions.add(revision);
     }
 
     void revoke(long lease) {
         require(leases.remove(lease), EtcdError.LEASE_NOT_FOUND);
-        Run run = new Run(revision(), compacted);
+        Run run = new Run(revision(), compacted, leases::contains);
         keysOf(lease).forEach(run::delete);
         run.commit();
     }
@@ -121,12 +124,14 @@ final class Model {
     private final class Run {
         private final long base;
         private final long oldest;
+        private final LongPredicate leaseExists;
         private final TreeMap<Bytes, KeyValue> store;
         private final List<Event> changes = new ArrayList<>();
 
-        Run(long base, long oldest) {
+        Run(long base, long oldest, LongPredicate leaseExists) {
             this.base = base;
             this.oldest = oldest;
+            this.leaseExists = leaseExists;
             this.store = new TreeMap<>(store(base));
         }
 
@@ -147,7 +152,7 @@ final class Model {
                 if (op instanceof PutRequest put) {
                     boolean exists = store.containsKey(put.key());
                     require(exists || !(put.ignoreValue() || put.ignoreLease()), EtcdError.KEY_NOT_FOUND);
-                    require(put.lease() == 0 || leases.contains(put.lease()), EtcdError.LEASE_NOT_FOUND);
+                    require(put.lease() == 0 || leaseExists.test(put.lease()), EtcdError.LEASE_NOT_FOUND);
                 }
             }
             for (RequestOp op : ops) {

@@ -36,7 +36,7 @@ final class SimulatedEtcd implements Application {
     final History history = new History();
 
     /** Receives the agreed log when the simulator replays it at the end of the run. */
-    final Model model = new Model();
+    final LogReplay log = new LogReplay();
 
     /** Changes a result on its way to the front end, to show that the checks can fail. */
     BiFunction<LocalCluster.Sent, Bytes, Bytes> tamper = (command, result) -> result;
@@ -48,7 +48,7 @@ final class SimulatedEtcd implements Application {
 
     SimulatedEtcd(SimOptions options) {
         Random random = new Random(options.seed());
-        RandomRequests requests = new RandomRequests(random, 10, 0);
+        RandomRequests requests = new RandomRequests(random, 10, SimulatedFrontEnd.LEASES);
         for (int i = 0; i < options.clients(); i++) {
             frontEnds.add(new SimulatedFrontEnd(i, history, random, requests));
         }
@@ -149,21 +149,9 @@ final class SimulatedEtcd implements Application {
             List<Result> results = ResultCodec.decode(Bytes.fromHex(result));
             Command.Batch command = (Command.Batch) Command.decode(command(call.operation()));
             for (int i = 0; i < results.size(); i++) {
-                if (command.calls().get(i) instanceof io.pbft.etcd.codec.Call.Txn txn) {
-                    applyToModel(txn, results.get(i));
-                }
+                log.apply(operation, command.calls().get(i), results.get(i));
             }
             return Optional.of(new KeyModel.Answer(false, result));
-        }
-
-        private void applyToModel(io.pbft.etcd.codec.Call.Txn txn, Result result) {
-            try {
-                model.txn(txn.request());
-            } catch (EtcdException e) {
-                if (!result.equals(new Result.Failed(e.error()))) {
-                    throw new AssertionError("expected " + e.error() + " but found " + result, e);
-                }
-            }
         }
 
         @Override

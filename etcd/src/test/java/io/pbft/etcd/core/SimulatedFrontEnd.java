@@ -1,7 +1,11 @@
 package io.pbft.etcd.core;
 
 import io.pbft.etcd.api.EtcdException;
+import io.pbft.etcd.api.Kv.CompactionRequest;
 import io.pbft.etcd.api.Kv.TxnRequest;
+import io.pbft.etcd.api.Lease.LeaseGrantRequest;
+import io.pbft.etcd.api.Lease.LeaseKeepAliveRequest;
+import io.pbft.etcd.api.Lease.LeaseRevokeRequest;
 import io.pbft.etcd.api.Watch;
 import io.pbft.etcd.api.Watch.WatchCreateRequest;
 import io.pbft.etcd.api.Watch.WatchResponse;
@@ -10,9 +14,14 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
 
-/** A front end with etcd clients that send concurrent transactions, and watchers that read slowly and reconnect. */
+/**
+ * A front end with etcd clients that send concurrent transactions, use leases and compact, and with watchers that read
+ * slowly and reconnect.
+ */
 final class SimulatedFrontEnd {
-    private static final int ROUND_MILLIS = 5;
+    static final int LEASES = 4;
+
+    private static final int ROUND_MILLIS = 30;
     private static final int WATCHERS = 3;
 
     final FrontEnd core;
@@ -46,6 +55,9 @@ final class SimulatedFrontEnd {
             TxnRequest request = requests.txn(history.returned);
             core.txn(request, history.invoke(request));
         }
+        if (busy) {
+            maintain();
+        }
         for (Connection connection : List.copyOf(connections)) {
             int choice = random.nextInt(100);
             if (connection.failed || (busy && choice < 2)) {
@@ -60,6 +72,28 @@ final class SimulatedFrontEnd {
             }
         }
         core.flush();
+    }
+
+    /** Sometimes changes a lease or compacts. The replay of the log checks the outcome. */
+    private void maintain() {
+        int choice = random.nextInt(200);
+        long id = 1L + random.nextInt(LEASES);
+        if (choice < 30) {
+            core.leases().grant(new LeaseGrantRequest(2, id), ignored());
+        } else if (choice < 32) {
+            core.leases().keepAlive(new LeaseKeepAliveRequest(id), ignored());
+        } else if (choice < 34) {
+            core.leases().revoke(new LeaseRevokeRequest(id), ignored());
+        } else if (choice < 38) {
+            long revision = Math.max(1, history.returned - random.nextInt(10));
+            core.compact(
+                    new CompactionRequest(revision, false),
+                    Callback.of(done -> history.compacted = Math.max(history.compacted, revision), error -> {}));
+        }
+    }
+
+    private static <T> Callback<T> ignored() {
+        return Callback.of(response -> {}, error -> {});
     }
 
     private final class Connection implements Watch.Listener {
@@ -91,6 +125,7 @@ final class SimulatedFrontEnd {
         @Override
         public void onResponse(WatchResponse response) {
             unacknowledged++;
+            failed |= response.canceled();
             if (!response.created()) {
                 subscription.responses.add(response);
             }

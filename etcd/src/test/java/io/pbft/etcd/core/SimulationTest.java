@@ -29,32 +29,44 @@ class SimulationTest {
 
     private static SimulatedEtcd run(int seed, String faults, Consumer<SimulatedEtcd> prepare) {
         String line =
-                "--seed " + seed + " --clients 3 --ops 1800 --think 5 --parameters resultBytesMax=16000000 " + faults;
+                "--seed " + seed + " --clients 3 --ops 1800 --think 30 --parameters resultBytesMax=16000000 " + faults;
         SimOptions options = SimOptions.parse(List.of(line.strip().split(" ")));
         SimulatedEtcd etcd = new SimulatedEtcd(options);
         prepare.accept(etcd);
         SimResult result = Simulation.run(options, false, keyed -> etcd);
         assertThat(result.violations()).as(line).isEmpty();
         assertThat(etcd.history.completed()).as(line).isGreaterThan(100);
-        assertThat(etcd.model.revision()).as(line).isGreaterThan(50);
+        assertThat(etcd.log.model.revision()).as(line).isGreaterThan(50);
+        return etcd;
+    }
+
+    private static SimulatedEtcd runAndCheck(int seed) {
+        SimulatedEtcd etcd = run(seed, FAULTS.get(seed % FAULTS.size()), unchanged -> {});
+        etcd.history.checkLinearizable(etcd.log.model);
+        etcd.history.checkWatches(etcd.log.model);
+        assertThat(etcd.history.errors)
+                .isSubsetOf(
+                        EtcdError.KEY_NOT_FOUND,
+                        EtcdError.FUTURE_REVISION,
+                        EtcdError.TIMEOUT,
+                        EtcdError.LEASE_NOT_FOUND,
+                        EtcdError.COMPACTED);
         return etcd;
     }
 
     @ParameterizedTest
     @ValueSource(ints = {1, 2})
     void historiesAreLinearizableAndWatchesAreOrderedCompleteAndResumable(int seed) {
-        SimulatedEtcd etcd = run(seed, FAULTS.get(seed % FAULTS.size()), unchanged -> {});
-        etcd.history.checkLinearizable(etcd.model);
-        etcd.history.checkWatches(etcd.model);
-        assertThat(etcd.history.errors)
-                .isSubsetOf(EtcdError.KEY_NOT_FOUND, EtcdError.FUTURE_REVISION, EtcdError.TIMEOUT);
+        SimulatedEtcd etcd = runAndCheck(seed);
+        assertThat(etcd.history.errors).contains(EtcdError.LEASE_NOT_FOUND, EtcdError.COMPACTED);
+        assertThat(etcd.log.expiredKeys).isPositive();
     }
 
     @Test
     @Tag("slow")
     void furtherSeedsPassTheSameChecks() {
         for (int seed = 3; seed < 17; seed++) {
-            historiesAreLinearizableAndWatchesAreOrderedCompleteAndResumable(seed);
+            runAndCheck(seed);
         }
     }
 
@@ -76,8 +88,8 @@ class SimulationTest {
                             ? withoutFirst(page)
                             : result;
                 });
-        assertThatThrownBy(() -> etcd.history.checkLinearizable(etcd.model)).hasMessageContaining("stale response");
-        assertThatThrownBy(() -> etcd.history.checkWatches(etcd.model)).hasMessageContaining("wrong events");
+        assertThatThrownBy(() -> etcd.history.checkLinearizable(etcd.log.model)).hasMessageContaining("stale response");
+        assertThatThrownBy(() -> etcd.history.checkWatches(etcd.log.model)).hasMessageContaining("wrong events");
     }
 
     private static Bytes withoutFirst(Result.Changes page) {
