@@ -62,7 +62,7 @@ public final class Child implements AutoCloseable {
         return process.pid();
     }
 
-    List<ProcessHandle> children() {
+    public List<ProcessHandle> children() {
         return process.toHandle().children().toList();
     }
 

@@ -55,6 +55,12 @@ public final class EtcdCommand implements Callable<Integer> {
             description = "Duration of each rate measurement (${DEFAULT-VALUE}).")
     private int seconds = 10;
 
+    @Option(
+            names = "--warm-up",
+            paramLabel = "S",
+            description = "Duration of the load before each rate measurement (${DEFAULT-VALUE}).")
+    private int warmUpSeconds = 30;
+
     @Option(names = "--install-only", description = "Install the programs without running the trials.")
     private boolean installOnly;
 
@@ -89,7 +95,7 @@ public final class EtcdCommand implements Callable<Integer> {
             case PYTHON -> List.of(LibraryTrial.python());
             case KUBERNETES -> List.of(new KubernetesTrial());
             case PATRONI -> List.of(new PatroniTrial());
-            case RATE -> List.of(new RateTrial(seconds));
+            case RATE -> List.of(new RateTrial(warmUpSeconds, seconds));
         };
     }
 

@@ -10,6 +10,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /** Runs each replica and each front end as a {@code pbft} process. */
 final class ProcessCluster implements AutoCloseable {
@@ -19,6 +20,7 @@ final class ProcessCluster implements AutoCloseable {
     private final Path directory;
     private final List<Child> replicas = new ArrayList<>();
     private final List<Child> frontEnds = new ArrayList<>();
+    private @Nullable Child up;
 
     ProcessCluster(Steps steps) {
         this.steps = steps;
@@ -45,6 +47,15 @@ final class ProcessCluster implements AutoCloseable {
                 () -> Http.isOk(url + "/health")
                         && PbftService.status(directory, size - 1).isPresent());
         return url;
+    }
+
+    /** Like {@link #start}, but through {@code pbft up}, which tunes the JVMs for sharing one machine. */
+    String startWithUp(int size) throws Exception {
+        Services.initCluster(directory, size, 1);
+        Path log = steps.file("up.log");
+        up = pbft("up", List.of(), log);
+        steps.await(size + " replicas run", () -> Files.readString(log).contains("are up"));
+        return "http://" + startFrontEnd();
     }
 
     /** Starts a further front end, and returns its host and port when it listens. */
@@ -86,7 +97,9 @@ final class ProcessCluster implements AutoCloseable {
     }
 
     List<Long> replicaPids() {
-        return replicas.stream().map(Child::pid).toList();
+        return up == null
+                ? replicas.stream().map(Child::pid).toList()
+                : up.children().stream().map(ProcessHandle::pid).toList();
     }
 
     List<Long> frontEndPids() {
@@ -97,5 +110,11 @@ final class ProcessCluster implements AutoCloseable {
     public void close() {
         frontEnds.forEach(Child::kill);
         replicas.forEach(Child::kill);
+        if (up != null) {
+            List<ProcessHandle> children = up.children();
+            up.kill();
+            children.forEach(ProcessHandle::destroyForcibly);
+            children.forEach(child -> child.onExit().join());
+        }
     }
 }

@@ -28,9 +28,11 @@ final class RateTrial implements Trial {
 
     private record Rates(double puts, double reads) {}
 
+    private final int warmUpSeconds;
     private final int seconds;
 
-    RateTrial(int seconds) throws IOException, InterruptedException {
+    RateTrial(int warmUpSeconds, int seconds) throws IOException, InterruptedException {
+        this.warmUpSeconds = warmUpSeconds;
         this.seconds = seconds;
         EtcdCluster.binaries();
     }
@@ -43,7 +45,7 @@ final class RateTrial implements Trial {
         }
         Rates pbft;
         try (ProcessCluster cluster = new ProcessCluster(steps)) {
-            String url = cluster.start(4, false);
+            String url = cluster.startWithUp(4);
             pbft = measure(steps, "pbft", url, cluster.replicaPids(), cluster.frontEndPids());
         }
         steps.report(String.format(
@@ -81,12 +83,11 @@ final class RateTrial implements Trial {
         }
     }
 
-    /** Warms up for as long as it measures. */
     private double measure(Steps steps, String label, Load load, List<Long> servers, List<Long> frontEnds)
             throws Exception {
         List<List<Long>> groups =
                 List.of(servers, frontEnds, List.of(ProcessHandle.current().pid()));
-        TimeUnit.SECONDS.sleep(seconds);
+        TimeUnit.SECONDS.sleep(warmUpSeconds);
         List<ProcessUsage> before = groups.stream().map(ProcessUsage::ofAll).toList();
         load.beginMeasuring();
         TimeUnit.SECONDS.sleep(seconds);
