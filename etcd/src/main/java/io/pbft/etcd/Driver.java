@@ -76,6 +76,7 @@ final class Driver {
     private volatile boolean stopped;
     private volatile @Nullable ScheduledFuture<?> ticks;
     private String loggedFailure = "";
+    private boolean watched;
 
     Driver(ClientConfig config, ScheduledExecutorService loop, ClusterEtcd.Options options) {
         long clusterId = (config.cluster().clusterId().toBytes().getLong(0) >>> 2) + 1;
@@ -98,9 +99,9 @@ final class Driver {
 
     void start() {
         ticks = loop.scheduleWithFixedDelay(this::round, 0, TICK_MILLIS, TimeUnit.MILLISECONDS);
-        subscribe();
     }
 
+    /** A subscription costs each replica a request and a response per batch, so it starts with the first watch. */
     private void subscribe() {
         var unused = client.follow(PREFIX, Place.NOW, new Notifications());
     }
@@ -124,6 +125,10 @@ final class Driver {
                 listener.onError(new EtcdException(EtcdError.STOPPED));
             } else {
                 stream.target = core.watch(listener);
+                if (!watched) {
+                    watched = true;
+                    subscribe();
+                }
             }
         });
         return stream;

@@ -29,10 +29,9 @@ final class Dispatcher {
     /** A call that could not be sent within this time fails. */
     private static final int QUEUE_MILLIS_MAX = 10_000;
 
-    /** With this many commands of a lane in flight, calls wait until they fill a command or have lingered. */
-    private static final int EAGER_COMMANDS = 2;
-
+    /** While a command of their lane is in flight, calls wait until they fill a command or have lingered this long. */
     private static final int LINGER_MILLIS = 20;
+
     private static final int COMMANDS_MAX = 16;
 
     /** New requests are rejected while this many bytes are queued. Each call counts at least its overhead. */
@@ -234,7 +233,7 @@ final class Dispatcher {
         boolean isDue() {
             return !queue.isEmpty()
                     && commands < COMMANDS_MAX
-                    && (commands < EAGER_COMMANDS
+                    && (commands == 0
                             || queue.size() >= batchSize
                             || bytes >= EtcdLimits.COMMAND_BYTES_MAX
                             || nowMillis - queue.element().sinceMillis() >= LINGER_MILLIS);

@@ -90,19 +90,27 @@ final class Watches {
 
     void setNotified(boolean enabled) {
         notified = enabled;
+        if (enabled && watchers > 0) {
+            // A revision may have been committed between the last poll and the start of the notifications.
+            poll();
+        }
     }
 
     void tick() {
         long now = dispatcher.nowMillis();
         if (!notified && watchers > 0 && !polling && now >= pollMillis) {
-            polling = true;
-            pollMillis = now + POLL_MILLIS;
-            dispatcher.call(new Call.Status(), Callback.of(this::polled, error -> polling = false));
+            poll();
         }
         if (now >= sweepMillis) {
             sweepMillis = now + SWEEP_MILLIS;
             streams.forEach(WatchStream::sendPeriodicProgress);
         }
+    }
+
+    private void poll() {
+        polling = true;
+        pollMillis = dispatcher.nowMillis() + POLL_MILLIS;
+        dispatcher.call(new Call.Status(), Callback.of(this::polled, error -> polling = false));
     }
 
     private void polled(Result result) {

@@ -14,9 +14,8 @@ import io.pbft.etcd.api.EtcdException;
  *       change anything. Their remaining work is a small multiple of that payment.
  * </ul>
  *
- * <p>Both limits grow with the size of the command, so the limit on the size of a batch also bounds its work. A debt in
- * the state could not do this, because a client can have its operation rolled back after the execution, for example by
- * not acknowledging results. Not thread-safe.
+ * <p>Both limits grow with the size of the command, so the limit on the size of a batch also bounds its work. This
+ * holds even if a client has its operations rolled back, which would undo any charge in the state. Not thread-safe.
  */
 final class Budget {
     /** The work of an operation, which is that of the largest scan in the key-value service. */

@@ -231,14 +231,24 @@ final class Execution {
         if (!cleans) {
             return store(false);
         }
+        if (meta.clock.millis() >= meta.expiryMillis) {
+            meta.expiryMillis = Math.min(evictIdle(clock), leases.expire(state));
+        }
+        boolean cleaning = new Compactor(state, meta, budget, history).clean();
+        return store(cleaning || meta.clock.millis() >= meta.expiryMillis);
+    }
+
+    /** Evicts the front ends that have stopped, and returns the clock at which the next one may be due. */
+    private long evictIdle(SessionClock clock) {
+        long idleMax = 0;
         for (SessionClock.Idle idle : clock.speakers()) {
-            if (idle.millis() > SessionClock.EVICTION_MILLIS && !budget.isExhausted()) {
+            if (idle.millis() >= SessionClock.EVICTION_MILLIS && !budget.isExhausted()) {
                 evict(idle.speaker());
+            } else {
+                idleMax = Math.max(idleMax, idle.millis());
             }
         }
-        boolean expiring = leases.expire(state);
-        boolean cleaning = new Compactor(state, meta, budget, history).clean();
-        return store(expiring || cleaning);
+        return meta.clock.millis() + SessionClock.EVICTION_MILLIS - idleMax;
     }
 
     private void evict(long speaker) {

@@ -109,6 +109,7 @@ final class Leases {
         long deadlineMillis = meta.clock.millis() + ttl * 1_000 + SessionClock.STEP_MILLIS_MAX;
         new Lease(id, ttl, deadlineMillis, keys).writeTo(state);
         state.put(Keys.deadline(deadlineMillis, id), Bytes.EMPTY);
+        meta.expiryMillis = Math.min(meta.expiryMillis, deadlineMillis);
         return new Result.LeaseState(meta.revision, id, ttl, ttl, List.of(), false);
     }
 
@@ -159,19 +160,17 @@ final class Leases {
         };
     }
 
-    /** Revokes expired leases, and returns whether the budget ended before all of them were revoked. */
-    boolean expire(State state) {
+    /** Revokes expired leases while the budget lasts, and returns the earliest deadline that remains. */
+    long expire(State state) {
         Cursor deadlines = new Cursor(view, Keys.DEADLINES, Keys.DEADLINES, CHUNK);
         for (StateView.Entry next = deadlines.next(); next != null; next = deadlines.next()) {
-            if (Keys.number(next.key(), 0) > meta.clock.millis()) {
-                break;
-            }
-            if (budget.isExhausted() || meta.debt > Execution.DEBT_MAX) {
-                return true;
+            long deadlineMillis = Keys.number(next.key(), 0);
+            if (deadlineMillis > meta.clock.millis() || budget.isExhausted() || meta.debt > Execution.DEBT_MAX) {
+                return deadlineMillis;
             }
             revoke(state, Keys.number(next.key(), 1));
         }
-        return false;
+        return Long.MAX_VALUE;
     }
 
     Result timeToLive(Call.TimeToLive call) {

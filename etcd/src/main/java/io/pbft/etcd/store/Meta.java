@@ -28,6 +28,12 @@ final class Meta {
     /** The sequence number of the last heartbeat that was allowed to expire leases and remove history. */
     long cleanupSeq;
 
+    /**
+     * The clock before which no lease expires and no front end is evicted. Until then, heartbeats avoid scans, which
+     * would make the store keep all recent writes sorted.
+     */
+    long expiryMillis;
+
     /** The bytes that count against the quota. */
     long bytes;
 
@@ -55,6 +61,7 @@ final class Meta {
         meta.nextFloorMillis = in.i64("nextFloorMillis");
         meta.cleaned = in.i64("cleaned");
         meta.cleanupSeq = in.i64("cleanupSeq");
+        meta.expiryMillis = in.i64("expiryMillis");
         meta.bytes = in.i64("bytes");
         meta.generatedIds = in.i64("generatedIds");
         meta.debt = in.i64("debt");
@@ -72,6 +79,7 @@ final class Meta {
         out.i64(nextFloorMillis);
         out.i64(cleaned);
         out.i64(cleanupSeq);
+        out.i64(expiryMillis);
         out.i64(bytes);
         out.i64(generatedIds);
         out.i64(debt);

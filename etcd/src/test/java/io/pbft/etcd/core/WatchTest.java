@@ -7,10 +7,15 @@ import static org.assertj.core.api.Assertions.tuple;
 import io.pbft.crypto.Bytes;
 import io.pbft.etcd.api.EtcdError;
 import io.pbft.etcd.api.Kv.DeleteRangeRequest;
+import io.pbft.etcd.api.Kv.PutRequest;
+import io.pbft.etcd.api.Kv.TxnRequest;
 import io.pbft.etcd.api.Watch.WatchCancelRequest;
 import io.pbft.etcd.api.Watch.WatchCreateRequest;
 import io.pbft.etcd.api.Watch.WatchProgressRequest;
 import io.pbft.etcd.api.Watch.WatchResponse;
+import io.pbft.etcd.codec.Call;
+import io.pbft.etcd.codec.CallCodec;
+import io.pbft.etcd.codec.Command;
 import io.pbft.etcd.store.EtcdMachine;
 import java.util.ArrayList;
 import java.util.List;
@@ -33,6 +38,17 @@ class WatchTest {
 
     private static long revision(WatchResponse response) {
         return response.header().revision();
+    }
+
+    @Test
+    void revisionJustBeforeTheFirstNotificationIsDeliveredWithoutAHeartbeat() {
+        cluster.core.setNotified(false);
+        client.send(ALL);
+        TxnRequest put = new TxnRequest(List.of(), List.of(PutRequest.of(utf8("k"), utf8("v"), 0)), List.of());
+        Bytes command = Command.batch(List.of(CallCodec.encode(new Call.Txn(put, true))));
+        cluster.execute(new LocalCluster.Sent(0, Effects.Mode.ORDERED, command));
+        cluster.core.setNotified(true);
+        assertThat(client.events()).hasSize(1);
     }
 
     @Test

@@ -154,6 +154,31 @@ class WorkLimitTest {
     }
 
     @Test
+    void heartbeatScansOnlyWhenSomethingIsDue() {
+        Counter counter = new Counter();
+        new EtcdMachine().apply(Operation.of(command(1, new Call.Beat(9, 0))).withSeq(1_000_000), counter);
+        assertThat(counter.scans).isZero();
+        cluster.advance(59_000);
+        assertThat(cluster.state.scan(utf8("s"), Bytes.EMPTY, 10)).hasSize(2);
+        cluster.advance(2_000);
+        assertThat(cluster.state.scan(utf8("s"), Bytes.EMPTY, 10)).hasSize(1);
+    }
+
+    @Test
+    void writesShareOneCommandWhileTheFirstIsInFlight() {
+        cluster.held = command -> true;
+        for (int i = 0; i < 10; i++) {
+            cluster.<PutResponse>start(done -> cluster.core.put(PutRequest.of(FIRST, Bytes.EMPTY, 0), done));
+            cluster.settle();
+        }
+        int before = cluster.commands;
+        cluster.held = command -> false;
+        cluster.settle();
+        assertThat(cluster.commands - before).isEqualTo(2);
+        assertThat(cluster.get("k").kvs().get(0).version()).isEqualTo(10);
+    }
+
+    @Test
     void frontEndPaysForAnExpensiveRequestAndRunsItOnce() {
         cluster.fill(5_000, 0, 0);
         long revision = cluster.status().header().revision();
@@ -169,6 +194,7 @@ class WorkLimitTest {
     private final class Counter implements State {
         long entries;
         long bytes;
+        int scans;
 
         private void count(Bytes key, Bytes value) {
             entries++;
@@ -184,6 +210,7 @@ class WorkLimitTest {
 
         @Override
         public List<Entry> scan(Bytes prefix, Bytes from, int limit) {
+            scans++;
             List<Entry> found = cluster.state.scan(prefix, from, limit);
             found.forEach(entry -> count(entry.key(), entry.value()));
             return found;
