@@ -17,7 +17,7 @@ import java.util.function.Predicate;
 /** Runs the executable jar in a separate process. Waiting for its output or result is bounded by a deadline. */
 public final class PbftProcess implements AutoCloseable {
     /** A generous timeout for heavily loaded machines. It is not a performance assertion. */
-    static final long PATIENCE_SECONDS = 300;
+    public static final long PATIENCE_SECONDS = 300;
 
     /** The exit code and output of a finished command. */
     public record Result(int exit, String out, String err) {}
@@ -41,7 +41,7 @@ public final class PbftProcess implements AutoCloseable {
         return thread;
     }
 
-    static PbftProcess start(Object... words) throws IOException {
+    public static PbftProcess start(Object... words) throws IOException {
         return new PbftProcess(new ProcessBuilder(command(words)).start());
     }
 
@@ -54,7 +54,7 @@ public final class PbftProcess implements AutoCloseable {
     }
 
     /** @param shell a shell command to run before the process starts, such as a ulimit */
-    static PbftProcess startAfter(String shell, Object... words) throws IOException {
+    public static PbftProcess startAfter(String shell, Object... words) throws IOException {
         List<String> command = new ArrayList<>(List.of("/bin/sh", "-c", shell + "; exec \"$@\"", "sh"));
         command.addAll(command(words));
         return new PbftProcess(new ProcessBuilder(command).start());
@@ -66,22 +66,22 @@ public final class PbftProcess implements AutoCloseable {
         }
     }
 
-    Result result() throws Exception {
+    public Result result() throws Exception {
         int exit = process.onExit().get(PATIENCE_SECONDS, TimeUnit.SECONDS).exitValue();
         errReader.join();
         return new Result(exit, out.get(PATIENCE_SECONDS, TimeUnit.SECONDS), err());
     }
 
-    ProcessHandle handle() {
+    public ProcessHandle handle() {
         return process.toHandle();
     }
 
-    synchronized String err() {
+    public synchronized String err() {
         return String.join("\n", errLines);
     }
 
     /** Waits for a line on standard error. */
-    synchronized String awaitErr(Predicate<String> wanted) throws InterruptedException, TimeoutException {
+    public synchronized String awaitErr(Predicate<String> wanted) throws InterruptedException, TimeoutException {
         long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(PATIENCE_SECONDS);
         while (true) {
             Optional<String> line = errLines.stream().filter(wanted).findFirst();

@@ -6,7 +6,6 @@ import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.ProtocolParameters;
-import io.pbft.protocol.Statement;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.Checkpoint;
 import io.pbft.protocol.message.CheckpointCertificate;
@@ -32,10 +31,6 @@ class CheckpointTest {
         }
     }
 
-    static boolean carries(CoreWorld.Letter letter, Class<? extends Statement> kind) {
-        return letter.message() instanceof Signed<?> signed && kind.isInstance(signed.statement());
-    }
-
     @Test
     void divergedStateIsReplaced() {
         order(1, 2);
@@ -52,7 +47,7 @@ class CheckpointTest {
     @Test
     @DisplayName("A later checkpoint of a diverged state is not trusted, even if it happens to match")
     void temporarilyDivergedStateIsStillReplaced() {
-        world.link = letter -> letter.to() != 3 || !carries(letter, Checkpoint.class);
+        world.link = letter -> letter.to() != 3 || !CoreWorld.carries(letter, Checkpoint.class);
         order(1, 2);
         world.node(3).executed.add("wrong for a while");
         order(3, 4);
@@ -139,7 +134,7 @@ class CheckpointTest {
     @Test
     void repairedReplicaDoesNotSignCheckpointTwice() {
         world.link = letter -> !(letter.to() == 3
-                && carries(letter, Checkpoint.class)
+                && CoreWorld.carries(letter, Checkpoint.class)
                 && !letter.from().equals(NodeId.replica(3)));
         order(1, 2);
         world.node(3).executed.add("a bit flipped");
@@ -275,13 +270,13 @@ class CheckpointTest {
     @Test
     @DisplayName("A replica that gets no decisions or votes fetches a state that f + 1 peers have signed")
     void stateSignedByWeakQuorumIsFetchedAsFallback() {
-        world.link = letter ->
-                letter.to() != 3 && !(letter.from().equals(NodeId.replica(2)) && carries(letter, Checkpoint.class));
+        world.link = letter -> letter.to() != 3
+                && !(letter.from().equals(NodeId.replica(2)) && CoreWorld.carries(letter, Checkpoint.class));
         order(1, 4);
         assertThat(world.node(0).report().stableCheckpoint()).isZero();
         world.crash(2);
-        world.link =
-                letter -> letter.to() != 3 || letter.message() instanceof Status || carries(letter, Checkpoint.class);
+        world.link = letter ->
+                letter.to() != 3 || letter.message() instanceof Status || CoreWorld.carries(letter, Checkpoint.class);
         world.tick(400);
         assertThat(world.node(3).effects(Effect.InstallState.class)).hasSize(1);
         assertThat(world.node(3).executed).isEqualTo(world.node(0).executed).hasSize(4);
@@ -441,8 +436,8 @@ class CheckpointTest {
     void stateCertifiedDuringTransferIsInstalledOnce() {
         // Replica 3 receives CHECKPOINTs only from replicas 0 and 1, and receives no decisions.
         world.link = letter -> letter.to() != 3
-                ? !carries(letter, Checkpoint.class)
-                : (carries(letter, Checkpoint.class) && !letter.from().equals(NodeId.replica(2)))
+                ? !CoreWorld.carries(letter, Checkpoint.class)
+                : (CoreWorld.carries(letter, Checkpoint.class) && !letter.from().equals(NodeId.replica(2)))
                         || letter.message() instanceof Status;
         order(1, 9);
         world.holdSnapshots = true;

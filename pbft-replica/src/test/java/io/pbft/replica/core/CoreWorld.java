@@ -154,11 +154,11 @@ public final class CoreWorld {
 
         CheckpointCertificate stable = CheckpointCertificate.GENESIS;
         Optional<Signed<NewView>> newView = Optional.empty();
-        Optional<Signed<ViewChange>> viewChange = Optional.empty();
+        public Optional<Signed<ViewChange>> viewChange = Optional.empty();
         final List<Proposal> proposals = new ArrayList<>();
-        final List<PreparedCertificate> prepared = new ArrayList<>();
-        final List<Signed<Prepare>> prepares = new ArrayList<>();
-        final List<Signed<Commit>> commits = new ArrayList<>();
+        public final List<PreparedCertificate> prepared = new ArrayList<>();
+        public final List<Signed<Prepare>> prepares = new ArrayList<>();
+        public final List<Signed<Commit>> commits = new ArrayList<>();
         final List<Signed<Checkpoint>> checkpoints = new ArrayList<>();
         Reservation reserved = Reservation.NONE;
 
@@ -706,7 +706,7 @@ public final class CoreWorld {
         }
     }
 
-    <S extends Statement> Signed<S> signed(int replica, S statement) {
+    public <S extends Statement> Signed<S> signed(int replica, S statement) {
         return sealer(replica).seal(statement).message();
     }
 
@@ -801,7 +801,7 @@ public final class CoreWorld {
                 .message();
     }
 
-    Signed<Prepare> prepare(int replica, long view, long seq, Batch batch) {
+    public Signed<Prepare> prepare(int replica, long view, long seq, Batch batch) {
         return signed(replica, new Prepare(view, seq, batch.digest(), replica));
     }
 
@@ -814,7 +814,7 @@ public final class CoreWorld {
     }
 
     /** Returns a prepared certificate signed by the backups with the lowest IDs. */
-    PreparedCertificate preparedCertificate(long view, long seq, Batch batch) {
+    public PreparedCertificate preparedCertificate(long view, long seq, Batch batch) {
         Quorum quorum = new Quorum(n);
         List<Signed<Prepare>> prepares = new ArrayList<>();
         for (int replica = 0; prepares.size() < quorum.prepares(); replica++) {
@@ -897,5 +897,9 @@ public final class CoreWorld {
             digest.copyTo(signature, Digest.SIZE);
             return Signature.copyOf(signature, 0, signature.length);
         }
+    }
+
+    public static boolean carries(Letter letter, Class<? extends Statement> kind) {
+        return letter.message() instanceof Signed<?> signed && kind.isInstance(signed.statement());
     }
 }

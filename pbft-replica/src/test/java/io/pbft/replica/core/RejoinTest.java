@@ -107,7 +107,7 @@ class RejoinTest {
         if (letter.message() instanceof StableProof proof) {
             return proof.certificate().seq();
         }
-        boolean votes = CheckpointTest.carries(letter, Checkpoint.class);
+        boolean votes = CoreWorld.carries(letter, Checkpoint.class);
         return votes
                 ? ((Signed<?>) letter.message())
                         .as(Checkpoint.class)

@@ -1,8 +1,12 @@
-package io.pbft.replica.core;
+package io.pbft.replica.core.viewchange;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.protocol.MessageType;
+import io.pbft.replica.core.CoreEvent;
+import io.pbft.replica.core.CoreWorld;
+import io.pbft.replica.core.Input;
+import io.pbft.replica.core.ReplicaReport;
 import org.junit.jupiter.api.Test;
 
 /**

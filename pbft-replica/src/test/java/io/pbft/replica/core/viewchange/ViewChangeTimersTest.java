@@ -1,4 +1,4 @@
-package io.pbft.replica.core;
+package io.pbft.replica.core.viewchange;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -7,6 +7,11 @@ import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.NewView;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.ViewChange;
+import io.pbft.replica.core.CoreEvent;
+import io.pbft.replica.core.CoreWorld;
+import io.pbft.replica.core.Input;
+import io.pbft.replica.core.Promise;
+import io.pbft.replica.core.ReplicaReport;
 import io.pbft.replica.core.monitor.PrimaryWatch;
 import java.util.ArrayList;
 import java.util.List;

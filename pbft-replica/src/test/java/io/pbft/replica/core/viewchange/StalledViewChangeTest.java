@@ -1,4 +1,4 @@
-package io.pbft.replica.core;
+package io.pbft.replica.core.viewchange;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -6,6 +6,8 @@ import io.pbft.protocol.NodeId;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.Status;
 import io.pbft.protocol.message.ViewChange;
+import io.pbft.replica.core.CoreWorld;
+import io.pbft.replica.core.ReplicaReport;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 

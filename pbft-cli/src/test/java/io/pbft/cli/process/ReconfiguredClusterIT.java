@@ -1,9 +1,12 @@
-package io.pbft.cli;
+package io.pbft.cli.process;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.pbft.cli.CommandRun;
+import io.pbft.cli.Main;
+import io.pbft.cli.PbftProcess;
 import io.pbft.cli.backup.BackupCheck;
 import io.pbft.cli.backup.BackupTrust;
 import io.pbft.cli.cluster.ClusterFolder;

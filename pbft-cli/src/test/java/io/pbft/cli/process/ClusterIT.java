@@ -1,9 +1,10 @@
-package io.pbft.cli;
+package io.pbft.cli.process;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import io.pbft.cli.PbftProcess;
 import io.pbft.cli.cluster.ClusterFolder;
 import io.pbft.replica.server.net.FreePorts;
 import java.io.IOException;

@@ -1,8 +1,10 @@
-package io.pbft.cli;
+package io.pbft.cli.process;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.pbft.cli.CommandRun;
+import io.pbft.cli.PbftProcess;
 import io.pbft.cli.cluster.ClusterFolder;
 import io.pbft.cli.support.Json;
 import io.pbft.replica.server.net.FreePorts;

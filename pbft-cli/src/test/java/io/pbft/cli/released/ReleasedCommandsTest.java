@@ -1,8 +1,9 @@
-package io.pbft.cli;
+package io.pbft.cli.released;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
 
+import io.pbft.cli.Main;
 import io.pbft.simulator.CampaignOptions;
 import io.pbft.simulator.SimOptions;
 import java.io.IOException;

@@ -1,8 +1,9 @@
-package io.pbft.cli;
+package io.pbft.cli.process;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
+import io.pbft.cli.PbftProcess;
 import io.pbft.cli.cluster.ClusterFolder;
 import io.pbft.replica.server.ReplicaStatus;
 import io.pbft.replica.server.admin.AdminEndpoint;

@@ -1,4 +1,4 @@
-package io.pbft.replica.core;
+package io.pbft.replica.core.viewchange;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -8,6 +8,9 @@ import io.pbft.protocol.message.PreparedCertificate;
 import io.pbft.protocol.message.Proposal;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.ViewChange;
+import io.pbft.replica.core.CoreWorld;
+import io.pbft.replica.core.Promise;
+import io.pbft.replica.core.ReplicaReport;
 import java.util.List;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
@@ -69,7 +72,7 @@ class PaperViewChangeTest {
 
     /** Delivers only VIEW-CHANGEs, so that nothing prepares late. */
     private void thePrimaryLeavesUnheard() {
-        world.link = letter -> CheckpointTest.carries(letter, ViewChange.class);
+        world.link = letter -> CoreWorld.carries(letter, ViewChange.class);
         world.tick(world.ticks(world.parameters.requestTimeoutMillis()) + 2);
     }
 

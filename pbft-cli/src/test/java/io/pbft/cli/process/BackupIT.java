@@ -1,9 +1,11 @@
-package io.pbft.cli;
+package io.pbft.cli.process;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import io.pbft.cli.CommandRun;
+import io.pbft.cli.PbftProcess;
 import io.pbft.cli.cluster.ClusterFolder;
 import io.pbft.client.PbftClient;
 import io.pbft.client.kv.KvClient;

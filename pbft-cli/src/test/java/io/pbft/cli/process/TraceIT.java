@@ -1,7 +1,8 @@
-package io.pbft.cli;
+package io.pbft.cli.process;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.pbft.cli.PbftProcess;
 import io.pbft.cli.cluster.ClusterFolder;
 import io.pbft.cli.support.Exit;
 import io.pbft.replica.server.net.FreePorts;

@@ -1,4 +1,4 @@
-package io.pbft.replica.core;
+package io.pbft.replica.core.viewchange;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -18,6 +18,12 @@ import io.pbft.protocol.message.Proposal;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.ViewChange;
 import io.pbft.protocol.message.client.Request;
+import io.pbft.replica.core.CoreEvent;
+import io.pbft.replica.core.CoreWorld;
+import io.pbft.replica.core.Effect;
+import io.pbft.replica.core.NewViewPlan;
+import io.pbft.replica.core.Promise;
+import io.pbft.replica.core.ReplicaReport;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.TreeMap;

@@ -1,5 +1,6 @@
-package io.pbft.cli;
+package io.pbft.cli.released;
 
+import io.pbft.cli.CommandRun;
 import io.pbft.crypto.Ed25519;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.replica.kv.KvStateMachine;

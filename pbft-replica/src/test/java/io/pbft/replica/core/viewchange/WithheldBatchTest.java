@@ -1,4 +1,4 @@
-package io.pbft.replica.core;
+package io.pbft.replica.core.viewchange;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -14,6 +14,10 @@ import io.pbft.protocol.message.Prepare;
 import io.pbft.protocol.message.PreparedCertificate;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.ViewChange;
+import io.pbft.replica.core.CoreWorld;
+import io.pbft.replica.core.Effect;
+import io.pbft.replica.core.Promise;
+import io.pbft.replica.core.ReplicaReport;
 import java.util.List;
 import java.util.TreeSet;
 import org.junit.jupiter.api.Test;
@@ -35,7 +39,7 @@ class WithheldBatchTest {
      */
     private void onlyHeldBy(int liar) {
         world.node(liar).up = false;
-        world.link = letter -> !CheckpointTest.carries(letter, Prepare.class);
+        world.link = letter -> !CoreWorld.carries(letter, Prepare.class);
         Batch withheld = world.batch("withheld");
         if (liar == 0) {
             for (int id = 1; id < 4; id++) {
@@ -86,7 +90,7 @@ class WithheldBatchTest {
             shown = Math.max(shown, next);
             // Votes arrive again once view 1 has failed.
             boolean lost = next <= 2;
-            world.link = letter -> !lost || !CheckpointTest.carries(letter, Prepare.class);
+            world.link = letter -> !lost || !CoreWorld.carries(letter, Prepare.class);
             world.tick(1);
         }
         assertCorrectReplicasExecutedRequest();
@@ -96,7 +100,7 @@ class WithheldBatchTest {
     void waitForBatchesOfNewViewTimesOut() {
         onlyHeldBy(2);
         // The VIEW-CHANGEs of replicas 0 and 3 reach only replica 1 and the Byzantine primary of view 2.
-        world.link = letter -> letter.to() == 1 && !CheckpointTest.carries(letter, Prepare.class);
+        world.link = letter -> letter.to() == 1 && !CoreWorld.carries(letter, Prepare.class);
         int ticks = 0;
         while (world.nodes.stream().anyMatch(node -> node.up && node.report().view() < 2)) {
             world.tick(1);

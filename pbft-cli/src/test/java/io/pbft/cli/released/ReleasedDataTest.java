@@ -1,7 +1,8 @@
-package io.pbft.cli;
+package io.pbft.cli.released;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.pbft.cli.CommandRun;
 import io.pbft.cli.run.BuiltInServices;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Json;

@@ -1,4 +1,4 @@
-package io.pbft.cli;
+package io.pbft.cli.released;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.MappingIterator;

@@ -1,4 +1,4 @@
-package io.pbft.cli;
+package io.pbft.cli.released;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
