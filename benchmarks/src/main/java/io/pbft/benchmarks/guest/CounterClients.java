@@ -36,13 +36,15 @@ final class CounterClients implements AutoCloseable {
             sockets.add(socket);
             threads.add(new Thread(() -> increment(socket), "counter-" + i));
         }
+        Socket first = sockets.get(0);
+        send(first, "SET counter 0\r\n");
+        expect("\\+OK", reader(first));
         threads.forEach(Thread::start);
     }
 
     private void increment(Socket socket) {
         try {
-            BufferedReader in =
-                    new BufferedReader(new InputStreamReader(socket.getInputStream(), StandardCharsets.UTF_8));
+            BufferedReader in = reader(socket);
             send(socket, "SET canary " + CANARY + "\r\n");
             expect("\\+OK", in);
             while (!finishing) {
@@ -56,6 +58,10 @@ final class CounterClients implements AutoCloseable {
         } catch (IOException e) {
             fail(e);
         }
+    }
+
+    private static BufferedReader reader(Socket socket) throws IOException {
+        return new BufferedReader(new InputStreamReader(socket.getInputStream(), StandardCharsets.UTF_8));
     }
 
     private static void send(Socket socket, String commands) throws IOException {

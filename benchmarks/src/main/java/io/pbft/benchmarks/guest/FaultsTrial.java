@@ -22,18 +22,15 @@ final class FaultsTrial {
             trial.report("warm-up");
             trial.report("no fault");
             trial.flipBit(GuestCluster.REPLICAS - 1);
-            trial.loseDisk(2);
-            trial.lie(1);
-            int primary = trial.killPrimary();
-            cluster.startReplica(primary);
-            cluster.awaitAgreement(primary);
-            cluster.acceptDisturbances();
+            trial.loseDisk(trial.afterPrimary(1));
+            trial.lie(trial.afterPrimary(2));
+            trial.killPrimary();
             System.out.println("faults: " + clients.finish() + " increments on " + CounterClients.CONNECTIONS
                     + " connections, with no gap, repeat or broken connection");
         }
     }
 
-    /** Reports the pause that clients see if the primary is killed. That replica stays down. */
+    /** Reports the pause that clients see if the primary is killed. */
     static void failover(GuestCluster cluster) throws IOException, InterruptedException {
         try (CounterClients clients = new CounterClients(cluster.serve(Server.VALKEY))) {
             FaultsTrial trial = new FaultsTrial(cluster, clients);
@@ -78,14 +75,20 @@ final class FaultsTrial {
         report("that replica restarted from its disk");
     }
 
-    private int killPrimary() throws IOException, InterruptedException {
+    private int afterPrimary(int distance) throws IOException {
+        return (int) ((cluster.requireStatus(0).view() + distance) % GuestCluster.REPLICAS);
+    }
+
+    private void killPrimary() throws IOException, InterruptedException {
         long view = cluster.requireStatus(0).view();
-        int primary = (int) (view % GuestCluster.REPLICAS);
+        int primary = afterPrimary(0);
         cluster.replica(primary).kill();
         report("the primary was killed");
         Shell.check(
                 cluster.requireStatus((primary + 1) % GuestCluster.REPLICAS).view() > view, "The view did not change");
-        return primary;
+        cluster.startReplica(primary);
+        cluster.awaitAgreement(primary);
+        cluster.acceptDisturbances();
     }
 
     private void report(String phase) throws IOException, InterruptedException {

@@ -29,17 +29,17 @@ import picocli.CommandLine.Parameters;
 public final class GuestsCommand implements Callable<Integer> {
     /** The trials, in their default order. They share a cluster until one of them fails or needs an idle machine. */
     enum Trial {
+        RATE,
         MEMCACHED,
         NGINX,
         FAULTS,
         VALKEY,
-        COMMANDS,
-        RATE
+        COMMANDS
     }
 
     @Parameters(
             paramLabel = "TRIAL",
-            description = "Some of memcached, nginx, faults, valkey, commands and rate (default: all).")
+            description = "Some of rate, memcached, nginx, faults, valkey and commands (default: all).")
     @SuppressWarnings("FieldCanBeFinal") // picocli assigns it.
     private List<Trial> trials = List.of(Trial.values());
 
@@ -120,29 +120,27 @@ public final class GuestsCommand implements Callable<Integer> {
         System.out.println("memcached: all " + passed + " tests of memccapable passed");
     }
 
+    /** Measures the baselines first, so that they have the machine to themselves and later trials get a warm cluster. */
     private void rate() throws IOException, InterruptedException {
         stopServers();
-        long rate = RateTrial.measure(
-                unreplicated ? "unreplicated guest" : "guest on four replicas", serve(Server.VALKEY), warmUp, seconds);
-        if (cluster != null) {
-            System.err.print(cluster.command("status", Server.VALKEY));
-        }
-        if (noBaselines || cluster == null) {
+        if (unreplicated || noBaselines) {
+            RateTrial.measure(
+                    unreplicated ? "unreplicated guest" : "replicated guest", serve(Server.VALKEY), warmUp, seconds);
             return;
         }
-        RateTrial.keyValue(cluster.directory(), warmUp / 3, seconds);
-        cluster.checkUndisturbed();
-        FaultsTrial.failover(cluster);
-        stopServers();
+        long direct = RateTrial.nativeServer(scratch, seconds);
         long alone = RateTrial.measure("unreplicated guest", serveLocally(Server.VALKEY), warmUp / 3, seconds);
         stopServers();
-        long direct = RateTrial.nativeServer(scratch, seconds);
+        long rate = RateTrial.measure("replicated guest", serve(Server.VALKEY), warmUp, seconds);
         System.out.printf(
                 Locale.ROOT,
                 "rate: the replicated guest takes %.1f times as long as the unreplicated guest, and %.1f times as long"
                         + " as the native server%n",
                 (double) alone / rate,
                 (double) direct / rate);
+        RateTrial.keyValue(cluster().directory(), warmUp / 3, seconds);
+        cluster().checkUndisturbed();
+        FaultsTrial.failover(cluster());
     }
 
     /** Starts a guest, and returns the local port for its clients. */
