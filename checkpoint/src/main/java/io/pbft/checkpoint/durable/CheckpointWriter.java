@@ -2,6 +2,7 @@ package io.pbft.checkpoint.durable;
 
 import io.pbft.checkpoint.lmdb.LmdbEnvironment;
 import io.pbft.checkpoint.lmdb.LmdbEnvironment.PartSize;
+import io.pbft.checkpoint.nodelog.Change;
 import io.pbft.checkpoint.nodelog.Cleaning;
 import io.pbft.checkpoint.nodelog.CorruptRecord;
 import io.pbft.checkpoint.nodelog.LogWriter;
@@ -49,16 +50,16 @@ final class CheckpointWriter {
     /**
      * Writes a checkpoint and returns its root.
      *
+     * @param changes {@linkplain Change#pack packed} changes with distinct keys
      * @param firstKept the checkpoints before this sequence number are discarded
      * @param onCorrupt receives corrupt records that the checkpoint did not need
      */
-    Digest write(long seq, List<Overlay.Change> changes, long firstKept, Consumer<CorruptRecord> onCorrupt) {
-        List<TreeUpdate.Change> sorted = new ArrayList<>(changes.size());
+    Digest write(long seq, List<byte[]> changes, long firstKept, Consumer<CorruptRecord> onCorrupt) {
+        List<Change> sorted = new ArrayList<>(changes.size());
         long bytes = 0;
-        for (Overlay.Change change : changes) {
-            Bytes value = change.value().orElse(null);
-            sorted.add(TreeUpdate.Change.of(change.place(), value));
-            bytes += NODE_BYTES_PER_CHANGE + change.place().size() + (value == null ? 0 : value.size());
+        for (byte[] change : changes) {
+            sorted.add(new Change(change));
+            bytes += NODE_BYTES_PER_CHANGE + change.length;
         }
         long changedBytes = bytes;
         sorted.sort(null);
@@ -98,7 +99,7 @@ final class CheckpointWriter {
             Txn<ByteBuffer> old,
             Version before,
             long seq,
-            List<TreeUpdate.Change> changes,
+            List<Change> changes,
             long changedBytes,
             Consumer<CorruptRecord> onCorrupt) {
         Cleaning cleaning = tables.log().cleaning(old, before.root(), before.liveBytes(), changedBytes);

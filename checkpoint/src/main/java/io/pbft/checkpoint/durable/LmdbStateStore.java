@@ -9,6 +9,7 @@ import io.pbft.checkpoint.io.Folders;
 import io.pbft.checkpoint.lmdb.LmdbEnvironment;
 import io.pbft.checkpoint.lmdb.LmdbEnvironment.PartSize;
 import io.pbft.checkpoint.lmdb.LmdbPages;
+import io.pbft.checkpoint.nodelog.Change;
 import io.pbft.checkpoint.nodelog.CorruptRecord;
 import io.pbft.checkpoint.store.KeptCheckpoints;
 import io.pbft.checkpoint.store.StateLimits;
@@ -313,11 +314,11 @@ public final class LmdbStateStore implements StateStore {
         if (seq <= seqTaken) {
             throw new IllegalArgumentException("checkpoint " + seq + " after checkpoint " + seqTaken);
         }
-        Overlay.Taken written = state.take();
-        List<Overlay.Change> changes = new ArrayList<>(written.changes());
+        WriteSet written = state.take();
+        List<byte[]> changes = new ArrayList<>(written.changes());
         systemChanges.forEach((key, value) -> {
             StateLimits.requireSystemEntry(key, value.orElse(Bytes.EMPTY));
-            changes.add(new Overlay.Change(StateTree.key(StateTree.SYSTEM, key), value));
+            changes.add(Change.pack(StateTree.SYSTEM, key, value.orElse(null)));
         });
         long first = kept.first();
         seqTaken = seq;

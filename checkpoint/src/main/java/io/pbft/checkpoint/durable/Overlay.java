@@ -1,22 +1,23 @@
 package io.pbft.checkpoint.durable;
 
 import io.pbft.checkpoint.State;
+import io.pbft.checkpoint.nodelog.Change;
 import io.pbft.checkpoint.store.StateLimits;
 import io.pbft.checkpoint.tree.StateTree;
 import io.pbft.crypto.Bytes;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.Iterator;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
-import java.util.TreeSet;
+import java.util.TreeMap;
 import java.util.function.BiPredicate;
 import org.jspecify.annotations.Nullable;
 
 /**
  * The application's keyspace as operations see it: in-memory writes layered over the durable state. Reads check memory
- * first. A change stays in memory until its checkpoint is durable or it is overwritten.
+ * first, from the newest {@link WriteSet} to the oldest. A set stays in memory until its checkpoint is durable.
  *
  * <pre>
  * put -> [ checkpoint 20, in flight | checkpoint 30, in flight | later writes ] over the durable state at 10
@@ -33,40 +34,21 @@ final class Overlay implements State {
         void scan(Bytes prefix, Bytes first, BiPredicate<Bytes, Bytes> sink);
     }
 
-    /** A value that is not durable yet, and the checkpoint that will persist it. Empty means deleted. */
-    private record Pending(Optional<Bytes> value, long checkpoint) {}
-
-    /** The new value of a key, or empty for a deletion. */
-    record Change(Bytes place, Optional<Bytes> value) {}
-
-    /** The changes since the previous checkpoint, in no particular order. */
-    record Taken(long checkpoint, List<Change> changes) {}
-
-    /** The pending value of a key before a write, or null if it had none. */
-    private record Before(Bytes place, @Nullable Pending pending) {}
+    /** The change that a write replaced in the open set, or null if the write added its key. */
+    @SuppressWarnings("ArrayRecordComponent") // Undo records are never compared.
+    private record Undo(int hash, byte @Nullable [] replaced) {}
 
     private final Durable durable;
+    private final KeyHash hashes = new KeyHash();
 
-    /** Unordered, because every operation does lookups and few operations scan. */
-    private final HashMap<Bytes, Pending> pending = new HashMap<>();
+    /** The writes since the last checkpoint. */
+    private WriteSet open = new WriteSet();
 
-    /** The pending keys in sorted order, maintained only while scans occur; see {@link #order}. */
-    private @Nullable TreeSet<Bytes> ordered;
-
-    /** Whether there was a scan since the last checkpoint. */
-    private boolean scanned;
-
-    /** The keys written since the last checkpoint, without duplicates. */
-    private List<Bytes> changed = new ArrayList<>();
+    /** The sets that are not durable yet, oldest first. The last one is {@link #open}. */
+    private final List<WriteSet> sets = new ArrayList<>(List.of(open));
 
     /** The undo records since the last mark. */
-    private List<Before> marked = new ArrayList<>();
-
-    /** The number of changed keys at the last mark. */
-    private int changedBefore;
-
-    /** The number of checkpoints taken. */
-    private long checkpoint;
+    private List<Undo> marked = new ArrayList<>();
 
     Overlay(Durable durable) {
         this.durable = durable;
@@ -75,122 +57,92 @@ final class Overlay implements State {
     /** See {@link io.pbft.checkpoint.store.StateStore#mark}. */
     void mark() {
         marked.clear();
-        changedBefore = changed.size();
     }
 
     /** See {@link io.pbft.checkpoint.store.StateStore#undo}. */
     void undo() {
         for (int i = marked.size() - 1; i >= 0; i--) {
-            Before before = marked.get(i);
-            if (before.pending() == null) {
-                forget(before.place());
+            byte[] replaced = marked.get(i).replaced();
+            if (replaced == null) {
+                open.removeLast();
             } else {
-                pending.put(before.place(), before.pending());
+                open.put(marked.get(i).hash(), Change.bareKey(replaced), replaced);
             }
         }
         marked.clear();
-        changed.subList(changedBefore, changed.size()).clear();
     }
 
-    private void forget(Bytes place) {
-        pending.remove(place);
-        if (ordered != null) {
-            ordered.remove(place);
-        }
-    }
-
-    Taken take() {
-        List<Change> changes = new ArrayList<>(changed.size());
-        for (Bytes place : changed) {
-            changes.add(
-                    new Change(place, Objects.requireNonNull(pending.get(place)).value()));
-        }
-        Taken taken = new Taken(checkpoint, changes);
+    /** Ends the checkpoint interval and returns its writes, which no longer change. */
+    WriteSet take() {
+        WriteSet taken = open;
         beginNext();
-        if (!scanned) {
-            ordered = null;
-        }
-        scanned = false;
         return taken;
     }
 
     private void beginNext() {
-        checkpoint++;
-        changed = new ArrayList<>();
+        open = new WriteSet();
+        sets.add(open);
         marked = new ArrayList<>();
-        changedBefore = 0;
     }
 
-    /** Drops the changes of a checkpoint that has become durable, except for keys that were overwritten since. */
-    void settle(Taken taken) {
-        for (Change change : taken.changes()) {
-            Pending written = pending.get(change.place());
-            if (written != null && written.checkpoint() == taken.checkpoint()) {
-                forget(change.place());
-            }
-        }
+    /** Drops the writes of a checkpoint that has become durable. */
+    void settle(WriteSet taken) {
+        sets.remove(taken);
     }
 
     /** Discards all pending changes because the underlying state was replaced. */
     void clear() {
-        pending.clear();
-        ordered = null;
+        sets.clear();
         beginNext();
     }
 
     @Override
     public Optional<Bytes> get(Bytes key) {
         StateLimits.requireKey(key);
-        Bytes place = StateTree.key(StateTree.APPLICATION, key);
-        Pending written = pending.get(place);
-        return written != null ? written.value() : durable.get(place);
+        byte[] change = pending(key);
+        return change != null
+                ? Optional.ofNullable(Change.value(change))
+                : durable.get(StateTree.key(StateTree.APPLICATION, key));
+    }
+
+    private byte @Nullable [] pending(Bytes key) {
+        int hash = (int) hashes.of(key);
+        byte[] change = null;
+        for (int i = sets.size() - 1; i >= 0 && change == null; i--) {
+            change = sets.get(i).get(hash, key);
+        }
+        return change;
     }
 
     @Override
     public void put(Bytes key, Bytes value) {
         StateLimits.requireKey(key);
         StateLimits.requireValue(value);
-        // Compact the value, so that it does not keep its batch in memory until the checkpoint is durable.
-        change(StateTree.key(StateTree.APPLICATION, key), Optional.of(value.compact()));
+        change(key, value);
     }
 
     @Override
     public boolean delete(Bytes key) {
         boolean found = get(key).isPresent();
         if (found) {
-            change(StateTree.key(StateTree.APPLICATION, key), Optional.empty());
+            change(key, null);
         }
         return found;
     }
 
-    private void change(Bytes place, Optional<Bytes> value) {
-        Pending before = pending.put(place, new Pending(value, checkpoint));
-        marked.add(new Before(place, before));
-        if (before == null || before.checkpoint() != checkpoint) {
-            changed.add(place);
-        }
-        if (before == null && ordered != null) {
-            ordered.add(place);
-        }
-    }
-
-    /** Returns the sorted pending keys. The index is dropped after a checkpoint interval without scans. */
-    private TreeSet<Bytes> order() {
-        scanned = true;
-        TreeSet<Bytes> places = ordered;
-        if (places == null) {
-            places = new TreeSet<>(pending.keySet());
-            ordered = places;
-        }
-        return places;
+    /** Packing copies the value, so that it does not keep its batch in memory until the checkpoint is durable. */
+    private void change(Bytes key, @Nullable Bytes value) {
+        int hash = (int) hashes.of(key);
+        marked.add(new Undo(hash, open.put(hash, key, Change.pack(StateTree.APPLICATION, key, value))));
     }
 
     @Override
     public List<Entry> scan(Bytes prefix, Bytes from, int limit) {
-        Bytes first = StateTree.key(StateTree.APPLICATION, from.compareTo(prefix) > 0 ? from : prefix);
-        Merge merge = new Merge(StateTree.key(StateTree.APPLICATION, prefix), first, limit);
+        Bytes first = from.compareTo(prefix) > 0 ? from : prefix;
+        Merge merge = new Merge(prefix, first, limit);
         if (limit > 0) {
-            durable.scan(merge.prefix, first, merge);
+            durable.scan(
+                    StateTree.key(StateTree.APPLICATION, prefix), StateTree.key(StateTree.APPLICATION, first), merge);
             merge.writtenBefore(null);
         }
         return merge.found;
@@ -201,41 +153,46 @@ final class Overlay implements State {
         private final Bytes prefix;
         private final int limit;
         private final List<Entry> found = new ArrayList<>();
-        private final Iterator<Bytes> written;
-        private @Nullable Bytes next;
+
+        /** The next key of each set, and its remaining keys. Each key is the next one of at most one set. */
+        private final TreeMap<Bytes, Iterator<Bytes>> written = new TreeMap<>();
 
         Merge(Bytes prefix, Bytes first, int limit) {
             this.prefix = prefix;
             this.limit = limit;
-            this.written = order().tailSet(first, true).iterator();
-            this.next = written.hasNext() ? written.next() : null;
+            sets.forEach(set -> advance(set.keysFrom(first)));
+        }
+
+        private void advance(Iterator<Bytes> keys) {
+            while (keys.hasNext()) {
+                Bytes key = keys.next();
+                if (!key.startsWith(prefix) || written.putIfAbsent(key, keys) == null) {
+                    return;
+                }
+            }
         }
 
         @Override
-        public boolean test(Bytes key, Bytes value) {
+        public boolean test(Bytes place, Bytes value) {
+            Bytes key = StateTree.bare(place);
             writtenBefore(key);
-            if (next != null && next.equals(key)) {
-                return found.size() < limit;
+            if (found.size() < limit && !written.containsKey(key)) {
+                found.add(new Entry(key, value));
             }
-            add(key, value);
             return found.size() < limit;
         }
 
-        /** Adds the pending entries before {@code end}, or all remaining ones with the prefix if it is null. */
+        /** Adds the pending entries before {@code end}, or all remaining ones if it is null. */
         void writtenBefore(@Nullable Bytes end) {
-            while (next != null
+            while (!written.isEmpty()
                     && found.size() < limit
-                    && next.startsWith(prefix)
-                    && (end == null || next.compareTo(end) < 0)) {
-                Bytes key = next;
-                Objects.requireNonNull(pending.get(key)).value().ifPresent(value -> add(key, value));
-                next = written.hasNext() ? written.next() : null;
-            }
-        }
-
-        private void add(Bytes key, Bytes value) {
-            if (found.size() < limit) {
-                found.add(new Entry(StateTree.bare(key), value));
+                    && (end == null || written.firstKey().compareTo(end) < 0)) {
+                Map.Entry<Bytes, Iterator<Bytes>> next = written.pollFirstEntry();
+                Bytes value = Change.value(Objects.requireNonNull(pending(next.getKey())));
+                if (value != null) {
+                    found.add(new Entry(next.getKey(), value));
+                }
+                advance(next.getValue());
             }
         }
     }

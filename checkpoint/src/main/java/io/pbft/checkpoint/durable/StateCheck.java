@@ -8,7 +8,6 @@ import io.pbft.checkpoint.nodelog.TreeScan;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import java.nio.ByteBuffer;
-import java.util.concurrent.ThreadLocalRandom;
 import org.jspecify.annotations.Nullable;
 import org.lmdbjava.Txn;
 
@@ -21,10 +20,8 @@ import org.lmdbjava.Txn;
  * <p>Single use and not thread-safe.
  */
 public final class StateCheck implements LmdbPages.Values {
-    private static final long MULTIPLIER = 0x9e37_79b9_7f4a_7c15L;
-
     private final Format1Check format1 = new Format1Check();
-    private final long seed = ThreadLocalRandom.current().nextLong();
+    private final KeyHash hashes = new KeyHash();
     private @Nullable Version current;
     private boolean switching;
 
@@ -58,7 +55,7 @@ public final class StateCheck implements LmdbPages.Values {
                 throw new LmdbPages.Damage(
                         "key " + LmdbEnvironment.copy(key) + " of the key index: its checksum is wrong");
             }
-            keyBalance += hash(indexed);
+            keyBalance += hashes.of(indexed);
         } else if (table.equals(StateTables.META)) {
             Bytes name = LmdbEnvironment.copy(key);
             Bytes content = CheckedRecords.decode(name, LmdbEnvironment.copy(record));
@@ -84,7 +81,7 @@ public final class StateCheck implements LmdbPages.Values {
         StateTables tables = new StateTables(databases);
         try (Txn<ByteBuffer> txn = env.read()) {
             Version version = current == null ? tables.versions(txn).current() : current;
-            new TreeScan(tables.tree(txn), key -> keyBalance -= hash(key), corrupt -> {
+            new TreeScan(tables.tree(txn), key -> keyBalance -= hashes.of(key), corrupt -> {
                         throw env.damaged(corrupt.getMessage());
                     })
                     .run(version.root(), Bytes.EMPTY, Long.MAX_VALUE);
@@ -92,24 +89,5 @@ public final class StateCheck implements LmdbPages.Values {
         if (keyBalance != 0 && !switching) {
             throw env.damaged("its key index", "it does not match the state tree");
         }
-    }
-
-    private long hash(Bytes key) {
-        long hash = mix(seed + key.size());
-        int at = 0;
-        for (; at + Long.BYTES <= key.size(); at += Long.BYTES) {
-            hash = mix(hash ^ key.getLong(at));
-        }
-        long tail = 0;
-        for (; at < key.size(); at++) {
-            tail = tail << Byte.SIZE | (key.get(at) & 0xff);
-        }
-        return mix(hash ^ tail);
-    }
-
-    private long mix(long value) {
-        long product = (value + seed) * MULTIPLIER;
-        product = (product ^ (product >>> 32)) * MULTIPLIER;
-        return product ^ (product >>> 29);
     }
 }

@@ -20,29 +20,6 @@ public final class TreeUpdate {
 
     private static final StoredNode EMPTY = StoredNode.leaf(List.of());
 
-    /** The new value of a key, or null for a deletion. Changes sort in tree order. */
-    public record Change(
-            long hashPrefix,
-            Bytes hash,
-            Bytes key,
-            @Nullable Bytes value) implements Comparable<Change> {
-        public static Change of(Bytes key, @Nullable Bytes value) {
-            Bytes hash = Digest.of(key).toBytes();
-            return new Change(hash.getLong(0), hash, key, value);
-        }
-
-        /** Equals {@link StateTree#step}, but avoids a cache miss on the hash. */
-        int step(int depth) {
-            return depth < 2 * Long.BYTES ? (int) ((hashPrefix << (4 * depth)) >>> 60) : StateTree.step(hash, depth);
-        }
-
-        @Override
-        public int compareTo(Change other) {
-            int order = Long.compareUnsigned(hashPrefix, other.hashPrefix);
-            return order != 0 ? order : hash.compareTo(other.hash);
-        }
-    }
-
     /** A node that is not written yet, because its parent may still absorb it, and the record that it replaces. */
     private record Draft(StoredNode node, StoredNode.@Nullable Base base) {}
 
@@ -246,7 +223,7 @@ public final class TreeUpdate {
             int low = next;
             for (int high = items.size(); low < high; ) {
                 int middle = (low + high) >>> 1;
-                if (hash(items.get(middle)).compareTo(change.hash()) < 0) {
+                if (change.follows(Digest.of(items.get(middle).key()))) {
                     low = middle + 1;
                 } else {
                     high = middle;

@@ -4,7 +4,6 @@ import io.pbft.checkpoint.store.StateStore;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import java.nio.file.Path;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Random;
 import java.util.Set;
@@ -50,7 +49,7 @@ public final class BulkLoad {
     }
 
     static Bytes key(int number) {
-        return Bytes.utf8(String.format(Locale.ROOT, "user/%08d", number));
+        return Bytes.utf8("user/" + Integer.toString(100_000_000 + number).substring(1));
     }
 
     static Bytes value(Random random, int size) {

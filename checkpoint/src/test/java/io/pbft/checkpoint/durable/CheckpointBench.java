@@ -20,13 +20,10 @@ final class CheckpointBench {
 
     private final LinkedBlockingQueue<Runnable> callbacks = new LinkedBlockingQueue<>();
     private final Random random = new Random(7);
-    private final Bytes[] keys;
+    private final int keys;
 
-    private CheckpointBench(int count) {
-        keys = new Bytes[count];
-        for (int i = 0; i < count; i++) {
-            keys[i] = BulkLoad.key(i);
-        }
+    private CheckpointBench(int keys) {
+        this.keys = keys;
     }
 
     public static void main(String[] args) throws IOException {
@@ -64,7 +61,7 @@ final class CheckpointBench {
         int done = 0;
         for (; done < puts; done += changes) {
             for (int i = 0; i < changes; i++) {
-                store.state().put(keys[random.nextInt(keys.length)], BulkLoad.value(random, VALUE_BYTES));
+                store.state().put(BulkLoad.key(random.nextInt(keys)), BulkLoad.value(random, VALUE_BYTES));
             }
             BulkLoad.checkpoint(store, callbacks);
             store.release(store.seq(), Set.of());
@@ -75,7 +72,7 @@ final class CheckpointBench {
     private void reads(LmdbStateStore store) {
         long started = System.nanoTime();
         for (int i = 0; i < READS; i++) {
-            if (store.state().get(keys[random.nextInt(keys.length)]).isEmpty()) {
+            if (store.state().get(BulkLoad.key(random.nextInt(keys))).isEmpty()) {
                 throw new IllegalStateException("the state has fewer keys than expected");
             }
         }
@@ -83,7 +80,7 @@ final class CheckpointBench {
         long scanned = 0;
         while (scanned < READS) {
             scanned += store.state()
-                    .scan(Bytes.EMPTY, keys[random.nextInt(keys.length)], 100)
+                    .scan(Bytes.EMPTY, BulkLoad.key(random.nextInt(keys)), 100)
                     .size();
         }
         ByHandTest.report(

@@ -2,9 +2,15 @@ package io.pbft.checkpoint.durable;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.pbft.checkpoint.StateView;
+import io.pbft.checkpoint.nodelog.Change;
 import io.pbft.checkpoint.tree.StateTree;
 import io.pbft.crypto.Bytes;
+import java.util.ArrayDeque;
+import java.util.Map;
 import java.util.Optional;
+import java.util.Random;
+import java.util.TreeMap;
 import java.util.function.BiPredicate;
 import org.junit.jupiter.api.Test;
 
@@ -13,15 +19,20 @@ class OverlayTest {
     private static final Bytes KEY = Bytes.utf8("k");
     private static final Bytes VALUE = Bytes.utf8("v");
 
+    private final TreeMap<Bytes, Bytes> durable = new TreeMap<>();
     private final Overlay state = new Overlay(new Overlay.Durable() {
         @Override
         public Optional<Bytes> get(Bytes place) {
-            return Optional.empty();
+            return Optional.ofNullable(durable.get(place));
         }
 
         @Override
         public void scan(Bytes prefix, Bytes first, BiPredicate<Bytes, Bytes> sink) {
-            // Nothing is durable.
+            for (Map.Entry<Bytes, Bytes> entry : durable.tailMap(first).entrySet()) {
+                if (!entry.getKey().startsWith(prefix) || !sink.test(entry.getKey(), entry.getValue())) {
+                    return;
+                }
+            }
         }
     });
 
@@ -43,8 +54,7 @@ class OverlayTest {
         for (int i = 0; i < 100; i++) {
             fail();
         }
-        assertThat(state.take().changes())
-                .containsExactly(new Overlay.Change(StateTree.key(StateTree.APPLICATION, KEY), Optional.of(VALUE)));
+        assertThat(state.take().changes()).containsExactly(Change.pack(StateTree.APPLICATION, KEY, VALUE));
         fail();
         assertThat(state.take().changes()).isEmpty();
     }
@@ -52,11 +62,62 @@ class OverlayTest {
     /** The log releases a batch once it is executed, but a checkpoint can take much longer. */
     @Test
     void aValueKeepsNothingElseOfItsBatchInMemory() {
-        Bytes batch = Bytes.wrap(new byte[1_000]);
-        state.put(KEY, batch.view(10, 20));
-        Bytes kept = state.get(KEY).orElseThrow();
-        assertThat(kept).isEqualTo(batch.view(10, 20));
-        // compact() returns the same instance only if the value is already a copy.
-        assertThat(kept.compact()).isSameAs(kept);
+        byte[] batch = new byte[1_000];
+        state.put(KEY, Bytes.wrap(batch).view(10, 20));
+        batch[15] = 1;
+        assertThat(state.get(KEY)).contains(Bytes.wrap(new byte[10]));
+    }
+
+    /** Covers several checkpoints in flight, tables that grow during an operation, and undo after such growth. */
+    @Test
+    void randomOperationsMatchASortedMap() {
+        Random random = new Random(1);
+        TreeMap<Bytes, Bytes> model = new TreeMap<>();
+        ArrayDeque<WriteSet> inFlight = new ArrayDeque<>();
+        for (int operation = 0; operation < 3_000; operation++) {
+            TreeMap<Bytes, Bytes> before = new TreeMap<>(model);
+            state.mark();
+            for (int i = random.nextInt(20); i > 0; i--) {
+                Bytes key = randomKey(random);
+                if (random.nextInt(3) == 0) {
+                    assertThat(state.delete(key)).isEqualTo(model.remove(key) != null);
+                } else {
+                    model.put(key, BulkLoad.value(random, random.nextInt(3)));
+                    state.put(key, model.get(key));
+                }
+            }
+            if (random.nextInt(4) == 0) {
+                state.undo();
+                model = before;
+            }
+            if (random.nextInt(10) == 0) {
+                inFlight.add(state.take());
+            }
+            if (!inFlight.isEmpty() && random.nextInt(9) == 0) {
+                persist(inFlight.remove());
+            }
+            Bytes prefix = Bytes.utf8(random.nextBoolean() ? "" : Integer.toString(random.nextInt(4)));
+            Bytes from = randomKey(random);
+            int limit = random.nextInt(30);
+            assertThat(state.get(from)).isEqualTo(Optional.ofNullable(model.get(from)));
+            assertThat(state.scan(prefix, from, limit))
+                    .isEqualTo(model.tailMap(from).entrySet().stream()
+                            .filter(entry -> entry.getKey().startsWith(prefix))
+                            .limit(limit)
+                            .map(entry -> new StateView.Entry(entry.getKey(), entry.getValue()))
+                            .toList());
+        }
+    }
+
+    private static Bytes randomKey(Random random) {
+        return Bytes.utf8(Integer.toString(random.nextInt(400)));
+    }
+
+    private void persist(WriteSet set) {
+        for (byte[] change : set.changes()) {
+            durable.compute(
+                    StateTree.key(StateTree.APPLICATION, Change.bareKey(change)), (key, old) -> Change.value(change));
+        }
+        state.settle(set);
     }
 }

@@ -1,0 +1,102 @@
+package io.pbft.checkpoint.durable;
+
+import io.pbft.checkpoint.nodelog.Change;
+import io.pbft.crypto.Bytes;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Iterator;
+import java.util.List;
+import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The last write to each key during one checkpoint interval. It is a hash table with linear probing over {@linkplain
+ * Change packed changes}, so an entry is a single object. Callers pass each key's hash, because they search several
+ * sets for it. Not thread-safe, but any thread may read {@link #changes} after the last write.
+ */
+final class WriteSet {
+    private static final int CAPACITY_MIN = 16;
+
+    /** The changes and their hashes, in the order in which their keys were first written. */
+    private final List<byte[]> changes = new ArrayList<>();
+
+    private int[] hashes = new int[CAPACITY_MIN];
+
+    /** One plus the position of a change, or 0 for a free slot. At most half of the slots are used. */
+    private int[] slots = new int[2 * CAPACITY_MIN];
+
+    /** The keys in ascending order. Created by the first scan, because most services never scan. */
+    private @Nullable TreeSet<Bytes> ordered;
+
+    List<byte[]> changes() {
+        return changes;
+    }
+
+    byte @Nullable [] get(int hash, Bytes key) {
+        int position = slots[slot(hash, key)] - 1;
+        return position < 0 ? null : changes.get(position);
+    }
+
+    /** Returns the slot of a key, or the free slot at which it would be added. */
+    private int slot(int hash, Bytes key) {
+        int mask = slots.length - 1;
+        for (int slot = hash & mask; ; slot = (slot + 1) & mask) {
+            int position = slots[slot] - 1;
+            if (position < 0 || (hashes[position] == hash && key.equals(Change.bareKey(changes.get(position))))) {
+                return slot;
+            }
+        }
+    }
+
+    /** Stores the change of a key, and returns the change that it replaces, if any. */
+    byte @Nullable [] put(int hash, Bytes key, byte[] change) {
+        int slot = slot(hash, key);
+        if (slots[slot] != 0) {
+            return changes.set(slots[slot] - 1, change);
+        }
+        hashes[changes.size()] = hash;
+        changes.add(change);
+        slots[slot] = changes.size();
+        if (changes.size() == hashes.length) {
+            grow();
+        }
+        if (ordered != null) {
+            ordered.add(key.compact());
+        }
+        return null;
+    }
+
+    private void grow() {
+        hashes = Arrays.copyOf(hashes, 2 * hashes.length);
+        slots = new int[2 * hashes.length];
+        for (int position = 0; position < changes.size(); position++) {
+            int slot = hashes[position] & (slots.length - 1);
+            while (slots[slot] != 0) {
+                slot = (slot + 1) & (slots.length - 1);
+            }
+            slots[slot] = position + 1;
+        }
+    }
+
+    /** Removes the key that was added last. No other key has probed past its slot, so the slot can simply be freed. */
+    void removeLast() {
+        int last = changes.size() - 1;
+        Bytes key = Change.bareKey(changes.get(last));
+        slots[slot(hashes[last], key)] = 0;
+        changes.remove(last);
+        if (ordered != null) {
+            ordered.remove(key);
+        }
+    }
+
+    /** Returns the keys from {@code first} on, in ascending order. */
+    Iterator<Bytes> keysFrom(Bytes first) {
+        if (ordered == null) {
+            ordered = new TreeSet<>();
+            for (byte[] change : changes) {
+                ordered.add(Change.bareKey(change).compact());
+            }
+        }
+        return ordered.tailSet(first, true).iterator();
+    }
+}
