@@ -272,6 +272,8 @@ public final class Transport implements AutoCloseable {
             Map<NodeId, PublicKey> all = new TreeMap<>(clients);
             config.keys().forEach((node, key) -> {
                 if (node.isReplica()) {
+                    // Until a replica has the state, its clients may include the former owner of a replica's key.
+                    all.values().removeIf(key::equals);
                     all.put(node, key);
                 }
             });

@@ -21,12 +21,15 @@ import io.pbft.protocol.message.Signed;
 import io.pbft.replica.core.ExecutionParameters;
 import io.pbft.replica.server.config.KeptConfiguration;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests that the stored era takes precedence over cluster.json. */
 class KeptErasTest {
@@ -96,6 +99,22 @@ class KeptErasTest {
         assertThat(newest.replicas()).isEqualTo(next.replicas());
         assertThat(newest.clients()).hasSize(3);
         assertThat(eras.newest(next)).isEqualTo(next);
+    }
+
+    /** The registry accepts a key that a client or administrator has rotated away from, but the file still lists it. */
+    @ParameterizedTest
+    @ValueSource(ints = {0, 9})
+    void replicaEntersAnEraThatReusesAKeyOfTheOutdatedFile(int formerOwner) {
+        List<ReplicaInfo> replicas = new ArrayList<>(replicas(0, 1, 2));
+        replicas.add(new ReplicaInfo(3, "127.0.0.1", 7_003, TestCluster.publicKey(NodeId.client(formerOwner))));
+        Link reusing = link(new Plan(1, replicas, ProtocolParameters.DEFAULT, 2, 1_000));
+        KeptEras eras = new KeptEras(folder);
+        new KeptConfiguration(folder, first);
+
+        eras.keep(reusing, first.next(reusing));
+        new KeptConfiguration(folder, eras.newest(first));
+
+        assertThat(eras.newest(first).replicas()).isEqualTo(replicas);
     }
 
     @Test

@@ -26,7 +26,8 @@ public final class ClusterConfigRules {
     /**
      * Validates a complete configuration.
      *
-     * @param changed whether the cluster has been reconfigured, in which case replica IDs may have gaps
+     * @param changed whether the cluster has been reconfigured, in which case replica IDs may have gaps and
+     *     the clients and administrators may be outdated
      * @throws ConfigException naming {@code file} and the invalid field
      */
     public static void check(
@@ -40,16 +41,20 @@ public final class ClusterConfigRules {
         size(file, "clients", clients.size(), 0, Limits.CLIENTS_MAX);
         Map<String, String> keys = new TreeMap<>();
         replicas(file, replicas, changed, keys);
+        // After a reconfiguration, the three lists may date from different times. The registry allows a node to take a
+        // key that a client or administrator has given up, so the key can appear in two lists.
+        Map<String, String> clientKeys = changed ? new TreeMap<>() : keys;
+        Map<String, String> administratorKeys = changed ? new TreeMap<>() : keys;
         for (int i = 0; i < clients.size(); i++) {
             String path = "clients[" + i + "]";
             id(file, path, clients.get(i).id(), i);
-            key(file, path, keys, clients.get(i).publicKey());
+            key(file, path, clientKeys, clients.get(i).publicKey());
         }
         for (int i = 0; i < administrators.keys().size(); i++) {
             key(
                     file,
                     "administrators.publicKeys[" + i + "]",
-                    keys,
+                    administratorKeys,
                     administrators.keys().get(i));
         }
         frame(file, new Quorum(replicas.size()), parameters, administrators.exist());

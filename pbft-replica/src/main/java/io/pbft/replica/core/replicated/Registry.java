@@ -431,7 +431,7 @@ public final class Registry {
         if (verdict != AdminResult.Verdict.DONE) {
             return verdict;
         }
-        // A cluster.json may still list a former key. Its node could not enter an era in which a replica has that key.
+        // A former key may have been rotated because it leaked.
         boolean reusesKey = approved.plan().replicas().stream()
                 .anyMatch(one -> one.id() == replica
                         && keysOfChanged.contains(one.publicKey().encoded()));
