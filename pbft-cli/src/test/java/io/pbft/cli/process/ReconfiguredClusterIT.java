@@ -35,8 +35,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.LockSupport;
 import java.util.zip.GZIPOutputStream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -97,11 +95,9 @@ class ReconfiguredClusterIT {
     }
 
     private static void awaitEra(long era) {
-        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(PbftProcess.PATIENCE_SECONDS);
-        while (SERVERS.stream().anyMatch(server -> server.status().era() != era)) {
-            assertThat(System.nanoTime() - deadline).as("reaching era " + era).isNegative();
-            LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(20));
-        }
+        Eventually.holds(
+                "reaching era " + era,
+                () -> SERVERS.stream().allMatch(server -> server.status().era() == era));
     }
 
     /** A copy of cluster.json on a machine that has no other file of the cluster. */

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.pbft.cli.CommandRun;
+import io.pbft.cli.Eventually;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.PbftClient;
 import io.pbft.client.admin.AdminClient;
@@ -15,6 +16,7 @@ import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.server.ServerOptions;
 import io.pbft.replica.service.Services;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
@@ -130,6 +132,32 @@ class JarMismatchTest {
         assertThat(call()).isEqualTo("two");
     }
 
+    @Test
+    @Tag("slow")
+    void replicaRejoinsWithAJarThatHasDroppedTheFirstVersion() throws IOException {
+        for (int id = 0; id < 4; id++) {
+            start(id, both);
+        }
+        assertThat(call()).isEqualTo("one");
+        try (AdminClient admin = AdminClient.fromDirectory(dir)) {
+            admin.activateService("echo", 2);
+        }
+        running.remove(3).close();
+        Path lost = Files.move(dir.resolve("replica-3"), dir.resolve("lost"));
+        Files.move(
+                lost.resolve("key.pem"),
+                Files.createDirectory(dir.resolve("replica-3")).resolve("key.pem"));
+
+        start(3, ServerOptions.DEFAULT.withRejoin(true), second);
+
+        Eventually.holds(
+                "replica 3 votes",
+                () -> halted.isDone() || running.get(3).status().state().equals("NORMAL"));
+        assertThat(halted).isNotDone();
+        running.remove(2).close();
+        assertThat(call()).isEqualTo("two");
+    }
+
     private void assertHalts(List<String> options, String reason) {
         start(3, options.toArray(String[]::new));
         assertThat(halted.join())
@@ -140,6 +168,10 @@ class JarMismatchTest {
 
     /** Starts or restarts a replica. */
     private void start(int id, String... options) {
+        start(id, ServerOptions.DEFAULT, options);
+    }
+
+    private void start(int id, ServerOptions server, String... options) {
         ReplicaServer before = running.remove(id);
         if (before != null) {
             before.close();
@@ -147,8 +179,7 @@ class JarMismatchTest {
         StateMachine machine =
                 CommandLine.populateCommand(new ServiceOptions(), options).load(Services.of(new KvStateMachine()));
         halted = new CompletableFuture<>();
-        running.put(
-                id, ReplicaServer.fromDirectory(dir, id, machine, ServerOptions.DEFAULT.withOnHalt(halted::complete)));
+        running.put(id, ReplicaServer.fromDirectory(dir, id, machine, server.withOnHalt(halted::complete)));
     }
 
     private String call() {

@@ -1,6 +1,7 @@
 package io.pbft.replica.server.config;
 
 import io.pbft.crypto.Bytes;
+import io.pbft.protocol.MessageType;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -17,6 +18,10 @@ import org.slf4j.LoggerFactory;
  * incompatible jars, as if that peer were offline. A replica that is alone with its jars therefore receives no proposal
  * to vote on and no operation to execute. A faulty peer that lies about its jars only silences itself.
  *
+ * <p>On an empty state, the earliest version in a jar becomes the active one, so jars that start at different versions
+ * also conflict until the replica has a checkpoint. The replica then drops only the messages that would make it execute,
+ * so that a replica that has lost its state can still request a checkpoint and fetch it.
+ *
  * <p>Thread-safe.
  */
 public final class PeerJars {
@@ -26,6 +31,7 @@ public final class PeerJars {
     private final int faulty;
     private final List<ServiceBuild> own;
     private final BooleanSupplier emptyState;
+    private final boolean lostState;
 
     /** The peers whose jars may conflict. Replaced as a whole, because every frame reads it. */
     private volatile Map<Integer, Conflict> conflicts = Map.of();
@@ -38,14 +44,16 @@ public final class PeerJars {
      *
      * @param faulty the number of faulty replicas that the cluster tolerates
      * @param era the current era. After era 0, a replica without a state fetches one and never executes on an empty one
-     * @param emptyState returns whether this replica has no checkpoint yet. In era 0, the earliest version in a jar
-     *     then becomes the active one, so it must be the same on all replicas
+     * @param emptyState returns whether this replica has no checkpoint yet
+     * @param lostState whether the replica has run before, in which case it waits for a checkpoint instead of halting
      */
-    public PeerJars(int self, int faulty, long era, List<ServiceBuild> own, BooleanSupplier emptyState) {
+    public PeerJars(
+            int self, int faulty, long era, List<ServiceBuild> own, BooleanSupplier emptyState, boolean lostState) {
         this.self = self;
         this.faulty = faulty;
         this.own = List.copyOf(own);
         this.emptyState = era == 0 ? emptyState : () -> false;
+        this.lostState = lostState;
     }
 
     /**
@@ -87,9 +95,19 @@ public final class PeerJars {
         return builds.stream().map(ServiceBuild::start).collect(Collectors.toSet());
     }
 
-    /** Returns whether the frames of this replica must be dropped. */
-    public boolean ignores(int peer) {
+    private boolean ignores(int peer) {
         Conflict conflict = conflicts.get(peer);
-        return conflict != null && (conflict.always() || emptyState.getAsBoolean());
+        return conflict != null && (conflict.always() || (!lostState && emptyState.getAsBoolean()));
+    }
+
+    /** Returns whether this frame from a replica must be dropped. */
+    public boolean drops(int peer, Bytes frame) {
+        Conflict conflict = conflicts.get(peer);
+        return conflict != null && (conflict.always() || (decides(frame) && emptyState.getAsBoolean()));
+    }
+
+    private static boolean decides(Bytes frame) {
+        return !frame.isEmpty()
+                && (frame.get(0) == MessageType.COMMIT.code() || frame.get(0) == MessageType.DECISION.code());
     }
 }

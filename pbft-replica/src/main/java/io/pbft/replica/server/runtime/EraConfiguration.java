@@ -11,6 +11,7 @@ import io.pbft.protocol.VerifierContext;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.core.Config;
 import io.pbft.replica.core.GenesisRegistry;
+import io.pbft.replica.core.Recovered;
 import io.pbft.replica.server.KeptEras;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.ReplicaServer;
@@ -61,9 +62,11 @@ final class EraConfiguration {
     }
 
     /** Checks the service jars against the recovered state, and returns their comparison with those of the peers. */
-    PeerJars adoptJars(State state, BooleanSupplier emptyState) {
+    PeerJars adoptJars(State state, Recovered recovered, BooleanSupplier emptyState) {
         services.adopt(folder, state);
-        return new PeerJars(id, cluster.quorum().faulty(), cluster.era().number(), services.builds(), emptyState);
+        boolean lostState = recovered.rejoining() || recovered.stable().seq() > 0;
+        return new PeerJars(
+                id, cluster.quorum().faulty(), cluster.era().number(), services.builds(), emptyState, lostState);
     }
 
     Config coreConfig(KeptEras eras) {

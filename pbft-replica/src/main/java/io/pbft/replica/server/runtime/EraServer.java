@@ -187,7 +187,7 @@ public final class EraServer implements AutoCloseable {
             }
             Recovered recovered = opened(eraStorage).recover(config, verifier, storage, options);
             Storage.Opened disk = eraStorage.disk();
-            this.peerJars = configuration.adoptJars(disk.store().state(), () -> isEmpty(recovered));
+            this.peerJars = configuration.adoptJars(disk.store().state(), recovered, () -> isEmpty(recovered));
             this.journal = disk.journal();
             this.replies = opened(new ReplyThread(name + "-replies", this::failed));
             this.verifiers = opened(verifierPool(verifier));
@@ -532,7 +532,7 @@ public final class EraServer implements AutoCloseable {
         @Override
         public void onFrame(Inbound from, Bytes frame) {
             if (watch.take(from, frame)
-                    || (from.peer().isReplica() && peerJars.ignores(from.peer().index()))) {
+                    || (from.peer().isReplica() && peerJars.drops(from.peer().index(), frame))) {
                 return;
             }
             if (ownStatus.isRemoved() && frame.get(0) == MessageType.LINK.code()) {

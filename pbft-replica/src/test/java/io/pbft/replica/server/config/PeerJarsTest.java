@@ -3,6 +3,7 @@ package io.pbft.replica.server.config;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.crypto.Bytes;
+import io.pbft.protocol.MessageType;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.Test;
@@ -35,44 +36,69 @@ class PeerJarsTest {
 
     @Test
     void replicaHaltsOnlyWhileMoreThanFPeersAreIncompatible() {
-        PeerJars peers = new PeerJars(0, 1, 0, OWN, () -> false);
+        PeerJars peers = new PeerJars(0, 1, 0, OWN, () -> false, false);
         assertThat(peers.heard(1, Bytes.EMPTY)).isEmpty();
         assertThat(peers.heard(1, Bytes.EMPTY)).isEmpty();
         assertThat(peers.heard(1, greeting("jars=bank SAME 1 2"))).isEmpty();
-        assertThat(peers.ignores(1)).isFalse();
+        assertThat(peers.drops(1, frame(MessageType.COMMIT))).isFalse();
         assertThat(peers.heard(2, Bytes.EMPTY)).isEmpty();
         assertThat(peers.heard(3, Bytes.EMPTY).orElseThrow()).contains("replica 2 has no service jar", "replica 3");
     }
 
     @Test
     void replicaWithoutJarsAcceptsAPeerOfAnEarlierRelease() {
-        PeerJars peers = new PeerJars(0, 1, 0, List.of(), () -> true);
+        PeerJars peers = new PeerJars(0, 1, 0, List.of(), () -> true, false);
         assertThat(peers.heard(1, Bytes.EMPTY)).isEmpty();
-        assertThat(peers.ignores(1)).isFalse();
+        assertThat(peers.drops(1, frame(MessageType.COMMIT))).isFalse();
     }
 
     @Test
     void peerWithoutTheFirstVersionIsAcceptedAfterTheFirstCheckpoint() {
         AtomicBoolean emptyState = new AtomicBoolean(true);
-        PeerJars peers = new PeerJars(0, 1, 0, OWN, emptyState::get);
+        PeerJars peers = new PeerJars(0, 1, 0, OWN, emptyState::get, false);
         assertThat(peers.heard(1, greeting("jars=bank OTHER 2"))).isEmpty();
-        assertThat(peers.ignores(1)).isTrue();
+        assertThat(peers.drops(1, frame(MessageType.COMMIT))).isTrue();
         emptyState.set(false);
-        assertThat(peers.ignores(1)).isFalse();
+        assertThat(peers.drops(1, frame(MessageType.COMMIT))).isFalse();
     }
 
     @Test
     void recoveredReplicaAcceptsPeersThatHaveDroppedTheFirstVersion() {
-        PeerJars peers = new PeerJars(0, 1, 2, OWN, () -> true);
+        PeerJars peers = new PeerJars(0, 1, 2, OWN, () -> true, false);
         assertThat(peers.heard(1, greeting("jars=bank OTHER 2 3"))).isEmpty();
         assertThat(peers.heard(2, greeting("jars=bank OTHER 2 3"))).isEmpty();
-        assertThat(peers.ignores(1)).isFalse();
+        assertThat(peers.drops(1, frame(MessageType.COMMIT))).isFalse();
+    }
+
+    @Test
+    void replicaThatLostItsStateFetchesOneButExecutesNothingBefore() {
+        AtomicBoolean emptyState = new AtomicBoolean(true);
+        PeerJars peers = new PeerJars(0, 1, 0, OWN, emptyState::get, true);
+        assertThat(peers.heard(1, greeting("jars=bank OTHER 2 3"))).isEmpty();
+        assertThat(peers.heard(2, greeting("jars=bank OTHER 2 3"))).isEmpty();
+
+        assertThat(MessageType.values())
+                .filteredOn(type -> peers.drops(1, frame(type)))
+                .containsExactly(MessageType.COMMIT, MessageType.DECISION);
+        emptyState.set(false);
+        assertThat(MessageType.values()).noneMatch(type -> peers.drops(1, frame(type)));
+    }
+
+    @Test
+    void everyFrameOfAPeerWithIncompatibleJarsIsDropped() {
+        PeerJars peers = new PeerJars(0, 1, 0, OWN, () -> true, true);
+        assertThat(peers.heard(1, greeting("jars=bank OTHER 1 2"))).isEmpty();
+        assertThat(MessageType.values()).allMatch(type -> peers.drops(1, frame(type)));
+    }
+
+    private static Bytes frame(MessageType type) {
+        return Bytes.wrap(new byte[] {type.code()});
     }
 
     private static boolean ignores(String greeting, boolean emptyState) {
-        PeerJars peers = new PeerJars(0, 1, 0, OWN, () -> emptyState);
+        PeerJars peers = new PeerJars(0, 1, 0, OWN, () -> emptyState, false);
         assertThat(peers.heard(1, greeting(greeting))).isEmpty();
-        return peers.ignores(1);
+        return peers.drops(1, frame(MessageType.COMMIT));
     }
 
     private static Bytes greeting(String text) {
