@@ -314,7 +314,7 @@ final class ClientLoop implements Network.Listener, Following.Loop {
     private void tick() {
         tickAsked = false;
         if (known.follows()) {
-            network.discover(cluster());
+            network.discover(known.discoveryStart());
         }
         begin();
         step(new Input.Tick());

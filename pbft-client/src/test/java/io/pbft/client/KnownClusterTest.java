@@ -145,6 +145,13 @@ class KnownClusterTest {
         List<Link> links = List.of(link, link(two.next(link), hidden));
         KnownCluster client = new KnownCluster(two, TestCluster.SCHEME, 0);
         assertThat(client.learn(1, answer(link, toSecond, toThird)).next()).isPresent();
+        assertThat(EraProofChain.follow(
+                                client.discoveryStart(), new EraProofChain.Answer(links, all), TestCluster.SCHEME)
+                        .proven()
+                        .era()
+                        .number())
+                .as("the era that discovery reaches")
+                .isEqualTo(2);
 
         EraProofChain.Known asked =
                 EraProofChain.readQuestion(client.question(2).orElseThrow()).orElseThrow();

@@ -101,17 +101,16 @@ record BackupSource(int replica, BackupFile.Head head, StateSnapshot state, bool
                     : Optional.empty();
             if (state.isPresent()) {
                 BackupFile.Head head = BackupHeads.of(own, cluster, stable, state.get());
-                if (!late && !BackupFile.isCertified(head)) {
-                    // The replica has entered a new era since it reported the checkpoint.
-                    state.get().close();
-                    continue;
+                if (BackupFile.isCertified(head)) {
+                    if (!whole) {
+                        err.println("pbft: warning: the latest certified checkpoint is " + stable.seq()
+                                + ", so the backup lacks the later operations up to sequence number " + first.executed()
+                                + ". Run 'pbft doctor' to find the cause");
+                    }
+                    return new BackupSource(id, head, state.get(), whole);
                 }
-                if (!whole) {
-                    err.println("pbft: warning: the latest certified checkpoint is " + stable.seq()
-                            + ", so the backup lacks the later operations up to sequence number " + first.executed()
-                            + ". Run 'pbft doctor' to find the cause");
-                }
-                return new BackupSource(id, head, state.get(), whole);
+                // The replica has entered a new era since it reported the checkpoint.
+                state.get().close();
             }
             if (late) {
                 throw CliException.unreachable(

@@ -27,13 +27,14 @@ import java.util.stream.LongStream;
  * The files of a recovery agent, which the replica's user cannot access. The agent trusts nothing else on the machine.
  *
  * <pre>
- * key.pem         the recovery key
- * cluster.json    the newest configuration that the agent has verified
- * era-N           the transition proofs, which the replica serves to nodes that were offline
- * next.pem        the replica's next key, until it is installed
- * prepared        the public half of the key for which the data directory was last rebuilt
- * stopped         a marker that the agent has stopped the replica and must start it again
- * program.sha256  the trusted digests of the installed program
+ * key.pem             the recovery key
+ * cluster.first.json  the configuration with which the agent was created
+ * cluster.json        the newest era that the agent has verified, with the first clients and administrators
+ * era-N               the transition proofs, which the replica serves to nodes that were offline
+ * next.pem            the replica's next key, until it is installed
+ * prepared            the public half of the key for which the data directory was last rebuilt
+ * stopped             a marker that the agent has stopped the replica and must start it again
+ * program.sha256      the trusted digests of the installed program
  * </pre>
  */
 record AgentDirectory(Path path) {
@@ -46,6 +47,7 @@ record AgentDirectory(Path path) {
         }
         requirePrivate();
         if (!Files.exists(keyFile())) {
+            write("cluster.first.json", cluster);
             advance(cluster, new KeptEras(replica).links(cluster.era().number()));
             KeyFiles.writePrivate(keyFile(), Ed25519.newPrivateKey(new SecureRandom()));
         }
@@ -83,12 +85,20 @@ record AgentDirectory(Path path) {
         return ClusterConfig.read(path.resolve("cluster.json"), new Ed25519());
     }
 
+    ClusterConfig firstConfig() {
+        return ClusterConfig.read(path.resolve("cluster.first.json"), new Ed25519());
+    }
+
     /** Stores a verified configuration after the proofs that lead to it, so that a crash leaves no gap. */
     void advance(ClusterConfig next, List<Link> links) {
         for (Link link : links) {
             DurableFile.write(path.resolve("era-" + link.plan().plan().era()), Codec.encode(link));
         }
-        DurableFile.write(path.resolve("cluster.json"), next.toJson().getBytes(StandardCharsets.UTF_8));
+        write("cluster.json", next);
+    }
+
+    private void write(String file, ClusterConfig config) {
+        DurableFile.write(path.resolve(file), config.toJson().getBytes(StandardCharsets.UTF_8));
     }
 
     /** Returns the files of the transition proofs up to {@code era}. */
@@ -107,12 +117,11 @@ record AgentDirectory(Path path) {
         return Files.exists(nextKeyFile()) ? Optional.of(KeyFiles.readPrivate(nextKeyFile())) : Optional.empty();
     }
 
-    /** Returns the next key, and generates it if necessary. It is reused, because an earlier request may still commit. */
-    Bytes ensureNextKey() {
+    /** Stores the next key, unless one is stored. */
+    void keepNextKey(Bytes key) {
         if (nextKey().isEmpty()) {
-            KeyFiles.writePrivate(nextKeyFile(), Ed25519.newPrivateKey(new SecureRandom()));
+            KeyFiles.writePrivate(nextKeyFile(), key);
         }
-        return nextKey().orElseThrow();
     }
 
     void deleteNextKey() {

@@ -9,6 +9,7 @@ import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Failures;
 import io.pbft.cli.support.Json;
 import io.pbft.cli.support.Log;
+import io.pbft.crypto.KeyFiles;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.replica.server.FolderMarkers;
@@ -226,7 +227,7 @@ public final class RecoverCommand implements Runnable {
                 try {
                     pauseMillis = agent.step();
                     lastProblem = "";
-                } catch (IOException | CliException | StorageFailure e) {
+                } catch (IOException | CliException | StorageFailure | KeyFiles.KeyFileException e) {
                     String problem = e instanceof IOException ? e.toString() : String.valueOf(e.getMessage());
                     if (!problem.equals(lastProblem)) {
                         LOG.warn("Cannot recover replica {} yet: {}", target.id, problem);

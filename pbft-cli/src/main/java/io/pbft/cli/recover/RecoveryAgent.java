@@ -1,8 +1,11 @@
 package io.pbft.cli.recover;
 
+import io.pbft.checkpoint.StorageFailure;
 import io.pbft.cli.support.CliException;
 import io.pbft.client.discovery.EraDiscovery;
 import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Ed25519;
+import io.pbft.crypto.KeyFiles;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.membership.AdminResult;
@@ -12,6 +15,7 @@ import io.pbft.protocol.membership.Renewal;
 import io.pbft.replica.server.status.ProbeResult;
 import io.pbft.replica.server.status.ReplicaNews;
 import java.io.IOException;
+import java.security.SecureRandom;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Comparator;
@@ -19,6 +23,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.LongSupplier;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -26,7 +31,10 @@ import org.slf4j.LoggerFactory;
 /**
  * Recovers one replica: stops it, has its peers agree on a new key, verifies the program, rebuilds the data directory and
  * starts it. Every step is recorded in the {@link AgentDirectory} first, so {@link #resume} can continue after a crash.
- * The old data is not touched until a transition proof shows that the cluster has moved on without the old key. See
+ * The old data is not touched until a transition proof shows that the cluster has moved on without the old key.
+ *
+ * <p>An intruder can fill the disk or make the stop command fail. Neither prevents the renewal, which retires the stolen
+ * key, but the replica receives its new key only after every step has succeeded. See
  * docs/explanation/proactive-recovery.md. Not thread-safe.
  */
 final class RecoveryAgent {
@@ -51,6 +59,12 @@ final class RecoveryAgent {
     /** When this process last stopped the replica. It does so once per slot, which bounds the harm of lying peers. */
     private long lastStopMillis = Long.MIN_VALUE;
 
+    /** The verified configuration, and the proofs that lead to it from the stored one. */
+    private EraDiscovery.Found known;
+
+    /** The replica's next key until it is installed. It is reused, because an earlier request may still commit. */
+    private Optional<Bytes> nextKey;
+
     /** @param patience how long the replica may stay down for a renewal that does not take effect */
     RecoveryAgent(
             AgentDirectory own,
@@ -66,12 +80,14 @@ final class RecoveryAgent {
         this.replica = replica;
         this.clock = clock;
         this.patience = patience;
+        this.known = new EraDiscovery.Found(own.config(), List.of());
+        this.nextKey = own.nextKey();
     }
 
     /** Does whatever is due, and returns the number of milliseconds until the next call. */
     long step() throws IOException, InterruptedException {
         resume();
-        ClusterConfig cluster = own.config();
+        ClusterConfig cluster = known.config();
         RecoveryPolicy.Agent agent = registration(cluster);
         RecoverySlot slot = RecoverySlot.of(cluster, id);
         long now = clock.getAsLong();
@@ -81,7 +97,7 @@ final class RecoveryAgent {
             recover(cluster);
             return RETRY_MILLIS;
         }
-        boolean mayStillCommit = own.nextKey().isPresent() && now < lastStopMillis + 2 * Renewal.VALID_MILLIS;
+        boolean mayStillCommit = nextKey.isPresent() && now < lastStopMillis + 2 * Renewal.VALID_MILLIS;
         return mayStillCommit ? RETRY_MILLIS : Math.min(IDLE_MILLIS_MAX, slot.nextStart(now) - now);
     }
 
@@ -90,7 +106,7 @@ final class RecoveryAgent {
         if (resume()) {
             return;
         }
-        ClusterConfig cluster = own.config();
+        ClusterConfig cluster = known.config();
         long earliest = cluster.era().recovery().nextRenewalMillis(registration(cluster));
         if (clock.getAsLong() < earliest) {
             throw CliException.failed("the cluster accepts no new key for replica " + id + " before "
@@ -102,7 +118,7 @@ final class RecoveryAgent {
     /** Finishes a recovery whose key is in effect and returns true. Otherwise restarts a replica that it left stopped. */
     private boolean resume() throws IOException, InterruptedException {
         ClusterConfig cluster = refresh();
-        Optional<Bytes> next = own.nextKey().filter(key -> isInEffect(cluster, key));
+        Optional<Bytes> next = nextKey.filter(key -> isInEffect(cluster, key));
         if (next.isPresent()) {
             stop();
             install(cluster, next.get());
@@ -112,12 +128,33 @@ final class RecoveryAgent {
         return next.isPresent();
     }
 
+    /**
+     * Follows the transition proofs. The agent retains its first administrators, because a faulty replica can omit a key
+     * change from a valid proof, and no replica would send that change to an agent that has accepted a later one.
+     */
     private ClusterConfig refresh() {
-        EraDiscovery.Found found = peers.discover(own.config());
-        if (!found.links().isEmpty()) {
-            own.advance(found.config(), found.links());
+        EraDiscovery.Found found = peers.discover(known.config());
+        known = new EraDiscovery.Found(
+                found.config().with(known.config().administrators()),
+                Stream.concat(known.links().stream(), found.links().stream()).toList());
+        tryToStore(this::storeKnown);
+        return known.config();
+    }
+
+    private void storeKnown() {
+        if (!known.links().isEmpty()) {
+            own.advance(known.config(), known.links());
+            known = new EraDiscovery.Found(known.config(), List.of());
         }
-        return own.config();
+    }
+
+    /** Attempts a write that only helps to resume after a crash. {@link #install} repeats it and requires success. */
+    private static void tryToStore(Runnable write) {
+        try {
+            write.run();
+        } catch (StorageFailure | KeyFiles.KeyFileException e) {
+            LOG.warn("The agent cannot record its progress: {}", e.getMessage());
+        }
     }
 
     private boolean isInEffect(ClusterConfig cluster, Bytes key) {
@@ -142,18 +179,34 @@ final class RecoveryAgent {
         // A malformed list of digests is the operator's mistake and no reason to stop the replica.
         var unused = new ProgramDigests(own.digests());
         List<Integer> voting = requireMargin(cluster);
-        Bytes next = own.ensureNextKey();
+        Bytes next = nextKey.orElseGet(() -> Ed25519.newPrivateKey(new SecureRandom()));
+        nextKey = Optional.of(next);
+        tryToStore(() -> own.keepNextKey(next));
         lastStopMillis = clock.getAsLong();
         LOG.info("Stopping replica {} for its recovery. Replicas {} are voting", id, voting);
+        boolean stopped = tryToStop();
         ClusterConfig renewed;
         try {
-            stop();
-            renewed = renew(cluster, next, leader(cluster, voting));
-        } catch (IOException | RuntimeException e) {
+            // A failing stop command may take minutes, and a replica that still runs may now be part of the quorum.
+            renewed = renew(cluster, next, leader(cluster, stopped ? voting : requireMargin(cluster)));
+        } catch (RuntimeException e) {
             start();
             throw e;
         }
+        if (!stopped) {
+            stop();
+        }
         install(renewed, next);
+    }
+
+    private boolean tryToStop() throws InterruptedException {
+        try {
+            stop();
+            return true;
+        } catch (IOException e) {
+            LOG.error("Cannot stop replica {}, so its key is retired while it runs: {}", id, e.getMessage());
+            return false;
+        }
     }
 
     /**
@@ -203,7 +256,7 @@ final class RecoveryAgent {
         Optional<AdminResult.Verdict> verdict = peers.renew(cluster, plan, patience);
         if (verdict.isPresent() && verdict.get() != AdminResult.Verdict.DONE) {
             if (verdict.get() == AdminResult.Verdict.KEY_IN_USE) {
-                own.deleteNextKey();
+                discardNextKey();
             }
             throw CliException.failed(
                     "the cluster rejected the new key of replica " + id + ": " + reason(verdict.get()));
@@ -238,11 +291,14 @@ final class RecoveryAgent {
         PublicKey key = AgentDirectory.publicKey(next);
         if (!own.isPreparedFor(key)) {
             deleteQuarantined();
-            data.rebuild(cluster, own.linkFiles(cluster.era().number()));
+            storeKnown();
+            own.keepNextKey(next);
+            own.setStopped(true);
+            data.rebuild(own.firstConfig(), cluster, own.linkFiles(cluster.era().number()));
             own.setPreparedFor(key);
         }
         data.installKey(next);
-        own.deleteNextKey();
+        discardNextKey();
         start();
         LOG.info(
                 "Started replica {} with a new key in era {}. It votes once it has fetched the "
@@ -250,6 +306,11 @@ final class RecoveryAgent {
                 id,
                 cluster.era().number(),
                 cluster.era().base().seq());
+    }
+
+    private void discardNextKey() {
+        own.deleteNextKey();
+        nextKey = Optional.empty();
     }
 
     /** An intruder can create files that are hard to delete, and must not be able to block the recovery that way. */
@@ -262,7 +323,7 @@ final class RecoveryAgent {
     }
 
     private void stop() throws IOException, InterruptedException {
-        own.setStopped(true);
+        tryToStore(() -> own.setStopped(true));
         replica.stop();
     }
 

@@ -50,8 +50,11 @@ record ReplicaDirectory(Path path, int id) {
     /**
      * Quarantines every file that the replica reads at startup, and creates a data directory without a key, journal or
      * state. The replica cannot start until {@link #installKey} is called, so this method may be repeated until then.
+     *
+     * @param first an earlier configuration from which the links lead to {@code cluster}. A backup of the era's first
+     *     checkpoint needs it, because the previous era signed that checkpoint
      */
-    void rebuild(ClusterConfig cluster, List<Path> linkFiles) throws IOException {
+    void rebuild(ClusterConfig first, ClusterConfig cluster, List<Path> linkFiles) throws IOException {
         Path quarantine =
                 Files.createTempDirectory(path, QUARANTINE + cluster.era().number() + "-");
         // A replica also adopts a later era from the directories of its neighbors, so those must go as well.
@@ -65,7 +68,7 @@ record ReplicaDirectory(Path path, int id) {
         for (Path link : linkFiles) {
             DurableFile.write(replica.path().resolve(link.getFileName()), Files.readAllBytes(link));
         }
-        replica.keepFirstCluster(cluster);
+        replica.keepFirstCluster(first);
         // The new key has never signed anything, so an empty journal is a complete record of its votes.
         replica.markNew();
         DurableFile.write(path.resolve(CONFIG), cluster.toJson().getBytes(StandardCharsets.UTF_8));

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.pbft.cli.CommandRun;
+import io.pbft.cli.Eventually;
 import io.pbft.cli.cluster.ClusterFolder;
 import io.pbft.cli.support.CliException;
 import io.pbft.client.ClientConfig;
@@ -12,11 +13,15 @@ import io.pbft.client.PbftException;
 import io.pbft.client.kv.KvClient;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
+import io.pbft.crypto.KeyFiles;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.ReplicaServer;
+import io.pbft.replica.server.disk.BackupFile;
 import io.pbft.replica.server.net.FreePorts;
+import java.io.DataInputStream;
+import java.io.IOException;
 import java.net.URI;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -84,6 +89,7 @@ class RecoverCommandTest {
             enable.addAll(List.of("--agent", id + "=" + key));
         }
         run("incr", "--dir", dir, "counter");
+        giveReplicaTheFormerAdministratorKey(dir);
         assertThat(CommandRun.of(enable.subList(0, enable.size() - 2).toArray()).err())
                 .contains("replica 3 has no recovery key");
         run(enable.toArray());
@@ -92,6 +98,8 @@ class RecoverCommandTest {
         for (int id = 0; id < 4; id++) {
             recover(id);
         }
+
+        assertBackupIsSigned(3);
 
         Path clientKey = operator.client(0).resolve("key.pem");
         try (PbftClient away = PbftClient.connect(first, 0, clientKey)) {
@@ -124,6 +132,37 @@ class RecoverCommandTest {
                 .isInstanceOf(PbftException.class);
         run("recover", "disable", "--dir", dir);
         run("incr", "--dir", dir, "counter");
+    }
+
+    /** The files of all replicas and agents still list this key as the administrator's. */
+    private void giveReplicaTheFormerAdministratorKey(Path operator) {
+        Bytes former = KeyFiles.readPrivate(operator.resolve("admin-0/key.pem"));
+        run("key", "rotate", "--dir", operator, "admin-0");
+        KeyFiles.writePrivate(ReplicaFolder.of(data(1), 1).nextKey(), former);
+        run(
+                "key",
+                "rotate",
+                "--dir",
+                operator,
+                "replica-1",
+                "--force",
+                "--public-key",
+                AgentDirectory.publicKey(former));
+    }
+
+    /** The cluster is idle, so the replica's only checkpoint is the boundary that the previous era signed. */
+    private void assertBackupIsSigned(int recovered) throws IOException {
+        long base = new ClusterFolder(data(recovered)).read().era().base().seq();
+        Eventually.holds(
+                "the state is fetched", () -> servers.get(recovered).status().lastExecuted() >= base);
+        Path file = temporary.resolve("boundary");
+        run("backup", "--dir", data(recovered), file);
+        try (DataInputStream in = new DataInputStream(Files.newInputStream(file))) {
+            BackupFile.Head head = BackupFile.readHead(in);
+            assertThat(head.checkpoint().seq()).isEqualTo(base);
+            assertThat(head.checkpoint().proof()).hasSize(3);
+        }
+        run("verify", "--config", data(0).resolve("cluster.json"), file);
     }
 
     /** No agent is running, so the keys expire. */

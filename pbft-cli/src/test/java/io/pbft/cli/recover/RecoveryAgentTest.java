@@ -7,15 +7,27 @@ import io.pbft.cli.cluster.ClusterFolder;
 import io.pbft.client.discovery.EraDiscovery;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
+import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.KeyFiles;
 import io.pbft.crypto.PublicKey;
+import io.pbft.crypto.Signer;
+import io.pbft.protocol.Administrators;
 import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.Era;
 import io.pbft.protocol.Link;
 import io.pbft.protocol.NodeId;
+import io.pbft.protocol.Rights;
+import io.pbft.protocol.Sealer;
 import io.pbft.protocol.membership.AdminResult;
+import io.pbft.protocol.membership.Change;
 import io.pbft.protocol.membership.Plan;
 import io.pbft.protocol.membership.RecoveryPolicy;
+import io.pbft.protocol.membership.Registration;
+import io.pbft.protocol.membership.Succession;
+import io.pbft.protocol.message.Checkpoint;
 import io.pbft.protocol.message.CheckpointCertificate;
+import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.proof.EraProofChain;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.ReplicaStatus;
 import io.pbft.replica.server.status.ProbeResult;
@@ -41,6 +53,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** Runs the agent on real files, with a cluster and a service manager that the test controls. */
 class RecoveryAgentTest {
+    private static final Ed25519 SCHEME = new Ed25519();
     private static final int PERIOD_SECONDS = 400;
     private static final long ENABLED_MILLIS = 4_000_000_000L;
 
@@ -53,6 +66,7 @@ class RecoveryAgentTest {
     private final List<String> calls = new ArrayList<>();
     private final Map<Integer, String> states = new TreeMap<>();
     private final List<Link> links = new ArrayList<>();
+    private final List<Signer> peerKeys = new ArrayList<>();
     private AgentDirectory own;
     private ReplicaFolder replica;
     private ClusterConfig cluster;
@@ -62,10 +76,20 @@ class RecoveryAgentTest {
     private boolean running = true;
     private @Nullable Plan delayed;
     private int stepsUntilCrash = -1;
+    private boolean stopFails;
+    private Runnable duringStop = () -> {};
+
+    /** The administrators' key changes that the fastest replica includes in its proofs. */
+    private List<Succession> shown = List.of();
 
     private void create(int replicas) throws IOException {
         ClusterFolder all = new ClusterFolder(temporary.resolve("all"));
-        cluster = all.create(ClusterFolder.Plan.of(replicas, 1, "127.0.0.1", 7_000));
+        cluster = all.create(ClusterFolder.Plan.of(replicas, 1, "127.0.0.1", 7_000))
+                .with(new Administrators(
+                        1, List.of(signer("a1").publicKey(), signer("b1").publicKey())));
+        for (int id = 1; id < replicas; id++) {
+            peerKeys.add(SCHEME.signer(KeyFiles.readPrivate(new ReplicaFolder(all.replica(id)).key())));
+        }
         replica = ReplicaFolder.of(Files.createDirectory(temporary.resolve("data")), 0);
         Files.move(all.replica(0), replica.path());
         Files.writeString(Files.createDirectory(replica.journal()).resolve("votes"), "old");
@@ -75,12 +99,30 @@ class RecoveryAgentTest {
         Files.writeString(own.digests(), Digest.of(Bytes.utf8("genuine")).toHex() + "  " + program + "\r\n");
         RecoveryPolicy policy =
                 new RecoveryPolicy(PERIOD_SECONDS, 0, List.of(new RecoveryPolicy.Agent(0, key, ENABLED_MILLIS)));
-        adopt(new Plan(1, cluster.replicas(), cluster.parameters(), 0, 0, policy));
+        adopt(new Plan(1, cluster.replicas(), cluster.parameters(), 0, 0, policy), signer("a1"));
     }
 
-    private void adopt(Plan plan) {
+    private static Signer signer(String name) {
+        return SCHEME.signer(Digest.of(Bytes.utf8(name)).toBytes());
+    }
+
+    private void adopt(Plan renewal) {
+        adopt(renewal, SCHEME.signer(own.recoveryKey()));
+    }
+
+    private void adopt(Plan plan, Signer approver) {
+        long seq = 320 * plan.era();
+        Optional<Checkpoint.Border> border = Optional.of(new Checkpoint.Border(seq, plan.digest()));
+        List<Signed<Checkpoint>> proof = IntStream.rangeClosed(
+                        1, cluster.quorum().quorum())
+                .mapToObj(id -> new Sealer(cluster.clusterId(), NodeId.replica(id), peerKeys.get(id - 1))
+                        .in(cluster.era())
+                        .seal(new Checkpoint(seq, Digest.ZERO, id, cluster.era().number(), border))
+                        .message())
+                .toList();
         Link link = new Link(
-                new Plan.Approved(plan, List.of()), new CheckpointCertificate(64 * plan.era(), Digest.ZERO, List.of()));
+                plan.approve(cluster.clusterId(), List.of(approver)),
+                new CheckpointCertificate(seq, Digest.ZERO, proof));
         links.add(link);
         cluster = cluster.next(link);
     }
@@ -128,6 +170,18 @@ class RecoveryAgentTest {
         try (Stream<Path> files = Files.walk(data)) {
             assertThat(files).noneMatch(file -> file.endsWith("votes"));
         }
+    }
+
+    /** That era signed the boundary checkpoint, so a backup of the checkpoint needs its configuration. */
+    @Test
+    void recoveredReplicaCanDeriveThePreviousEra() throws Exception {
+        create(4);
+        ClusterConfig previous = cluster;
+
+        agent().recoverNow();
+
+        assertThat(replica.inEra(ClusterConfig.read(replica.firstCluster(), SCHEME), 1))
+                .isEqualTo(previous);
     }
 
     @Test
@@ -234,6 +288,92 @@ class RecoveryAgentTest {
     }
 
     @Test
+    void omittedAdministratorKeyDoesNotStrandTheAgent() throws Exception {
+        create(4);
+        Succession omitted = rotation(2, 1, 1, "b2", "a1");
+        Succession second = rotation(3, 0, 1, "a2", "a1");
+        Succession third = rotation(4, 0, 3, "a3", "a2");
+        shown = List.of(second, third);
+        adopt(unchanged(), signer("a3"));
+        agent().recoverNow();
+
+        shown = List.of(omitted, second, third);
+        adopt(unchanged(), signer("b2"));
+        now += 1_000L * PERIOD_SECONDS;
+        agent().recoverNow();
+
+        assertThat(cluster.era().number()).isEqualTo(5);
+        assertRecovered();
+    }
+
+    /** @param since the configuration that introduced the administrator's previous key */
+    private Succession rotation(int number, int administrator, int since, String key, String approver) {
+        Registration next = new Registration(
+                Administrators.FIRST_ID + administrator, signer(key).publicKey(), "", Rights.ALL, true, since);
+        return new Succession(
+                number, new Change(next, Long.MAX_VALUE).approve(cluster.clusterId(), List.of(signer(approver))));
+    }
+
+    private Plan unchanged() {
+        Era era = cluster.era();
+        return new Plan(era.number() + 1, cluster.replicas(), cluster.parameters(), 1, 0, era.recovery());
+    }
+
+    @Test
+    void unwritableAgentDirectoryPostponesOnlyTheRestart() throws Exception {
+        create(4);
+        PublicKey stolen = cluster.key(NodeId.replica(0));
+        // Dangling links make every write fail as on a full disk, even for root.
+        List<Path> obstacles = new ArrayList<>();
+        for (String file : List.of("era-1.new", "next.pem", "stopped")) {
+            obstacles.add(Files.createSymbolicLink(own.path().resolve(file), temporary.resolve("missing/file")));
+        }
+        RecoveryAgent agent = agent();
+
+        assertThatThrownBy(agent::step).hasMessageContaining("cannot be written");
+        assertThatThrownBy(agent::step).hasMessageContaining("cannot be written");
+        assertThat(running).isFalse();
+        assertThat(cluster.key(NodeId.replica(0))).isNotEqualTo(stolen);
+
+        for (Path obstacle : obstacles) {
+            Files.delete(obstacle);
+        }
+        agent.step();
+
+        assertRecovered();
+        assertThat(cluster.era().number()).isEqualTo(2);
+    }
+
+    @Test
+    void replicaThatCannotBeStoppedLosesItsKeyAndGetsNoNewOne() throws Exception {
+        create(4);
+        Bytes stolen = KeyFiles.readPrivate(replica.key());
+        stopFails = true;
+
+        assertThatThrownBy(() -> agent().step()).hasMessageContaining("the stop command failed");
+        assertThatThrownBy(() -> agent().step()).hasMessageContaining("the stop command failed");
+        assertThat(cluster.key(NodeId.replica(0))).isNotEqualTo(AgentDirectory.publicKey(stolen));
+        assertThat(KeyFiles.readPrivate(replica.key())).isEqualTo(stolen);
+
+        stopFails = false;
+        agent().step();
+
+        assertRecovered();
+    }
+
+    @Test
+    void keyIsNotRetiredIfTheMarginIsLostDuringAFailingStop() throws Exception {
+        create(4);
+        stopFails = true;
+        duringStop = () -> states.put(1, "HALTED");
+
+        assertThatThrownBy(() -> agent().step()).hasMessageContaining("no fault margin");
+
+        assertThat(cluster.era().number()).isOne();
+        assertUntouched();
+    }
+
+    @Test
     void malformedDigestsDoNotStopTheReplica() throws Exception {
         create(4);
         Files.writeString(own.digests(), "abc  pbft.jar");
@@ -280,8 +420,19 @@ class RecoveryAgentTest {
 
         @Override
         public EraDiscovery.Found discover(ClusterConfig known) {
-            return mayCrash(() -> new EraDiscovery.Found(
-                    cluster, links.subList((int) known.era().number(), links.size())));
+            return mayCrash(() -> {
+                Optional<Bytes> answer = EraProofChain.answer(
+                        EraProofChain.readQuestion(EraProofChain.question(known))
+                                .orElseThrow(),
+                        links,
+                        shown);
+                ClusterConfig proven = EraProofChain.follow(
+                                known, answer.map(EraProofChain::readAnswer).orElse(EraProofChain.Answer.NONE), SCHEME)
+                        .proven();
+                return new EraDiscovery.Found(
+                        proven, links.subList((int) known.era().number(), (int)
+                                proven.era().number()));
+            });
         }
 
         @Override
@@ -300,7 +451,7 @@ class RecoveryAgentTest {
         @Override
         public Optional<AdminResult.Verdict> renew(ClusterConfig known, Plan plan, Duration timeout) {
             return mayCrash(() -> {
-                assertThat(running).isFalse();
+                assertThat(running).isEqualTo(stopFails);
                 delayed = plan;
                 if (commits) {
                     adopt(plan);
@@ -310,7 +461,11 @@ class RecoveryAgentTest {
         }
 
         @Override
-        public void stop() {
+        public void stop() throws IOException {
+            duringStop.run();
+            if (stopFails) {
+                throw new IOException("the stop command failed");
+            }
             control("stop", false);
         }
 

@@ -61,10 +61,13 @@ public final class KnownCluster {
 
     private boolean confirmed;
 
+    private ClusterConfig discoveryStart;
+
     /** @param client the client ID. Administrators do not follow era changes, because they choose the era themselves */
     public KnownCluster(ClusterConfig cluster, SignatureScheme scheme, int client) {
         this.follows = cluster.administrators().exist() && client < Administrators.FIRST_ID;
         this.now = cluster;
+        this.discoveryStart = cluster;
         this.given = cluster.administrators();
         this.scheme = scheme;
     }
@@ -72,6 +75,11 @@ public final class KnownCluster {
     /** Returns the latest proven configuration. Thread-safe. */
     public ClusterConfig now() {
         return now;
+    }
+
+    /** Returns {@link #now} with the {@link #given} administrators, from which no key change can have been omitted. */
+    public ClusterConfig discoveryStart() {
+        return discoveryStart;
     }
 
     /** Returns whether this client follows era changes. */
@@ -176,7 +184,7 @@ public final class KnownCluster {
                 return goOn(replica, reached.next());
             }
             if (!now.administrators().equals(given) && askedAnew.add(replica)) {
-                return goOn(replica, now.with(given));
+                return goOn(replica, discoveryStart);
             }
         } catch (MalformedMessage | ConfigException e) {
             LOG.debug("replica {} sent an invalid era transition proof: {}", replica, e.getMessage());
@@ -212,6 +220,7 @@ public final class KnownCluster {
                 next.era().number());
         announced.keySet().removeIf(replica -> !hasSameKey(replica, now, next));
         now = next;
+        discoveryStart = next.with(given);
         partly.clear();
         askedAnew.clear();
         return next;
