@@ -50,7 +50,7 @@ class ProactiveRecoveryTest {
 
     @Test
     void stolenRecoveryKeyAuthorizesNoOtherChange() {
-        SimResult result = run(4, 4, 1, true, " --codec --steal-recovery-key 0@0");
+        SimResult result = run(4, 4, 1, true, " --codec --steal-recovery-key 0@0 --rotate-client 0@0");
 
         assertThat(result.violations()).isEmpty();
         assertThat(result.probes()).containsKey("a thief abuses a recovery key");

@@ -247,9 +247,11 @@ final class Access {
     /** Reports an accepted renewal that breaks a rule. Returns whether the preceding era has a plan to renew. */
     private boolean isRenewal(Plan.Approved approved, Effect.UnsignedReply answer, AdminResult.Made made) {
         int owner = RecoveryAgents.replica(answer.client());
+        Set<PublicKey> used = new HashSet<>(replicaKeys);
+        registered.values().forEach(registry -> registry.values().forEach(one -> used.add(one.key())));
         Optional<Plan> before = borders.plan(approved.plan().era() - 1, last);
         if (made.verdict() == AdminResult.Verdict.DONE) {
-            before.flatMap(plan -> Renewals.violation(plan, approved, owner, answer.timeMillis(), replicaKeys))
+            before.flatMap(plan -> Renewals.violation(plan, approved, owner, answer.timeMillis(), used))
                     .ifPresent(why -> findings.report(
                             Check.ACCESS, "the renewal of replica " + owner + " at " + last + " " + why));
         }

@@ -19,7 +19,7 @@ final class Renewals {
      * Returns the rule that an accepted renewal breaks, if any.
      *
      * @param before the plan of the era that the renewal ends
-     * @param used the keys of all past and present replicas
+     * @param used the keys of all past and present replicas, clients and administrators
      */
     static Optional<String> violation(
             Plan before, Plan.Approved approved, int replica, long timeMillis, Set<PublicKey> used) {

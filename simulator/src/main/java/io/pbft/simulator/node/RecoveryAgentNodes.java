@@ -29,7 +29,7 @@ public final class RecoveryAgentNodes {
     private static final int PERIOD_SECONDS = 1;
     private static final long RESEND_MICROS = 300_000;
     private static final long THIEF_PAUSE_MICROS = 60_000;
-    private static final int ABUSES = 6;
+    private static final int ABUSES = 7;
 
     private final World world;
     private final AdministratorNode.Machines machines;
@@ -146,6 +146,8 @@ public final class RecoveryAgentNodes {
                         policy);
             case 3 -> Renewal.plan(plan, own, key, other, agent.renewedMillis() + 1);
             case 4 -> Renewal.plan(plan, own, key, other, nowMillis() + 3_600_000);
+            case 5 ->
+                Renewal.plan(plan, own, world.founders().registered().get(0).key(), other, nowMillis());
             default -> Renewal.plan(plan, own, world.replicaKey(own), other, nowMillis());
         };
         world.probe("a thief abuses a recovery key");
