@@ -6,6 +6,7 @@ import io.pbft.benchmarks.compare.Cell;
 import io.pbft.benchmarks.compare.Child;
 import io.pbft.benchmarks.compare.PbftService;
 import io.pbft.benchmarks.compare.Services;
+import io.pbft.benchmarks.programs.Work;
 import io.pbft.cli.load.ProcessUsage;
 import io.pbft.cli.run.JavaCommand;
 import io.pbft.crypto.Ed25519;

@@ -26,6 +26,7 @@ import picocli.CommandLine.Option;
         description = {
             "Recover every replica of a cluster repeatedly while 100 writes are outstanding, with real agents.",
             "Prints the longest pause and the throughput relative to the time before the first recovery.",
+            "Also prints the CPU time that each kind of process used in each slot.",
             "Exits with 1 if an operation failed, was lost or was executed twice, or if a recovery is missing."
         })
 public final class ProactiveCommand implements Callable<Integer> {
@@ -107,8 +108,15 @@ public final class ProactiveCommand implements Callable<Integer> {
                 ClientConfig.fromDirectory(operator, 0).cluster().era().recovery();
         long begin = (policy.nextRenewalMillis(policy.agents().get(0)) + slotMillis - 1) / slotMillis * slotMillis;
         sleepUntil(begin - baselineMillis());
+        CpuMeter cpu = new CpuMeter(hosts);
+        cpu.take();
         double baseline = perSecond(load, begin);
-        System.out.printf(Locale.ROOT, "baseline: %.0f writes/s%n", baseline);
+        System.out.printf(
+                Locale.ROOT,
+                "baseline: %.0f writes/s for %d s%n  %s%n",
+                baseline,
+                baselineMillis() / 1_000,
+                cpu.take());
         var unused = load.takeLongestPauseMillis();
         double sum = 0;
         double longest = 0;
@@ -117,7 +125,13 @@ public final class ProactiveCommand implements Callable<Integer> {
             // The last measurement ends just before the next round would start.
             double rate = perSecond(load, begin + slot * slotMillis - (slot == slots ? 200 : 0));
             double pause = load.takeLongestPauseMillis();
-            System.out.printf(Locale.ROOT, "recovery %d: %.0f writes/s, longest pause %.0f ms%n", slot, rate, pause);
+            System.out.printf(
+                    Locale.ROOT,
+                    "recovery %d: %.0f writes/s, longest pause %.0f ms%n  %s%n",
+                    slot,
+                    rate,
+                    pause,
+                    cpu.take());
             if (hosts.stream().mapToLong(RecoveringHost::restarts).sum() < slot) {
                 return Optional.of("recovery " + slot + " did not happen in its slot");
             }

@@ -13,6 +13,7 @@ import java.nio.file.Path;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
@@ -30,6 +31,7 @@ final class RecoveringHost implements AutoCloseable {
     private final Path running;
     private final Thread supervisor = new Thread(this::supervise);
     private final AtomicLong starts = new AtomicLong();
+    private volatile long replicaPid;
     private @Nullable Child agent;
 
     /** Moves replica {@code id} out of the operator's directory and starts it. */
@@ -64,6 +66,7 @@ final class RecoveringHost implements AutoCloseable {
                 Files.createFile(running);
                 Child replica = Child.server(command, root.resolve("replica.log"));
                 try {
+                    replicaPid = replica.pid();
                     starts.incrementAndGet();
                     awaitWanted(false);
                 } finally {
@@ -118,6 +121,14 @@ final class RecoveringHost implements AutoCloseable {
     /** Returns the number of restarts. The trial checks separately that each one came with a new key. */
     long restarts() {
         return starts.get() - 1;
+    }
+
+    long replicaPid() {
+        return replicaPid;
+    }
+
+    long agentPid() {
+        return Objects.requireNonNull(agent).pid();
     }
 
     void stopAgent() {

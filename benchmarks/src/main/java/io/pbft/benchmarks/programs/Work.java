@@ -1,4 +1,4 @@
-package io.pbft.benchmarks.attack;
+package io.pbft.benchmarks.programs;
 
 import io.pbft.cli.load.ProcessUsage;
 import java.io.IOException;
@@ -10,7 +10,7 @@ import java.nio.file.Path;
  * Measures a JVM's CPU time excluding JIT compilation. The compilers use half of a new cluster's CPU time, and each new
  * kind of message triggers more compilation.
  */
-final class Work {
+public final class Work {
     /** The tick rate that Linux exposes to user space, regardless of the kernel's own rate. */
     private static final double TICKS_PER_SECOND = 100;
 
@@ -20,19 +20,34 @@ final class Work {
     private Work() {}
 
     /** Returns the total CPU time of the live threads, or of the whole process if per-thread times are unavailable. */
-    static double seconds(long pid) {
+    public static double seconds(long pid) {
+        try {
+            return seconds(pid, false);
+        } catch (IOException e) {
+            return ProcessUsage.of(pid).cpuSeconds();
+        }
+    }
+
+    /** Returns the CPU time of the live compiler threads, or NaN if per-thread times are unavailable. */
+    public static double compilerSeconds(long pid) {
+        try {
+            return seconds(pid, true);
+        } catch (IOException e) {
+            return Double.NaN;
+        }
+    }
+
+    private static double seconds(long pid, boolean ofCompilers) throws IOException {
         long ticks = 0;
         try (DirectoryStream<Path> threads = Files.newDirectoryStream(Path.of("/proc", Long.toString(pid), "task"))) {
             for (Path thread : threads) {
-                ticks += ticks(thread);
+                ticks += ticks(thread, ofCompilers);
             }
-        } catch (IOException e) {
-            return ProcessUsage.of(pid).cpuSeconds();
         }
         return ticks / TICKS_PER_SECOND;
     }
 
-    private static long ticks(Path thread) {
+    private static long ticks(Path thread, boolean ofCompilers) {
         String stat;
         try {
             stat = Files.readString(thread.resolve("stat"));
@@ -42,7 +57,7 @@ final class Work {
         }
         int name = stat.lastIndexOf(')');
         // Linux truncates thread names to 15 characters: "C2 CompilerThre".
-        if (stat.substring(0, name).contains("Compiler")) {
+        if (stat.substring(0, name).contains("Compiler") != ofCompilers) {
             return 0;
         }
         String[] fields = stat.substring(name + 2).split(" ");
