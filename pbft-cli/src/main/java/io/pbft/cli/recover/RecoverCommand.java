@@ -5,6 +5,7 @@ import io.pbft.cli.admin.RecoveryPolicyCommand;
 import io.pbft.cli.cluster.ClusterDirOption;
 import io.pbft.cli.cluster.ClusterFolder;
 import io.pbft.cli.support.CliException;
+import io.pbft.cli.support.CommandGroup;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Failures;
 import io.pbft.cli.support.Json;
@@ -26,7 +27,6 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
-import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
 
 /** {@code pbft recover}. */
@@ -39,15 +39,7 @@ import picocli.CommandLine.Spec;
             RecoverCommand.Run.class,
             RecoveryPolicyCommand.Disable.class
         })
-public final class RecoverCommand implements Runnable {
-    @Spec
-    private CommandSpec spec;
-
-    @Override
-    public void run() {
-        throw new ParameterException(spec.commandLine(), "missing command: expected init, enable, run or disable");
-    }
-
+public final class RecoverCommand extends CommandGroup {
     /** The options that locate a replica and its agent. */
     static final class Target {
         @Mixin

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.pbft.cli.CommandRun;
+import io.pbft.cli.Eventually;
 import io.pbft.cli.Main;
 import io.pbft.cli.PbftProcess;
 import io.pbft.cli.backup.BackupCheck;
