@@ -1,0 +1,170 @@
+package io.pbft.cli.guest;
+
+import static io.pbft.guest.cpu.assembler.Assembler.A0;
+import static io.pbft.guest.cpu.assembler.Assembler.A1;
+import static io.pbft.guest.cpu.assembler.Assembler.A2;
+import static io.pbft.guest.cpu.assembler.Assembler.S0;
+import static io.pbft.guest.cpu.assembler.Assembler.T0;
+import static io.pbft.guest.cpu.assembler.ElfWriter.DATA;
+import static java.nio.charset.StandardCharsets.US_ASCII;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.pbft.cli.CommandRun;
+import io.pbft.cli.run.BuiltInServices;
+import io.pbft.cli.support.Exit;
+import io.pbft.cli.support.Json;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.guest.cpu.assembler.Assembler;
+import io.pbft.guest.cpu.assembler.ElfWriter;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.replica.server.NewCluster;
+import io.pbft.replica.server.ReplicaServer;
+import io.pbft.replica.server.net.FreePorts;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Runs the guest commands against four replicas in this process, with programs that the test assembles. */
+class GuestCommandsTest {
+    private static final int PORT = 7000;
+    private static final int TAR_BLOCK = 512;
+
+    private final List<ReplicaServer> servers = new ArrayList<>();
+    private Path dir;
+    private Path image;
+
+    /** The replicas host the services of a cluster that was upgraded from release 0.2.0. */
+    @BeforeEach
+    void startCluster(@TempDir Path temp) throws IOException {
+        dir = temp.resolve("cluster");
+        image = Files.write(temp.resolve("image.tar"), image());
+        List<String> addresses = FreePorts.on("127.0.0.1", 4).stream()
+                .map(port -> "127.0.0.1:" + port)
+                .toList();
+        ClusterConfig created = NewCluster.at(addresses).withClients(2).in(dir);
+        ClusterConfig older = new ClusterConfig(
+                Digest.of(Bytes.utf8("an entirely random ID")),
+                created.replicas(),
+                created.clients(),
+                created.parameters());
+        for (int id = 0; id < addresses.size(); id++) {
+            servers.add(ReplicaServer.fromDirectory(dir, id, BuiltInServices.of(older)));
+        }
+    }
+
+    @AfterEach
+    void stopCluster() {
+        servers.forEach(ReplicaServer::close);
+    }
+
+    @Test
+    void upgradedClusterManagesGuestsAfterTheActivation() {
+        assertThat(failure("start", "web", "--image", image, "--", "/server"))
+                .contains("The guest service is not active", "pbft upgrade activate", "--service guest=2");
+        succeed(CommandRun.of("upgrade", "activate", "--dir", dir, "--service", "guest=2"));
+
+        assertThat(failure("start", "web", "--client", 1, "--image", image, "--", "/server"))
+                .contains("Client 1 has no permission", "pbft client add --prefix pbft/guests");
+        String owner = succeed(CommandRun.of("client", "add", "--dir", dir, "--prefix", "pbft/guests"))
+                .strip();
+        assertThat(success("start", "web", "--client", owner, "--image", image, "--", "/server"))
+                .startsWith("web is listening on port " + PORT);
+        assertThat(success("log", "web", "--client", owner)).isEqualTo("hello\n");
+        assertThat(success("cat", "web", "/notes", "--client", owner)).isEqualTo("text");
+        assertThat(failure("cat", "web", "/missing", "--client", owner)).contains("has no regular file /missing");
+
+        success("restart", "web", "--client", owner, "--memory", 16);
+        JsonNode status = Json.parse(success("status", "--json")).path("guests").path(0);
+        assertThat(status.path("phase").asText()).isEqualTo("RUNNING");
+        assertThat(status.path("starts").asInt()).isEqualTo(2);
+        assertThat(status.path("memoryBytesMax").asInt()).isEqualTo(16 << 20);
+
+        assertThat(failure("start", "short", "--image", image, "--", "/exits"))
+                .contains("hello", "status 3", "The guest was removed");
+        success("remove", "web");
+        assertThat(success("status")).contains("There are no guests.");
+    }
+
+    private CommandRun guest(String command, Object... arguments) {
+        List<Object> words = new ArrayList<>(List.of("guest", command, "--dir", dir));
+        words.addAll(List.of(arguments));
+        return CommandRun.of(words.toArray());
+    }
+
+    private String success(String command, Object... arguments) {
+        return succeed(guest(command, arguments));
+    }
+
+    private static String succeed(CommandRun run) {
+        assertThat(run.exit()).as(run.err()).isZero();
+        return run.out();
+    }
+
+    private String failure(String command, Object... arguments) {
+        CommandRun run = guest(command, arguments);
+        assertThat(run.exit()).as(run.err()).isEqualTo(Exit.DOES_NOT_HOLD);
+        return run.err();
+    }
+
+    private static byte[] image() {
+        // socket, bind, listen and accept
+        Assembler server =
+                greeting().li(S0, DATA).li(T0, 2 | Short.toUnsignedLong(Short.reverseBytes((short) PORT)) << 16);
+        server.sd(T0, S0, 0)
+                .syscall(198, 2, 1, 0)
+                .syscall(200, 3, DATA, 16)
+                .syscall(201, 3, 1)
+                .syscall(202, 3, 0, 0);
+        ByteArrayOutputStream tar = new ByteArrayOutputStream();
+        Map.of(
+                        "server",
+                        executable(server),
+                        "exits",
+                        executable(greeting().syscall(94, 3)),
+                        "notes",
+                        "text".getBytes(US_ASCII))
+                .forEach((name, content) -> addFile(tar, name, content));
+        tar.writeBytes(new byte[2 * TAR_BLOCK]);
+        return tar.toByteArray();
+    }
+
+    private static Assembler greeting() {
+        return new Assembler().li(A0, 1).la(A1, "greeting").li(A2, 6).syscall(64);
+    }
+
+    private static byte[] executable(Assembler code) {
+        return ElfWriter.executable(code.label("greeting").string("hello\n").assemble(), 4_096);
+    }
+
+    private static void addFile(ByteArrayOutputStream tar, String name, byte[] content) {
+        byte[] header = new byte[TAR_BLOCK];
+        ByteBuffer fields = ByteBuffer.wrap(header)
+                .put(0, name.getBytes(US_ASCII))
+                .put(100, octal(0755))
+                .put(124, octal(content.length))
+                .put(148, " ".repeat(8).getBytes(US_ASCII));
+        int checksum = 0;
+        for (byte value : header) {
+            checksum += value;
+        }
+        fields.put(148, octal(checksum));
+        tar.writeBytes(header);
+        tar.writeBytes(content);
+        tar.writeBytes(new byte[Math.floorMod(-content.length, TAR_BLOCK)]);
+    }
+
+    private static byte[] octal(int value) {
+        return Integer.toOctalString(value).getBytes(US_ASCII);
+    }
+}
