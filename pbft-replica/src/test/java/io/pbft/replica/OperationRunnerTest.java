@@ -75,17 +75,17 @@ class OperationRunnerTest {
         Random random = new Random(1);
         for (int i = 0; i < 500; i++) {
             long share = random.nextInt(300);
+            long kept = random.nextInt(400);
             ResultBudget room = new ResultBudget(
-                    share, share + random.nextInt(300), 200, random.nextInt(300), new TreeMap<>(Map.of(1, (long)
-                            random.nextInt(400))));
+                    share, share + random.nextInt(300), 200, random.nextInt(300), new TreeMap<>(Map.of(1, kept)));
             // The first result changes the budget. The second is one byte too large, and the third fits exactly.
             List<Effect.Call> calls = Stream.of(-random.nextInt(64), 1, 0)
                     .map(excess -> new Effect.Call(1, Bytes.utf8(excess.toString())))
                     .toList();
-            StateMachine filling = DriverBench.machine((operation, state) -> Bytes.wrap(
-                    new byte
-                            [operation.resultBytesMax()
-                                    + Integer.parseInt(operation.payload().toUtf8())]));
+            StateMachine filling = DriverBench.machine((operation, state) -> {
+                int excess = Integer.parseInt(operation.payload().toUtf8());
+                return Bytes.wrap(new byte[operation.resultBytesMax() + excess]);
+            });
             assertThat(new OperationRunner(Services.of(filling), store)
                             .run(new Effect.Execute(1, 0, Digest.ZERO, calls, room)))
                     .extracting(Input.Result::outcome)

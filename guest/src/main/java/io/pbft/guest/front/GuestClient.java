@@ -39,8 +39,8 @@ public final class GuestClient {
         private static final long serialVersionUID = 1;
 
         private ThrottledException() {
-            super(
-                    "Cannot start the guest, because running guests are changing too much memory. Reduce their load and retry");
+            super("Cannot start the guest, because running guests are changing too much memory."
+                    + " Reduce their load and retry");
         }
     }
 

@@ -10,7 +10,7 @@ import java.util.TreeMap;
 /**
  * Limits the work that the service does in one batch, so that it cannot occupy a replica long enough to stall other
  * services or cause a view change. Work is measured in instructions. Once the main budget is spent, each account still
- * gets small grants from its own reserve, so that a busy guest cannot starve the others.
+ * gets small grants from its own reserve, so that a busy guest cannot starve other guests.
  *
  * <p>A charge is lost if its operation is rolled back. An operation must therefore fail before it does expensive work, or
  * not at all.

@@ -11,7 +11,7 @@ import io.pbft.protocol.wire.WireWriter;
  * @param port the guest's port to connect to, or 0 if the connection is already open
  */
 public record SocketInput(int connection, int port, Bytes data, End end) {
-    /** What follows the data. */
+    /** The change of the connection after the data. */
     public enum End {
         NONE,
         /** The client will send no more. This takes effect only if the guest accepts all of the data. */

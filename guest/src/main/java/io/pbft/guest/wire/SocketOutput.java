@@ -14,7 +14,7 @@ public record SocketOutput(int connection, int accepted, int capacity, Bytes dat
     /** The encoded size of an output without data. */
     public static final int HEADER_BYTES = 17;
 
-    /** What follows the data. */
+    /** The change of the connection after the data. */
     public enum End {
         NONE,
         /** The guest will send no more, but may still read. */

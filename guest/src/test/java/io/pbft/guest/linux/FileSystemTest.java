@@ -10,6 +10,7 @@ import io.pbft.guest.linux.TestProcess.Call;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.TreeMap;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
@@ -48,6 +49,28 @@ class FileSystemTest {
             names.add(process.buffer(length).substring(19).replace("\0", ""));
         }
         assertThat(names).containsExactly(".", "..", "a", "a.b", "seed", "z");
+    }
+
+    @Test
+    void costOfOneListingCallIsLinearInTheSizeOfTheDirectory() {
+        // Each search for a name in the writable layer must skip the files in all subdirectories.
+        int count = 300;
+        Map<String, String> files = new TreeMap<>();
+        for (int i = 0; i < count; i++) {
+            files.put("/d/" + i + "/file", "");
+        }
+        TestProcess large = new TestProcess(files);
+        files.keySet().forEach(path -> large.writeFile(path, "x"));
+        long fd = large.call(Call.OPEN, CWD, "/d", 0);
+        long length;
+        long total = 0;
+        do {
+            long before = large.guest.kernel.cpuNanos;
+            length = large.call(Call.GETDENTS, fd, BUFFER, 1 << 20);
+            assertThat(large.guest.kernel.cpuNanos - before).isLessThan(1_000L * count);
+            total += length;
+        } while (length > 0);
+        assertThat(total).isEqualTo(24L * (count + 2));
     }
 
     @Test

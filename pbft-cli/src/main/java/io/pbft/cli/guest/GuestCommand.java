@@ -1,9 +1,7 @@
 package io.pbft.cli.guest;
 
+import io.pbft.cli.support.CommandGroup;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Model.CommandSpec;
-import picocli.CommandLine.ParameterException;
-import picocli.CommandLine.Spec;
 
 /** {@code pbft guest}: groups the commands for guests. */
 @Command(
@@ -29,14 +27,4 @@ import picocli.CommandLine.Spec;
             GuestRestartCommand.class,
             GuestRemoveCommand.class
         })
-public final class GuestCommand implements Runnable {
-    @Spec
-    private CommandSpec spec;
-
-    @Override
-    public void run() {
-        throw new ParameterException(
-                spec.commandLine(),
-                "missing command: expected image, start, forward, status, log, cat, restart or remove");
-    }
-}
+public final class GuestCommand extends CommandGroup {}
