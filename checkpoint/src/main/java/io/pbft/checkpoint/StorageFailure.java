@@ -44,16 +44,4 @@ public final class StorageFailure extends RuntimeException {
     public boolean isDamageOf(Part part) {
         return damaged == part;
     }
-
-    /** Internal: describes an I/O error for use in a message. */
-    public static String reason(IOException e) {
-        if (e instanceof AccessDeniedException) {
-            return "permission denied";
-        }
-        if (e instanceof NoSuchFileException) {
-            return "no such file";
-        }
-        String message = e.getMessage();
-        return message == null ? e.getClass().getSimpleName() : message;
-    }
 }

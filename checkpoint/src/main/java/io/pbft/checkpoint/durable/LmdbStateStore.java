@@ -1,5 +1,6 @@
 package io.pbft.checkpoint.durable;
 
+import io.pbft.checkpoint.io.IoErrors;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.checkpoint.StorageFailure;
@@ -201,7 +202,7 @@ public final class LmdbStateStore implements StateStore {
             return new Contents(bytes, check.seq(), check.root(), check.entries(), damages);
         } catch (IOException e) {
             throw new StorageFailure(
-                    "the state " + own.toAbsolutePath() + " cannot be read (" + StorageFailure.reason(e)
+                    "the state " + own.toAbsolutePath() + " cannot be read (" + IoErrors.reason(e)
                             + "); check permissions and health of the disk",
                     e);
         }

@@ -1,5 +1,6 @@
 package io.pbft.checkpoint.durable;
 
+import io.pbft.checkpoint.io.IoErrors;
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.checkpoint.io.Folders;
 import io.pbft.checkpoint.io.Threads;
@@ -58,7 +59,7 @@ final class QuarantineReader {
                 }
             }
         } catch (IOException e) {
-            LOG.warn("Cannot list the quarantined copies of {} ({})", state, StorageFailure.reason(e));
+            LOG.warn("Cannot list the quarantined copies of {} ({})", state, IoErrors.reason(e));
         }
     }
 
@@ -80,7 +81,7 @@ final class QuarantineReader {
             read = List.copyOf(more);
             return copy.count();
         } catch (IOException e) {
-            LOG.warn("Cannot read the quarantined state {} ({})", data, StorageFailure.reason(e));
+            LOG.warn("Cannot read the quarantined state {} ({})", data, IoErrors.reason(e));
             return 0;
         }
     }

@@ -1,5 +1,6 @@
 package io.pbft.checkpoint.durable;
 
+import io.pbft.checkpoint.io.IoErrors;
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.checkpoint.io.Threads;
 import io.pbft.checkpoint.journal.SegmentJournal;
@@ -76,7 +77,7 @@ public final class Scrub implements AutoCloseable {
         } catch (StorageFailure failure) {
             onFailure.accept(failure);
         } catch (IOException e) {
-            onFailure.accept(new StorageFailure("cannot scrub a file (" + StorageFailure.reason(e) + ")", e));
+            onFailure.accept(new StorageFailure("cannot scrub a file (" + IoErrors.reason(e) + ")", e));
         } catch (InterruptedException e) {
             LOG.debug("interrupted", e);
         }

@@ -1,5 +1,6 @@
 package io.pbft.checkpoint.durable;
 
+import io.pbft.checkpoint.io.IoErrors;
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.checkpoint.io.CheckedFile;
 import io.pbft.checkpoint.lmdb.LmdbEnvironment;
@@ -95,7 +96,7 @@ final class StateScrub {
         } catch (LmdbPages.Damage damage) {
             throw env.damaged(String.valueOf(damage.getMessage()), "found while it was in use");
         } catch (IOException e) {
-            throw env.damaged("a page", "it cannot be read (" + StorageFailure.reason(e) + ")");
+            throw env.damaged("a page", "it cannot be read (" + IoErrors.reason(e) + ")");
         }
     }
 

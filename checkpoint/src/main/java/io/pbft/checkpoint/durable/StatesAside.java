@@ -1,5 +1,6 @@
 package io.pbft.checkpoint.durable;
 
+import io.pbft.checkpoint.io.IoErrors;
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.checkpoint.io.CheckedFile;
 import io.pbft.checkpoint.io.Folders;
@@ -47,7 +48,7 @@ final class StatesAside {
                 }
             }
         } catch (IOException e) {
-            LOG.warn("Cannot delete the quarantined copies of {} ({})", state, StorageFailure.reason(e));
+            LOG.warn("Cannot delete the quarantined copies of {} ({})", state, IoErrors.reason(e));
         }
         return left;
     }

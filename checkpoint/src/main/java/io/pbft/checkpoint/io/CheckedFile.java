@@ -92,7 +92,7 @@ public final class CheckedFile implements AutoCloseable {
         } catch (NoSuchFileException e) {
             LOG.debug("{} was deleted while it was being opened", path, e);
         } catch (IOException e) {
-            tellRefused(path, StorageFailure.reason(e));
+            tellRefused(path, IoErrors.reason(e));
         }
         return null;
     }
@@ -130,7 +130,7 @@ public final class CheckedFile implements AutoCloseable {
         private static final long serialVersionUID = 1L;
 
         Unreadable(IOException cause) {
-            super("it cannot be read (" + StorageFailure.reason(cause) + ")", cause);
+            super("it cannot be read (" + IoErrors.reason(cause) + ")", cause);
         }
     }
 
@@ -166,7 +166,7 @@ public final class CheckedFile implements AutoCloseable {
                 blockBytes *= 2;
                 aligned = ByteBuffer.allocate(0);
                 if (blockBytes > BLOCK_BYTES_MAX) {
-                    tellRefused(path, StorageFailure.reason(e));
+                    tellRefused(path, IoErrors.reason(e));
                 }
             }
         }

@@ -57,7 +57,7 @@ public final class DirectoryLock implements AutoCloseable {
             return lock;
         } catch (IOException e) {
             throw new StorageFailure(
-                    place + " cannot be written (" + StorageFailure.reason(e)
+                    place + " cannot be written (" + IoErrors.reason(e)
                             + "); check its permissions and its file system",
                     e);
         } finally {
@@ -98,7 +98,7 @@ public final class DirectoryLock implements AutoCloseable {
             throw new StorageFailure(place + " is not a folder: a file is in the way at " + e.getFile(), e);
         } catch (IOException e) {
             throw new StorageFailure(
-                    place + " cannot be created (" + StorageFailure.reason(e)
+                    place + " cannot be created (" + IoErrors.reason(e)
                             + "); check the permissions of its parent directory",
                     e);
         }
@@ -117,7 +117,7 @@ public final class DirectoryLock implements AutoCloseable {
             channel.close();
             HELD.remove(held);
         } catch (IOException e) {
-            throw new StorageFailure("cannot release a directory lock: " + StorageFailure.reason(e), e);
+            throw new StorageFailure("cannot release a directory lock: " + IoErrors.reason(e), e);
         }
     }
 }

@@ -46,7 +46,7 @@ public final class Folders {
             forceFolder(own.resolveSibling("."));
         } catch (IOException e) {
             throw new StorageFailure(
-                    what + " " + own + " cannot be quarantined (" + StorageFailure.reason(e)
+                    what + " " + own + " cannot be quarantined (" + IoErrors.reason(e)
                             + "); check permissions and health of the disk",
                     e);
         }

@@ -51,7 +51,7 @@ public final class FullDisk {
             }
             return Optional.empty();
         } catch (IOException e) {
-            return Optional.of(StorageFailure.reason(e))
+            return Optional.of(IoErrors.reason(e))
                     .filter(words -> WORDS.matcher(words).find());
         }
     }

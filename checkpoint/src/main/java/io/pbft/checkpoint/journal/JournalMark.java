@@ -1,5 +1,6 @@
 package io.pbft.checkpoint.journal;
 
+import io.pbft.checkpoint.io.IoErrors;
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.checkpoint.io.Folders;
 import io.pbft.checkpoint.io.FullDisk;
@@ -133,7 +134,7 @@ final class JournalMark implements AutoCloseable {
     private static StorageFailure failure(Path file, String what, IOException cause) {
         return new StorageFailure(
                 file.toAbsolutePath() + " cannot be " + what + " "
-                        + FullDisk.advice(file.resolveSibling("."), StorageFailure.reason(cause)),
+                        + FullDisk.advice(file.resolveSibling("."), IoErrors.reason(cause)),
                 cause);
     }
 

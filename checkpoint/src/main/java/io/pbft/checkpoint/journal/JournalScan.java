@@ -1,5 +1,6 @@
 package io.pbft.checkpoint.journal;
 
+import io.pbft.checkpoint.io.IoErrors;
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.checkpoint.io.CheckedFile;
 import io.pbft.checkpoint.journal.JournalEntry.Kind;
@@ -156,7 +157,7 @@ final class JournalScan {
             return scan.read();
         } catch (IOException e) {
             throw new StorageFailure(
-                    "the journal " + scan.folder.toAbsolutePath() + " cannot be read (" + StorageFailure.reason(e)
+                    "the journal " + scan.folder.toAbsolutePath() + " cannot be read (" + IoErrors.reason(e)
                             + "); check permissions and health of the disk, then start again",
                     e);
         }

@@ -1,5 +1,6 @@
 package io.pbft.checkpoint.journal;
 
+import io.pbft.checkpoint.io.IoErrors;
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.checkpoint.StorageFailure.Part;
 import io.pbft.checkpoint.io.DirectoryLock;
@@ -172,7 +173,7 @@ public final class SegmentJournal implements Journal {
                     gone || found.promisesLost());
         } catch (IOException e) {
             throw new StorageFailure(
-                    "the journal " + own.toAbsolutePath() + " cannot be read (" + StorageFailure.reason(e)
+                    "the journal " + own.toAbsolutePath() + " cannot be read (" + IoErrors.reason(e)
                             + "); check permissions and health of the disk",
                     e);
         }
@@ -194,7 +195,7 @@ public final class SegmentJournal implements Journal {
                     || !SegmentFiles.segments(own).isEmpty();
         } catch (IOException e) {
             throw new StorageFailure(
-                    "the journal " + own.toAbsolutePath() + " cannot be read (" + StorageFailure.reason(e)
+                    "the journal " + own.toAbsolutePath() + " cannot be read (" + IoErrors.reason(e)
                             + "); check permissions and health of the disk, then start again",
                     e);
         }
@@ -224,7 +225,7 @@ public final class SegmentJournal implements Journal {
                 Folders.delete(copy);
             }
         } catch (IOException e) {
-            LOG.warn("Cannot delete the quarantined copies of {} ({})", own, StorageFailure.reason(e));
+            LOG.warn("Cannot delete the quarantined copies of {} ({})", own, IoErrors.reason(e));
         }
     }
 
@@ -370,7 +371,7 @@ public final class SegmentJournal implements Journal {
     static StorageFailure failure(Path folder, String problem, IOException cause) {
         return new StorageFailure(
                 "the journal " + folder.toAbsolutePath() + " " + problem + " "
-                        + FullDisk.advice(folder, StorageFailure.reason(cause))
+                        + FullDisk.advice(folder, IoErrors.reason(cause))
                         + ". Data that was already durable is not affected",
                 cause);
     }

@@ -1,0 +1,22 @@
+package io.pbft.checkpoint.io;
+
+import java.io.IOException;
+import java.nio.file.AccessDeniedException;
+import java.nio.file.NoSuchFileException;
+
+/** Describes I/O errors in messages for operators. */
+public final class IoErrors {
+    private IoErrors() {}
+
+    /** Returns the cause of an error. The messages of some exceptions contain only the file name. */
+    public static String reason(IOException e) {
+        if (e instanceof AccessDeniedException) {
+            return "permission denied";
+        }
+        if (e instanceof NoSuchFileException) {
+            return "no such file";
+        }
+        String message = e.getMessage();
+        return message == null ? e.getClass().getSimpleName() : message;
+    }
+}
