@@ -50,19 +50,15 @@ final class CheckpointWriter {
     /**
      * Writes a checkpoint and returns its root.
      *
-     * @param changes {@linkplain Change#pack packed} changes with distinct keys
+     * @param changes changes with distinct keys, which this method sorts
      * @param firstKept the checkpoints before this sequence number are discarded
      * @param onCorrupt receives corrupt records that the checkpoint did not need
      */
-    Digest write(long seq, List<byte[]> changes, long firstKept, Consumer<CorruptRecord> onCorrupt) {
-        List<Change> sorted = new ArrayList<>(changes.size());
-        long bytes = 0;
-        for (byte[] change : changes) {
-            sorted.add(new Change(change));
-            bytes += NODE_BYTES_PER_CHANGE + change.length;
-        }
-        long changedBytes = bytes;
-        sorted.sort(null);
+    Digest write(long seq, List<Change> changes, long firstKept, Consumer<CorruptRecord> onCorrupt) {
+        long changedBytes = changes.stream()
+                .mapToLong(change -> NODE_BYTES_PER_CHANGE + change.bytes())
+                .sum();
+        Change.sort(changes);
         if (changedBytes >= PART.bytes()) {
             freePages(firstKept);
         }
@@ -72,7 +68,7 @@ final class CheckpointWriter {
                 parts -> {
                     try (Txn<ByteBuffer> old = env.read()) {
                         Versions before = tables.versions(old);
-                        Version next = update(parts, old, before.current(), seq, sorted, changedBytes, onCorrupt);
+                        Version next = update(parts, old, before.current(), seq, changes, changedBytes, onCorrupt);
                         tables.putVersions(parts.txn(), before.from(firstKept).then(next));
                         root[0] = next.root().digest();
                     } catch (CorruptRecord corrupt) {

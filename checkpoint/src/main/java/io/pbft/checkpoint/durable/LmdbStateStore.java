@@ -1,12 +1,12 @@
 package io.pbft.checkpoint.durable;
 
-import io.pbft.checkpoint.io.IoErrors;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.checkpoint.durable.CurrentVersion.View;
 import io.pbft.checkpoint.io.DirectoryLock;
 import io.pbft.checkpoint.io.Folders;
+import io.pbft.checkpoint.io.IoErrors;
 import io.pbft.checkpoint.lmdb.LmdbEnvironment;
 import io.pbft.checkpoint.lmdb.LmdbEnvironment.PartSize;
 import io.pbft.checkpoint.lmdb.LmdbPages;
@@ -316,10 +316,10 @@ public final class LmdbStateStore implements StateStore {
             throw new IllegalArgumentException("checkpoint " + seq + " after checkpoint " + seqTaken);
         }
         WriteSet written = state.take();
-        List<byte[]> changes = new ArrayList<>(written.changes());
+        List<Change> changes = new ArrayList<>(written.changes());
         systemChanges.forEach((key, value) -> {
             StateLimits.requireSystemEntry(key, value.orElse(Bytes.EMPTY));
-            changes.add(Change.pack(StateTree.SYSTEM, key, value.orElse(null)));
+            changes.add(new Change(StateTree.SYSTEM, key, value.orElse(null)));
         });
         long first = kept.first();
         seqTaken = seq;

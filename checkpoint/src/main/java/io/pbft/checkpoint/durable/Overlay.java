@@ -35,8 +35,7 @@ final class Overlay implements State {
     }
 
     /** The change that a write replaced in the open set, or null if the write added its key. */
-    @SuppressWarnings("ArrayRecordComponent") // Undo records are never compared.
-    private record Undo(int hash, byte @Nullable [] replaced) {}
+    private record Undo(int hash, @Nullable Change replaced) {}
 
     private final Durable durable;
     private final KeyHash hashes = new KeyHash();
@@ -62,11 +61,11 @@ final class Overlay implements State {
     /** See {@link io.pbft.checkpoint.store.StateStore#undo}. */
     void undo() {
         for (int i = marked.size() - 1; i >= 0; i--) {
-            byte[] replaced = marked.get(i).replaced();
+            Change replaced = marked.get(i).replaced();
             if (replaced == null) {
                 open.removeLast();
             } else {
-                open.put(marked.get(i).hash(), Change.bareKey(replaced), replaced);
+                open.put(marked.get(i).hash(), replaced.bareKey(), replaced);
             }
         }
         marked.clear();
@@ -99,15 +98,15 @@ final class Overlay implements State {
     @Override
     public Optional<Bytes> get(Bytes key) {
         StateLimits.requireKey(key);
-        byte[] change = pending(key);
+        Change change = pending(key);
         return change != null
-                ? Optional.ofNullable(Change.value(change))
+                ? Optional.ofNullable(change.value())
                 : durable.get(StateTree.key(StateTree.APPLICATION, key));
     }
 
-    private byte @Nullable [] pending(Bytes key) {
+    private @Nullable Change pending(Bytes key) {
         int hash = (int) hashes.of(key);
-        byte[] change = null;
+        Change change = null;
         for (int i = sets.size() - 1; i >= 0 && change == null; i--) {
             change = sets.get(i).get(hash, key);
         }
@@ -130,10 +129,9 @@ final class Overlay implements State {
         return found;
     }
 
-    /** Packing copies the value, so that it does not keep its batch in memory until the checkpoint is durable. */
     private void change(Bytes key, @Nullable Bytes value) {
         int hash = (int) hashes.of(key);
-        marked.add(new Undo(hash, open.put(hash, key, Change.pack(StateTree.APPLICATION, key, value))));
+        marked.add(new Undo(hash, open.put(hash, key, new Change(StateTree.APPLICATION, key, value))));
     }
 
     @Override
@@ -188,7 +186,7 @@ final class Overlay implements State {
                     && found.size() < limit
                     && (end == null || written.firstKey().compareTo(end) < 0)) {
                 Map.Entry<Bytes, Iterator<Bytes>> next = written.pollFirstEntry();
-                Bytes value = Change.value(Objects.requireNonNull(pending(next.getKey())));
+                Bytes value = Objects.requireNonNull(pending(next.getKey())).value();
                 if (value != null) {
                     found.add(new Entry(next.getKey(), value));
                 }

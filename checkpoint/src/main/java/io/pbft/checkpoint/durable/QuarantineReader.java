@@ -1,8 +1,7 @@
 package io.pbft.checkpoint.durable;
 
-import io.pbft.checkpoint.io.IoErrors;
-import io.pbft.checkpoint.StorageFailure;
 import io.pbft.checkpoint.io.Folders;
+import io.pbft.checkpoint.io.IoErrors;
 import io.pbft.checkpoint.io.Threads;
 import io.pbft.checkpoint.lmdb.LmdbEnvironment;
 import io.pbft.checkpoint.tree.TreeNode;

@@ -1,7 +1,7 @@
 package io.pbft.checkpoint.durable;
 
-import io.pbft.checkpoint.io.IoErrors;
 import io.pbft.checkpoint.StorageFailure;
+import io.pbft.checkpoint.io.IoErrors;
 import io.pbft.checkpoint.io.Threads;
 import io.pbft.checkpoint.journal.SegmentJournal;
 import java.io.IOException;

@@ -1,8 +1,8 @@
 package io.pbft.checkpoint.durable;
 
-import io.pbft.checkpoint.io.IoErrors;
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.checkpoint.io.CheckedFile;
+import io.pbft.checkpoint.io.IoErrors;
 import io.pbft.checkpoint.lmdb.LmdbEnvironment;
 import io.pbft.checkpoint.lmdb.LmdbPages;
 import io.pbft.checkpoint.nodelog.CorruptRecord;

@@ -10,15 +10,15 @@ import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The last write to each key during one checkpoint interval. It is a hash table with linear probing over {@linkplain
- * Change packed changes}, so an entry is a single object. Callers pass each key's hash, because they search several
+ * The last write to each key during one checkpoint interval. It is a hash table with linear probing, which needs no
+ * object per entry. Callers pass each key's hash, because they search several
  * sets for it. Not thread-safe, but any thread may read {@link #changes} after the last write.
  */
 final class WriteSet {
     private static final int CAPACITY_MIN = 16;
 
     /** The changes and their hashes, in the order in which their keys were first written. */
-    private final List<byte[]> changes = new ArrayList<>();
+    private final List<Change> changes = new ArrayList<>();
 
     private int[] hashes = new int[CAPACITY_MIN];
 
@@ -28,11 +28,12 @@ final class WriteSet {
     /** The keys in ascending order. Created by the first scan, because most services never scan. */
     private @Nullable TreeSet<Bytes> ordered;
 
-    List<byte[]> changes() {
+    List<Change> changes() {
         return changes;
     }
 
-    byte @Nullable [] get(int hash, Bytes key) {
+    @Nullable
+    Change get(int hash, Bytes key) {
         int position = slots[slot(hash, key)] - 1;
         return position < 0 ? null : changes.get(position);
     }
@@ -42,14 +43,17 @@ final class WriteSet {
         int mask = slots.length - 1;
         for (int slot = hash & mask; ; slot = (slot + 1) & mask) {
             int position = slots[slot] - 1;
-            if (position < 0 || (hashes[position] == hash && key.equals(Change.bareKey(changes.get(position))))) {
+            if (position < 0
+                    || (hashes[position] == hash
+                            && key.equals(changes.get(position).bareKey()))) {
                 return slot;
             }
         }
     }
 
     /** Stores the change of a key, and returns the change that it replaces, if any. */
-    byte @Nullable [] put(int hash, Bytes key, byte[] change) {
+    @Nullable
+    Change put(int hash, Bytes key, Change change) {
         int slot = slot(hash, key);
         if (slots[slot] != 0) {
             return changes.set(slots[slot] - 1, change);
@@ -81,7 +85,7 @@ final class WriteSet {
     /** Removes the key that was added last. No other key has probed past its slot, so the slot can simply be freed. */
     void removeLast() {
         int last = changes.size() - 1;
-        Bytes key = Change.bareKey(changes.get(last));
+        Bytes key = changes.get(last).bareKey();
         slots[slot(hashes[last], key)] = 0;
         changes.remove(last);
         if (ordered != null) {
@@ -93,8 +97,8 @@ final class WriteSet {
     Iterator<Bytes> keysFrom(Bytes first) {
         if (ordered == null) {
             ordered = new TreeSet<>();
-            for (byte[] change : changes) {
-                ordered.add(Change.bareKey(change).compact());
+            for (Change change : changes) {
+                ordered.add(change.bareKey().compact());
             }
         }
         return ordered.tailSet(first, true).iterator();

@@ -1,6 +1,5 @@
 package io.pbft.checkpoint.io;
 
-import io.pbft.checkpoint.StorageFailure;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;

@@ -1,9 +1,9 @@
 package io.pbft.checkpoint.journal;
 
-import io.pbft.checkpoint.io.IoErrors;
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.checkpoint.io.Folders;
 import io.pbft.checkpoint.io.FullDisk;
+import io.pbft.checkpoint.io.IoErrors;
 import io.pbft.checkpoint.io.UninterruptibleFile;
 import java.io.IOException;
 import java.nio.ByteBuffer;

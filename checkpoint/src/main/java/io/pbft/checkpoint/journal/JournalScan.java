@@ -1,8 +1,8 @@
 package io.pbft.checkpoint.journal;
 
-import io.pbft.checkpoint.io.IoErrors;
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.checkpoint.io.CheckedFile;
+import io.pbft.checkpoint.io.IoErrors;
 import io.pbft.checkpoint.journal.JournalEntry.Kind;
 import io.pbft.checkpoint.journal.JournalFormat.GroupHead;
 import io.pbft.checkpoint.journal.JournalFormat.RecordHead;

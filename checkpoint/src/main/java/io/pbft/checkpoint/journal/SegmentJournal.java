@@ -1,11 +1,11 @@
 package io.pbft.checkpoint.journal;
 
-import io.pbft.checkpoint.io.IoErrors;
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.checkpoint.StorageFailure.Part;
 import io.pbft.checkpoint.io.DirectoryLock;
 import io.pbft.checkpoint.io.Folders;
 import io.pbft.checkpoint.io.FullDisk;
+import io.pbft.checkpoint.io.IoErrors;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;

@@ -172,18 +172,30 @@ final class StoredNode {
         return NodeLog.block(address(link)) - view.getInt(linkAt(link) + Long.BYTES);
     }
 
-    /** Returns the offsets of the header, of each entry or child and of each link, followed by the size of the body. */
+    /**
+     * Returns ascending offsets that divide the body into its header, entries or children, and links, from 0 to its
+     * size. This works for any body, because no checksum covers the bytes of a base that its patch replaces.
+     */
     int[] parts() {
-        int[] offsets = new int[(isLeaf() ? body[1] : links) + links + 2];
-        int part = 1;
-        for (int at = isLeaf() ? LEAF_HEADER_BYTES : INNER_HEADER_BYTES; at < linkAt(0); ) {
-            offsets[part++] = at;
-            at = isLeaf() ? itemEnd(at, view.getInt(keyEnd(at))) : at + CHILD_BYTES;
+        int[] offsets = new int[2 * StateTree.FANOUT + 3];
+        int count = 1;
+        int contentEnd = Math.max(0, linkAt(0));
+        int at = isLeaf() ? LEAF_HEADER_BYTES : INNER_HEADER_BYTES;
+        while (at + Integer.BYTES <= contentEnd && count <= StateTree.FANOUT) {
+            offsets[count++] = at;
+            at = isLeaf() ? uncheckedItemEnd(at) : at + CHILD_BYTES;
         }
-        for (int link = 0; link <= links; link++) {
-            offsets[part++] = linkAt(link);
+        for (int link = contentEnd; link < body.length && count < offsets.length - 1; link += LINK_BYTES) {
+            offsets[count++] = link;
         }
-        return offsets;
+        offsets[count++] = body.length;
+        return Arrays.copyOf(offsets, count);
+    }
+
+    private int uncheckedItemEnd(int at) {
+        return keyEnd(at) + Integer.BYTES > body.length
+                ? body.length
+                : itemEnd(at, Math.max(0, view.getInt(keyEnd(at))));
     }
 
     // Inner nodes.

@@ -64,7 +64,12 @@ public final class TreeRepair {
         List<CorruptRecord> targets = linkTargets(TreeInstall.decodeChecked(content), path);
         int size = content.size() + targets.size() * StoredNode.LINK_BYTES;
         byte[] remains = tree.log().unverifiedBody(ref.address());
-        byte[] body = remains != null && remains.length == size ? remains.clone() : new byte[size];
+        byte[] body = new byte[size];
+        if (remains != null) {
+            // A corrupt patch can change the size of the remains, but their links are still at the end.
+            int linkBytes = Math.min(size - content.size(), remains.length);
+            System.arraycopy(remains, remains.length - linkBytes, body, size - linkBytes, linkBytes);
+        }
         content.copyTo(body, 0);
         StoredNode node = new StoredNode(body, targets.size(), null);
         for (int link = 0; link < targets.size(); link++) {

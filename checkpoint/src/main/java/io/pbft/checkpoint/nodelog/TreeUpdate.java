@@ -41,7 +41,7 @@ public final class TreeUpdate {
         this.onCorrupt = onCorrupt;
     }
 
-    /** Returns the new root. The changes must be sorted and have distinct keys. */
+    /** Returns the new root. The changes must be {@linkplain Change#sort sorted} and have distinct keys. */
     public NodeRef apply(NodeRef root, List<Change> changes) {
         Draft draft = visit(root, 0, changes, cleaning.requiredBefore());
         return draft == null ? root : write(draft);

@@ -1,6 +1,7 @@
 package io.pbft.checkpoint.durable;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.tuple;
 
 import io.pbft.checkpoint.StateView;
 import io.pbft.checkpoint.nodelog.Change;
@@ -54,7 +55,9 @@ class OverlayTest {
         for (int i = 0; i < 100; i++) {
             fail();
         }
-        assertThat(state.take().changes()).containsExactly(Change.pack(StateTree.APPLICATION, KEY, VALUE));
+        assertThat(state.take().changes())
+                .extracting(Change::bareKey, Change::value)
+                .containsExactly(tuple(KEY, VALUE));
         fail();
         assertThat(state.take().changes()).isEmpty();
     }
@@ -66,6 +69,18 @@ class OverlayTest {
         state.put(KEY, Bytes.wrap(batch).view(10, 20));
         batch[15] = 1;
         assertThat(state.get(KEY)).contains(Bytes.wrap(new byte[10]));
+    }
+
+    @Test
+    void largeValueIsSharedUnlessItIsPartOfAMuchLargerArray() {
+        Bytes value = Bytes.wrap(new byte[10_000]);
+        state.put(KEY, value);
+        assertThat(state.get(KEY)).containsSame(value);
+
+        state.put(KEY, value.view(0, 1_000));
+        Bytes kept = state.get(KEY).orElseThrow();
+        // compact() returns the same instance only if the value is already a copy.
+        assertThat(kept.compact()).isSameAs(kept);
     }
 
     /** Covers several checkpoints in flight, tables that grow during an operation, and undo after such growth. */
@@ -114,9 +129,8 @@ class OverlayTest {
     }
 
     private void persist(WriteSet set) {
-        for (byte[] change : set.changes()) {
-            durable.compute(
-                    StateTree.key(StateTree.APPLICATION, Change.bareKey(change)), (key, old) -> Change.value(change));
+        for (Change change : set.changes()) {
+            durable.compute(StateTree.key(StateTree.APPLICATION, change.bareKey()), (key, old) -> change.value());
         }
         state.settle(set);
     }

@@ -81,6 +81,28 @@ class PatchTest {
         assertThat(patched).isGreaterThan(1_000);
     }
 
+    /** Reads verify only the patched body, so they do not notice corruption in the bytes that a patch replaces. */
+    @Test
+    void corruptBaseStillYieldsACorrectPatch() {
+        List<LeafItem> items = items(8, 200, 300);
+        StoredNode base = StoredNode.leaf(items);
+        items.add(3, item(5));
+        StoredNode node = StoredNode.leaf(items);
+        int patched = 0;
+        for (int bit = 0; bit < Byte.SIZE * base.body().length; bit++) {
+            byte[] corrupt = base.body().clone();
+            corrupt[bit / Byte.SIZE] ^= (byte) (1 << (bit % Byte.SIZE));
+            byte[] patch = Patch.between(new StoredNode.Base(7, corrupt, base.links()), node);
+            if (patch != null) {
+                patched++;
+                assertThat(Arrays.equals(Patch.apply(corrupt, patch), node.body()))
+                        .as("bit %d", bit)
+                        .isTrue();
+            }
+        }
+        assertThat(patched).isGreaterThan(1_000);
+    }
+
     @Test
     void corruptPatchYieldsABodyOfBoundedSize() {
         List<LeafItem> items = items(12, 0, 400);
