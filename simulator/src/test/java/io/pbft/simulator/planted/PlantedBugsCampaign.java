@@ -35,6 +35,8 @@ import org.slf4j.LoggerFactory;
  * <li>{@code planted.total}: the number of seconds after which no further bug is started (default 3600).
  * <li>{@code planted.aimed=true}: runs only the seeds that match the bug's aim, which finds rare bugs sooner. The
  * failing seed is then marked as an upper bound, and a later unfiltered search starts again at seed 1.
+ * <li>{@code planted.recheck=true}: also runs the bugs that are recorded as detected. Each is tried with its recorded
+ * seed, and searched again only if that seed now passes.
  * <li>{@code planted.replicas}: the cluster size (default 4).
  * <li>{@code planted.threads}: the number of threads (default one per CPU).
  * <li>{@code planted.out}: the directory of {@code planted-bugs.json}, from which the campaign resumes. Detected bugs
@@ -54,6 +56,7 @@ class PlantedBugsCampaign {
     private final long deadline = System.nanoTime() + seconds("planted.total", 3_600);
     private final int replicas = Integer.getInteger("planted.replicas", 4);
     private final boolean aimed = Boolean.getBoolean("planted.aimed");
+    private final boolean recheck = Boolean.getBoolean("planted.recheck");
     private final int threads =
             Integer.getInteger("planted.threads", Runtime.getRuntime().availableProcessors());
     private final String out = System.getProperty("planted.out", "");
@@ -101,7 +104,7 @@ class PlantedBugsCampaign {
         if (aimed && bug.aim().isEmpty()) {
             return false;
         }
-        return only.contains("") ? !caught(bug.name()) : only.contains(bug.name());
+        return only.contains("") ? recheck || !caught(bug.name()) : only.contains(bug.name());
     }
 
     private long seedsSoFar(PlantedBug bug) {
@@ -112,7 +115,11 @@ class PlantedBugsCampaign {
     private void hunt(PlantedBug bug) {
         long started = System.nanoTime();
         long seed;
+        long recordedSeed;
         synchronized (results) {
+            recordedSeed = recheck && caught(bug.name())
+                    ? results.path(bug.name()).path("seeds").asLong()
+                    : 0;
             seed = caught(bug.name()) ? 1 : 1 + seedsSoFar(bug);
         }
         if (started > deadline || seed > seedsMax) {
@@ -120,7 +127,13 @@ class PlantedBugsCampaign {
         }
         LongFunction<String> planted =
                 aimed ? PlantedProduct.aimedAt(bug, replicas) : PlantedProduct.with(bug, replicas);
-        String violation = planted.apply(seed);
+        String violation = recordedSeed > 0 ? planted.apply(recordedSeed) : "";
+        boolean confirmed = !violation.isEmpty();
+        if (confirmed) {
+            seed = recordedSeed;
+        } else {
+            violation = planted.apply(seed);
+        }
         while (violation.isEmpty() && seed < seedsMax && System.nanoTime() - started < nanosMax) {
             violation = planted.apply(++seed);
         }
@@ -133,7 +146,7 @@ class PlantedBugsCampaign {
         synchronized (results) {
             ObjectNode row =
                     results.putObject(bug.name()).put("rule", bug.rule()).put("seeds", seed);
-            if (aimed) {
+            if (aimed || (confirmed && seed > 1)) {
                 row.put("aimed", true);
             }
             if (!violation.isEmpty()) {
