@@ -1,9 +1,7 @@
 package io.pbft.benchmarks.etcd;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.pbft.benchmarks.Driver;
 import io.pbft.benchmarks.programs.EtcdCluster;
-import io.pbft.benchmarks.rival.EtcdDriver;
 import io.pbft.cli.load.Load;
 import io.pbft.cli.load.ProcessUsage;
 import io.pbft.crypto.Bytes;
@@ -67,19 +65,18 @@ final class RateTrial implements Trial {
 
     private Rates measure(Steps steps, String name, String url, List<Long> servers, List<Long> frontEnds)
             throws Exception {
-        try (EtcdDriver client = new EtcdDriver(URI.create(url).getPort(), 1)) {
-            AtomicInteger filled = new AtomicInteger();
-            Supplier<CompletableFuture<?>> put =
-                    () -> client.put(0, key(filled.get() < KEYS ? filled.getAndIncrement() : randomIndex()), VALUE);
-            Supplier<CompletableFuture<?>> read = () -> client.read(0, key(randomIndex()), Driver.Mode.FAST);
-            double puts;
-            try (Load load = start(put)) {
-                steps.await(name + " has " + KEYS + " keys", () -> filled.get() >= KEYS);
-                puts = measure(steps, name + " puts", load, servers, frontEnds);
-            }
-            try (Load load = start(read)) {
-                return new Rates(puts, measure(steps, name + " reads", load, servers, frontEnds));
-            }
+        int port = URI.create(url).getPort();
+        AtomicInteger filled = new AtomicInteger();
+        Supplier<Bytes> nextKey = () -> key(filled.get() < KEYS ? filled.getAndIncrement() : randomIndex());
+        double puts;
+        try (UnaryClient client = new UnaryClient(port, "/etcdserverpb.KV/Put");
+                Load load = start(() -> client.call(nextKey.get(), VALUE))) {
+            steps.await(name + " has " + KEYS + " keys", () -> filled.get() >= KEYS);
+            puts = measure(steps, name + " puts", load, servers, frontEnds);
+        }
+        try (UnaryClient client = new UnaryClient(port, "/etcdserverpb.KV/Range");
+                Load load = start(() -> client.call(key(randomIndex())))) {
+            return new Rates(puts, measure(steps, name + " reads", load, servers, frontEnds));
         }
     }
 
