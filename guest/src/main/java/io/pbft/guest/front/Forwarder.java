@@ -61,7 +61,7 @@ public final class Forwarder implements AutoCloseable {
     private final Queue<Runnable> tasks = new ConcurrentLinkedQueue<>();
     private final Map<Integer, ClientSocket> sockets = new HashMap<>();
 
-    /** The sockets to flush before the next selection. */
+    /** The sockets to flush at the end of this loop iteration. */
     private final Set<ClientSocket> touched = new LinkedHashSet<>();
 
     private final ByteBuffer buffer = ByteBuffer.allocateDirect(READ_BYTES);
@@ -172,9 +172,6 @@ public final class Forwarder implements AutoCloseable {
             selector.select(this::selected, Math.max(1, dueMillis - now()));
             for (Runnable task = tasks.poll(); task != null; task = tasks.poll()) {
                 task.run();
-                flushTouched();
-                // Many clients send their next request while a result is being written. It can join the next step.
-                selector.selectNow(this::selected);
             }
             if (now() >= housekeepingMillis) {
                 housekeepingMillis = now() + HOUSEKEEPING_MILLIS;
@@ -183,13 +180,9 @@ public final class Forwarder implements AutoCloseable {
                         .filter(socket -> socket.isFinished(now()))
                         .forEach(touched::add);
             }
-            flushTouched();
+            List.copyOf(touched).forEach(this::flush);
+            touched.clear();
         }
-    }
-
-    private void flushTouched() {
-        List.copyOf(touched).forEach(this::flush);
-        touched.clear();
     }
 
     private void selected(SelectionKey key) {

@@ -21,6 +21,9 @@ import org.jspecify.annotations.Nullable;
  * meantime forms the next step. Steps are numbered, so a step whose outcome is unknown can be sent again without
  * repeating its input. If a result is lost for good, all connections are reset, so that no client sees a gap.
  *
+ * <p>Each step has a high fixed cost. Clients that wait for their responses would split into two groups that take turns,
+ * so the next step waits briefly for the clients that have just received output.
+ *
  * <p>Times are milliseconds on a monotonic clock. Not thread-safe.
  */
 public final class ForwarderCore {
@@ -32,6 +35,9 @@ public final class ForwarderCore {
 
     static final long WARNING_MILLIS = 10_000;
 
+    /** A step waits for more input for at most this long, and for at most a third of the previous step's duration. */
+    static final long GATHER_MILLIS_MAX = 5;
+
     private final String guest;
     private final int port;
     private final Effects effects;
@@ -41,6 +47,10 @@ public final class ForwarderCore {
     private final NavigableSet<Integer> active = new TreeSet<>();
 
     private final NavigableSet<Integer> blocked = new TreeSet<>();
+
+    /** The connections that received output from the last step and have been silent since. */
+    private final NavigableSet<Integer> awaited = new TreeSet<>();
+
     private long arrivals;
     private long session;
     private long nextStep;
@@ -53,6 +63,8 @@ public final class ForwarderCore {
     /** Whether the guest has work or output waiting. */
     private boolean busy;
 
+    private long submittedMillis;
+    private long gatherUntilMillis;
     private long dueMillis = Long.MIN_VALUE;
     private long backoffUntilMillis = Long.MIN_VALUE;
     private long quietUntilMillis = Long.MIN_VALUE;
@@ -115,6 +127,7 @@ public final class ForwarderCore {
         if (known != null) {
             known.arrival = known.hasInput() ? known.arrival : ++arrivals;
             active.add(connection);
+            awaited.remove(connection);
         }
         return known;
     }
@@ -157,14 +170,20 @@ public final class ForwarderCore {
             return backoffUntilMillis;
         }
         if (unresolved == null) {
-            if (!busy && !stopping && nowMillis < dueMillis && !hasInput()) {
-                return dueMillis;
+            if (!busy && !stopping) {
+                if (nowMillis < dueMillis && !hasInput()) {
+                    return dueMillis;
+                }
+                if (nowMillis < gatherUntilMillis && !awaited.isEmpty()) {
+                    return gatherUntilMillis;
+                }
             }
             busy = false;
             List<SocketInput> inputs = nextStep == 0 ? List.of() : takeInputs();
             unresolved = new GuestRequest.Step(guest, session, nextStep, inputs, List.copyOf(blocked), stopping);
         }
         outstanding = true;
+        submittedMillis = nowMillis;
         effects.submit(unresolved);
         return Long.MAX_VALUE;
     }
@@ -214,6 +233,8 @@ public final class ForwarderCore {
         nextStep++;
         busy |= result.busy();
         dueMillis = nowMillis + Math.min(HEARTBEAT_MILLIS, Math.max(TIMER_MILLIS_MIN, result.waitMillis()));
+        gatherUntilMillis = nowMillis + Math.min(GATHER_MILLIS_MAX, (nowMillis - submittedMillis) / 3);
+        awaited.clear();
         result.outputs().forEach(output -> deliver(output, nowMillis));
     }
 
@@ -226,6 +247,9 @@ public final class ForwarderCore {
         connection.acknowledge(output);
         if (!output.data().isEmpty() && !connection.isGone()) {
             effects.write(number, output.data());
+            if (!connection.hasInput()) {
+                awaited.add(number);
+            }
         }
         switch (output.end()) {
             case NONE -> {}
@@ -265,6 +289,7 @@ public final class ForwarderCore {
         connections.clear();
         active.clear();
         blocked.clear();
+        awaited.clear();
         stopped = stopping;
         outstanding = false;
         unresolved = null;
@@ -277,6 +302,7 @@ public final class ForwarderCore {
         connections.remove(connection);
         active.remove(connection);
         blocked.remove(connection);
+        awaited.remove(connection);
     }
 
     private void warn(String message, long nowMillis) {

@@ -13,6 +13,8 @@ import java.util.List;
 import java.util.TreeSet;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class ForwarderCoreTest {
     private static final int PORT = 80;
@@ -43,6 +45,31 @@ class ForwarderCoreTest {
         assertThat(next().inputs())
                 .containsExactly(
                         input("bc", SocketInput.End.NONE), new SocketInput(2, PORT, Bytes.EMPTY, SocketInput.End.NONE));
+    }
+
+    @Test
+    void stepWaitsForAClientThatHasJustReceivedOutput() {
+        respondWhileASecondClientConnects(6);
+        assertIdle();
+        core.received(1, Bytes.utf8("b"));
+        assertThat(next().inputs()).extracting(SocketInput::connection).containsExactly(2, 1);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"6, 2", "3000, 5"})
+    void silentClientDelaysAStepOnlyBriefly(long stepMillis, long delayMillis) {
+        respondWhileASecondClientConnects(stepMillis);
+        assertThat(core.poll(now)).isEqualTo(now + delayMillis);
+        now += delayMillis;
+        assertThat(next().inputs()).extracting(SocketInput::connection).containsExactly(2);
+    }
+
+    private void respondWhileASecondClientConnects(long stepMillis) {
+        core.received(1, Bytes.utf8("a"));
+        next();
+        core.connected(2);
+        now += stepMillis;
+        complete(new SocketOutput(1, 1, 1_000, Bytes.utf8("response"), SocketOutput.End.NONE));
     }
 
     @Test
