@@ -27,7 +27,7 @@ final class GuestCluster implements AutoCloseable {
     private final Path directory;
     private final Path images;
     private final Map<Integer, Child> replicas = new TreeMap<>();
-    private final List<Child> forwarders = new ArrayList<>();
+    private final Map<String, Child> forwarders = new TreeMap<>();
     private final Map<String, Integer> ports = new TreeMap<>();
     private final Optional<Path> otherJdk;
 
@@ -107,17 +107,19 @@ final class GuestCluster implements AutoCloseable {
                         server.command().toArray())
                 .toArray());
         int port = Ports.free(1).get(0);
-        Path log = directory.resolve(name + "-forwarder.log");
-        forwarders.add(Child.server(
-                Shell.words(
-                        List.of(Child.launcher(), "guest", "forward"),
-                        "--dir",
-                        directory,
-                        name,
-                        server.port(),
-                        "--listen",
-                        "127.0.0.1:" + port),
-                log));
+        Path log = directory.resolve(name + "-forwarder-" + port + ".log");
+        forwarders.put(
+                name,
+                Child.server(
+                        Shell.words(
+                                List.of(Child.launcher(), "guest", "forward"),
+                                "--dir",
+                                directory,
+                                name,
+                                server.port(),
+                                "--listen",
+                                "127.0.0.1:" + port),
+                        log));
         Shell.await(
                 "the forwarder listens; see " + log, () -> Files.readString(log).contains("forwarding"));
         ports.put(name, port);
@@ -133,6 +135,7 @@ final class GuestCluster implements AutoCloseable {
     void remove(Server server) throws IOException, InterruptedException {
         command("remove", server);
         ports.remove(server.debianPackage());
+        Objects.requireNonNull(forwarders.remove(server.debianPackage())).kill();
     }
 
     /** Waits until a replica has a stable checkpoint that is later than the present, with the same root as a peer. */
@@ -173,7 +176,7 @@ final class GuestCluster implements AutoCloseable {
 
     @Override
     public void close() {
-        forwarders.forEach(Child::kill);
+        forwarders.values().forEach(Child::kill);
         replicas.values().forEach(Child::kill);
     }
 }
