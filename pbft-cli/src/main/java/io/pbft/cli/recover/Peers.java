@@ -23,6 +23,9 @@ interface Peers {
     /** Returns the newest configuration that the replicas can prove. */
     EraDiscovery.Found discover(ClusterConfig known);
 
+    /** Like {@link #discover}, but waits up to {@code timeout} for the next era to begin. */
+    EraDiscovery.Found awaitNextEra(ClusterConfig known, Duration timeout);
+
     /** Returns the status of every member, or the reason for its absence. */
     List<ProbeResult> probe(ClusterConfig cluster);
 
@@ -37,6 +40,11 @@ interface Peers {
         @Override
         public EraDiscovery.Found discover(ClusterConfig known) {
             return EraDiscovery.find(known, RecoveryAgents.client(replica), recoveryKey);
+        }
+
+        @Override
+        public EraDiscovery.Found awaitNextEra(ClusterConfig known, Duration timeout) {
+            return EraDiscovery.awaitNext(known, RecoveryAgents.client(replica), recoveryKey, timeout);
         }
 
         @Override

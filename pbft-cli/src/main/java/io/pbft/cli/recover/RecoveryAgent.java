@@ -40,6 +40,7 @@ import org.slf4j.LoggerFactory;
 final class RecoveryAgent {
     private static final Logger LOG = LoggerFactory.getLogger(RecoveryAgent.class);
     private static final long ERA_POLL_MILLIS = 250;
+    private static final Duration ERA_WAIT_MIN = Duration.ofSeconds(1);
     private static final long RETRY_MILLIS = 1_000;
 
     /** The longest wait between two checks for a new configuration. */
@@ -95,10 +96,10 @@ final class RecoveryAgent {
                 && lastStopMillis < slot.lastStart(now)
                 && slot.lastStart(now) >= cluster.era().recovery().nextRenewalMillis(agent)) {
             recover(cluster);
-            return RETRY_MILLIS;
         }
+        long untilSlot = Math.max(0, slot.nextStart(now) - clock.getAsLong());
         boolean mayStillCommit = nextKey.isPresent() && now < lastStopMillis + 2 * Renewal.VALID_MILLIS;
-        return mayStillCommit ? RETRY_MILLIS : Math.min(IDLE_MILLIS_MAX, slot.nextStart(now) - now);
+        return mayStillCommit ? RETRY_MILLIS : Math.min(IDLE_MILLIS_MAX, untilSlot);
     }
 
     /** Completes an interrupted recovery, or else recovers the replica regardless of its slot. */
@@ -117,7 +118,7 @@ final class RecoveryAgent {
 
     /** Finishes a recovery whose key is in effect and returns true. Otherwise restarts a replica that it left stopped. */
     private boolean resume() throws IOException, InterruptedException {
-        ClusterConfig cluster = refresh();
+        ClusterConfig cluster = follow(peers.discover(known.config()));
         Optional<Bytes> next = nextKey.filter(key -> isInEffect(cluster, key));
         if (next.isPresent()) {
             stop();
@@ -129,11 +130,10 @@ final class RecoveryAgent {
     }
 
     /**
-     * Follows the transition proofs. The agent retains its first administrators, because a faulty replica can omit a key
+     * Adopts verified transition proofs. The agent retains its first administrators, because a faulty replica can omit a key
      * change from a valid proof, and no replica would send that change to an agent that has accepted a later one.
      */
-    private ClusterConfig refresh() {
-        EraDiscovery.Found found = peers.discover(known.config());
+    private ClusterConfig follow(EraDiscovery.Found found) {
         known = new EraDiscovery.Found(
                 found.config().with(known.config().administrators()),
                 Stream.concat(known.links().stream(), found.links().stream()).toList());
@@ -262,7 +262,9 @@ final class RecoveryAgent {
                     "the cluster rejected the new key of replica " + id + ": " + reason(verdict.get()));
         }
         while (true) {
-            ClusterConfig now = refresh();
+            // The last attempt also needs time to connect.
+            long waitNanos = Math.max(deadline - System.nanoTime(), ERA_WAIT_MIN.toNanos());
+            ClusterConfig now = follow(peers.awaitNextEra(known.config(), Duration.ofNanos(waitNanos)));
             if (isInEffect(now, next)) {
                 return now;
             }

@@ -436,6 +436,11 @@ class RecoveryAgentTest {
         }
 
         @Override
+        public EraDiscovery.Found awaitNextEra(ClusterConfig known, Duration timeout) {
+            return discover(known);
+        }
+
+        @Override
         public List<ProbeResult> probe(ClusterConfig known) {
             return mayCrash(() -> known.replicas().stream()
                     .map(member -> {

@@ -47,16 +47,29 @@ public final class EraDiscovery {
 
     /** Queries all replicas as {@code client}. Returns {@code known} if no later era is proven in time. */
     public static Found find(ClusterConfig known, int client, Bytes privateKey) {
+        return find(known, client, privateKey, known.era().number(), TIMEOUT);
+    }
+
+    /**
+     * Waits on open connections for the next era, because repeated handshakes would slow down the replicas. Returns
+     * {@code known} if no later era is proven in time, which may happen before the timeout if replicas are unreachable.
+     */
+    public static Found awaitNext(ClusterConfig known, int client, Bytes privateKey, Duration timeout) {
+        return find(known, client, privateKey, known.era().number() + 1, timeout);
+    }
+
+    private static Found find(ClusterConfig known, int client, Bytes privateKey, long awaitedEra, Duration timeout) {
         Found newest = new Found(known, List.of());
         List<ProofSource> sources = new ArrayList<>();
         BlockingQueue<ProofSource> finished = new LinkedBlockingQueue<>();
         try (TransportThreads threads = new TransportThreads("pbft-discovery", 1)) {
             try {
                 for (ClusterConfig.ReplicaInfo replica : known.replicas()) {
-                    sources.add(new ProofSource(known, client, privateKey, replica, threads, finished::add));
+                    sources.add(
+                            new ProofSource(known, client, privateKey, replica, awaitedEra, threads, finished::add));
                 }
                 sources.forEach(ProofSource::start);
-                await(finished, known);
+                await(finished, known, timeout);
             } finally {
                 sources.forEach(ProofSource::close);
             }
@@ -70,8 +83,8 @@ public final class EraDiscovery {
         return newest;
     }
 
-    private static void await(BlockingQueue<ProofSource> finished, ClusterConfig known) {
-        long deadline = System.nanoTime() + TIMEOUT.toNanos();
+    private static void await(BlockingQueue<ProofSource> finished, ClusterConfig known, Duration timeout) {
+        long deadline = System.nanoTime() + timeout.toNanos();
         try {
             for (int count = 1; count <= known.replicas().size(); count++) {
                 if (finished.poll(deadline - System.nanoTime(), TimeUnit.NANOSECONDS) == null) {

@@ -35,21 +35,25 @@ import org.slf4j.LoggerFactory;
 final class ProofSource implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(ProofSource.class);
     private static final long POLL_MILLIS = 20;
+    private static final long ASK_AGAIN_MILLIS = 100;
 
     private final ClusterConfig known;
     private final NodeId self;
     private final Bytes privateKey;
     private final ReplicaInfo replica;
     private final NodeId peer;
+    private final long awaitedEra;
     private final TransportThreads threads;
     private final Thread thread;
     private volatile EraDiscovery.Found found;
 
+    /** @param awaitedEra the era to request even if the peer has not announced it */
     ProofSource(
             ClusterConfig known,
             int client,
             Bytes privateKey,
             ReplicaInfo replica,
+            long awaitedEra,
             TransportThreads threads,
             Consumer<ProofSource> finished) {
         this.known = known;
@@ -57,6 +61,7 @@ final class ProofSource implements AutoCloseable {
         this.privateKey = privateKey;
         this.replica = replica;
         this.peer = NodeId.replica(replica.id());
+        this.awaitedEra = awaitedEra;
         this.threads = threads;
         this.found = new EraDiscovery.Found(known, List.of());
         this.thread = new Thread(() -> run(finished), "pbft-discovery-" + replica.id());
@@ -113,9 +118,16 @@ final class ProofSource implements AutoCloseable {
     private void follow(Transport transport, Inbox inbox) throws InterruptedException {
         ClusterConfig from = known;
         List<Link> links = new ArrayList<>();
-        while (from.era().number() < inbox.era) {
+        while (from.era().number() < Math.max(inbox.era, awaitedEra)) {
             transport.send(peer, Lane.BULK, EraProofChain.question(from));
-            EraProofChain.Answer answer = EraProofChain.readAnswer(inbox.answers.take());
+            // A replica does not respond until it has a later era.
+            Bytes frame = from.era().number() < inbox.era
+                    ? inbox.answers.take()
+                    : inbox.answers.poll(ASK_AGAIN_MILLIS, TimeUnit.MILLISECONDS);
+            if (frame == null) {
+                continue;
+            }
+            EraProofChain.Answer answer = EraProofChain.readAnswer(frame);
             EraProofChain.Reached reached = EraProofChain.follow(from, answer, new Ed25519());
             long era = from.era().number();
             // Verification used the first proof for each era.
