@@ -103,7 +103,7 @@ public final class GuestMachine implements StateMachine {
             Definition old = owned(restart.name(), operation, state);
             return launch(operation, state, () -> restart(restart, old, operation, state, images));
         } else if (request instanceof GuestRequest.Remove remove) {
-            remove(remove.name(), operation, state, images);
+            remove(remove.name(), operation, state);
         } else {
             boolean more = collect(operation, state, images);
             return Fields.encode(out -> out.bool(more));
@@ -185,13 +185,13 @@ public final class GuestMachine implements StateMachine {
     }
 
     /** Works without loading the guest, so that it can always be removed. */
-    private void remove(String name, Operation operation, State state, Images images) {
+    private void remove(String name, Operation operation, State state) {
         Definition definition = Definition.of(state, name);
         Permissions.requireOwnerOrOperator(operation, definition, name);
         state.delete(Keys.definition(name));
         state.delete(Keys.head(name));
         Spaces.discard(state, definition.space());
-        images.release(definition.launch().image());
+        new Images(state, definition.owner()).release(definition.launch().image());
         caches.remove(name);
     }
 

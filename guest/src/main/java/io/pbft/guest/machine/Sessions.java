@@ -46,10 +46,7 @@ final class Sessions {
     /** Returns the session that {@code step} continues or begins, or null if the step is out of sequence. */
     @Nullable
     Session admit(GuestRequest.Step step, int client) {
-        Session session = sessions.stream()
-                .filter(known -> known.id == step.session() && known.client == client)
-                .findFirst()
-                .orElse(null);
+        Session session = find(step, client);
         if (step.number() != (session == null ? 0 : session.nextStep)) {
             return null;
         }
@@ -61,6 +58,23 @@ final class Sessions {
         session.nextStep++;
         session.notified = false;
         return session;
+    }
+
+    /** Restarts the timeout of the session that {@code step} continues, and returns whether that changed anything. */
+    boolean keepAlive(GuestRequest.Step step, int client) {
+        Session session = find(step, client);
+        if (session == null || session.seenMillis == clockMillis) {
+            return false;
+        }
+        session.seenMillis = clockMillis;
+        return true;
+    }
+
+    private @Nullable Session find(GuestRequest.Step step, int client) {
+        return sessions.stream()
+                .filter(known -> known.id == step.session() && known.client == client)
+                .findFirst()
+                .orElse(null);
     }
 
     /**

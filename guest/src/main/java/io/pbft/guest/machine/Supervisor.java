@@ -100,7 +100,7 @@ final class Supervisor {
         }
         BatchBudget budget = new BatchBudget(state, operation.seq(), name);
         if (budget.grant() == 0) {
-            return StepResult.DEFERRED;
+            return defer(step);
         }
         boolean restart = cache.load(head).exit() != null && millisUntilDue() == 0;
         if (maySnapshot(budget) && (restart || isSnapshotDue())) {
@@ -111,7 +111,7 @@ final class Supervisor {
                 snapshot();
             }
         } else if (isSnapshotDue()) {
-            return StepResult.DEFERRED;
+            return defer(step);
         }
         List<Integer> ended = head.sessions.advance(operation.timeMillis(), session, step.last());
         LogEntry.Effect effect = run(new LogEntry(
@@ -139,6 +139,15 @@ final class Supervisor {
         cache.commit(head);
         boolean busy = effect.truncated() || cache.guest().runnable();
         return new StepResult(true, busy, millisUntilDue(), effect.outputs());
+    }
+
+    /** Keeps the forwarder's session alive. It uses the stored head, in which the step has not been admitted. */
+    private StepResult defer(GuestRequest.Step step) {
+        Head stored = Head.of(state, name);
+        if (stored.sessions.keepAlive(step, operation.client())) {
+            state.put(Keys.head(name), stored.encode());
+        }
+        return StepResult.DEFERRED;
     }
 
     private boolean maySnapshot(BatchBudget budget) {

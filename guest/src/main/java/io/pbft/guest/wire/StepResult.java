@@ -6,7 +6,7 @@ import java.util.List;
 /**
  * The result of a {@link GuestRequest.Step}.
  *
- * @param executed false if the step had no effect; see {@link #OUT_OF_SEQUENCE} and {@link #DEFERRED}
+ * @param executed false if the step did not run; see {@link #OUT_OF_SEQUENCE} and {@link #DEFERRED}
  * @param busy whether the guest has work or output left, so that the next step should follow immediately
  * @param waitMillis the time until the guest's next timer is due
  */

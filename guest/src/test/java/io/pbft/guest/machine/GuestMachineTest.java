@@ -77,6 +77,19 @@ class GuestMachineTest {
     }
 
     @Test
+    void removalByTheOperatorReleasesTheImageOfTheOwner() {
+        replica.client = 1;
+        replica.rights = GRANTED;
+        replica.start("other", TestGuests.counterServer());
+        Launch launch = replica.status("other").launch();
+        replica.client = 0;
+        replica.call(new GuestRequest.Remove("other"));
+        replica.client = 1;
+        assertThatThrownBy(() -> replica.call(new GuestRequest.Start("other", launch)))
+                .hasMessageContaining("Upload it again");
+    }
+
+    @Test
     void onlyTheOwnerManagesAGuest() {
         replica.client = 1;
         replica.rights = GRANTED;

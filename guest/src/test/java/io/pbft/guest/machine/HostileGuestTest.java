@@ -74,6 +74,25 @@ class HostileGuestTest {
     }
 
     @Test
+    void forwarderKeepsItsSessionWhileItsStepsAreDeferred() {
+        replica.sameBatch = true;
+        for (long waited = 0; waited < 2 * Sessions.TIMEOUT_MILLIS; waited += 1_000) {
+            replica.seq++;
+            replica.timeMillis += 1_000;
+            assertThat(replica.idle(NEIGHBOR).executed()).isTrue();
+            replica.transact(true, state -> {
+                new BatchBudget(state, replica.seq, NEIGHBOR).charge(BatchBudget.MAIN + BatchBudget.RESERVE);
+                return true;
+            });
+            assertThat(replica.step(NEIGHBOR, 1, 2, TestReplica.oneByte())).isEqualTo(StepResult.DEFERRED);
+            assertThat(replica.step(NEIGHBOR, 2, 0)).isEqualTo(StepResult.DEFERRED);
+        }
+        replica.sameBatch = false;
+        assertThat(replica.increment(NEIGHBOR, 2)).isEqualTo(1);
+        assertThat(replica.status(NEIGHBOR).forwarders()).isOne();
+    }
+
+    @Test
     void floodOfFileReadsIsLimitedEvenIfTheFileIsMissing() {
         replica.sameBatch = true;
         assertThatThrownBy(() -> {
