@@ -180,9 +180,14 @@ final class Driver {
             }
         } catch (RuntimeException | Error e) {
             // The core may be inconsistent, and continuing could make a watcher miss events without noticing.
-            LOG.error("The etcd front end stopped because of an internal error. Restart it.", e);
+            stopped = true;
             crash.complete(e);
-            stop();
+            try {
+                // Logging can fail too, for example if the heap is full.
+                LOG.error("The etcd front end stopped because of an internal error. Restart it.", e);
+            } finally {
+                stop();
+            }
         }
         scheduled.set(false);
         if (!inputs.isEmpty()) {

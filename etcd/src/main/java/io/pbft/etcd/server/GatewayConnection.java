@@ -9,8 +9,10 @@ import io.netty.channel.ChannelPipeline;
 import io.netty.channel.SimpleChannelInboundHandler;
 import io.netty.handler.codec.DecoderResult;
 import io.netty.handler.codec.http.DefaultFullHttpRequest;
+import io.netty.handler.codec.http.FullHttpMessage;
 import io.netty.handler.codec.http.FullHttpRequest;
 import io.netty.handler.codec.http.FullHttpResponse;
+import io.netty.handler.codec.http.HttpContent;
 import io.netty.handler.codec.http.HttpHeaderNames;
 import io.netty.handler.codec.http.HttpHeaders;
 import io.netty.handler.codec.http.HttpMessage;
@@ -67,7 +69,7 @@ final class GatewayConnection extends SimpleChannelInboundHandler<FullHttpReques
         return List.of(
                 new HttpServerCodec(),
                 new HttpServerKeepAliveHandler(),
-                new BodyLimit(),
+                new BodyLimit(account),
                 new GatewayConnection(endpoint, account));
     }
 
@@ -187,8 +189,31 @@ final class GatewayConnection extends SimpleChannelInboundHandler<FullHttpReques
 
     /** Collects a request's body. An oversized body is discarded, and gets the status of an oversized gRPC message. */
     private static final class BodyLimit extends HttpObjectAggregator {
-        BodyLimit() {
+        private final BufferLimit.Account account;
+
+        /** The bytes of the incomplete body that count against the account. */
+        private int accounted;
+
+        BodyLimit(BufferLimit.Account account) {
             super(BODY_BYTES_MAX);
+            this.account = account;
+        }
+
+        @Override
+        protected void aggregate(FullHttpMessage request, HttpContent chunk) throws Exception {
+            super.aggregate(request, chunk);
+            setAccounted(request.content().readableBytes());
+        }
+
+        @Override
+        protected void finishAggregation(FullHttpMessage request) throws Exception {
+            setAccounted(0);
+            super.finishAggregation(request);
+        }
+
+        private void setAccounted(int bytes) {
+            account.add((long) bytes - accounted);
+            accounted = bytes;
         }
 
         @Override
@@ -203,6 +228,7 @@ final class GatewayConnection extends SimpleChannelInboundHandler<FullHttpReques
 
         @Override
         protected void handleOversizedMessage(ChannelHandlerContext context, HttpMessage oversized) {
+            setAccounted(0);
             // The error must not overtake the responses to earlier requests.
             FullHttpRequest failed = new DefaultFullHttpRequest(oversized.protocolVersion(), HttpMethod.POST, "/");
             failed.setDecoderResult(DecoderResult.failure(oversized(oversized)));

@@ -29,6 +29,8 @@ import java.util.List;
 import java.util.Optional;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** Counts the state that commands access. The reference is a scan of the key-value service. */
 class WorkLimitTest {
@@ -104,6 +106,20 @@ class WorkLimitTest {
         cluster.fill(5_000, 0, 0);
         cluster.txn(List.of(DELETE_ALL));
         assertCheap(command(1, txn(List.of(), Collections.nCopies(100, DELETE_ALL))));
+    }
+
+    /** The manual states this key size. */
+    @ParameterizedTest
+    @CsvSource({"218, false", "219, true"})
+    void keyOfMoreThan218BytesCostsTwoUnits(int keyBytes, boolean keysRemain) {
+        for (int i = 100; i < 200; i++) {
+            cluster.put("k" + i + "x".repeat(keyBytes - 4), "");
+        }
+        // A command without padding can pay for about 128 units.
+        cluster.state.apply(new EtcdMachine(), Operation.of(command(1, txn(List.of(), List.of(DELETE_ALL)))));
+        assertThat(cluster.txn(new TxnRequest(List.of(allExist()), List.of(), List.of()))
+                        .succeeded())
+                .isEqualTo(keysRemain);
     }
 
     @Test

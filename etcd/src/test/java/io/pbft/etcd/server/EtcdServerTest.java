@@ -249,11 +249,34 @@ class EtcdServerTest {
         unread.send(RangeRequest.of(Bytes.utf8("released")));
         post("kv/range", "{'key':'%s'}", base64("released"));
         unread.cancel();
+        awaitBuffered(0);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"0, 200 OK", "4194304, 429 Too Many Requests"})
+    void incompleteGatewayBodyCountsUntilItIsCompleteOrDiscarded(int furtherBytes, String status) throws Exception {
+        try (Socket socket = connect()) {
+            String head = "POST /livez HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n";
+            socket.getOutputStream().write((head + chunk(100_000)).getBytes(UTF_8));
+            awaitBuffered(100_000);
+            // An empty chunk completes the body, and a large one makes it oversized.
+            socket.getOutputStream().write(chunk(furtherBytes).getBytes(UTF_8));
+            var lines = new BufferedReader(new InputStreamReader(socket.getInputStream(), UTF_8));
+            assertThat(lines.readLine()).endsWith(status);
+            awaitBuffered(0);
+        }
+    }
+
+    private static String chunk(int bytes) {
+        return Integer.toHexString(bytes) + "\r\n" + " ".repeat(bytes) + "\r\n";
+    }
+
+    private static void awaitBuffered(long bytes) throws Exception {
         long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(PATIENCE_SECONDS);
         do {
             grpc.ping(1);
-        } while (BUFFERS.total() != 0 && System.nanoTime() - deadline < 0);
-        assertThat(BUFFERS.total()).isZero();
+        } while (BUFFERS.total() != bytes && System.nanoTime() - deadline < 0);
+        assertThat(BUFFERS.total()).isEqualTo(bytes);
     }
 
     @Test
