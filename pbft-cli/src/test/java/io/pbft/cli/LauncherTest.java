@@ -198,6 +198,18 @@ class LauncherTest {
     }
 
     @Test
+    void otherUsersCannotOpenTheLockFile() throws Exception {
+        script(tools.resolve("flock"), "#!/bin/sh\n");
+        run(
+                Path.of("sh"),
+                "-c",
+                "umask 022 && exec \"$0\"",
+                root.resolve("pbft").toString());
+        assertThat(Files.getPosixFilePermissions(root.resolve("pbft-cli/target/launcher/lock")))
+                .isEqualTo(PosixFilePermissions.fromString("rw-------"));
+    }
+
+    @Test
     void rejectsAnOldJava() throws Exception {
         java("11.0.2");
         Run run = run(root.resolve("pbft"));
