@@ -8,6 +8,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.function.BooleanSupplier;
 import java.util.stream.Collectors;
 import org.slf4j.Logger;
@@ -20,7 +21,8 @@ import org.slf4j.LoggerFactory;
  *
  * <p>On an empty state, the earliest version in a jar becomes the active one, so jars that start at different versions
  * also conflict until the replica has a checkpoint. The replica then drops only the messages that would make it execute,
- * so that a replica that has lost its state can still request a checkpoint and fetch it.
+ * so that a replica that has lost its state can still request a checkpoint and fetch it. Any peer can relay
+ * decisions, so such a replica drops them from all peers unless more than f start at its versions and at most f conflict.
  *
  * <p>Thread-safe.
  */
@@ -32,6 +34,10 @@ public final class PeerJars {
     private final List<ServiceBuild> own;
     private final BooleanSupplier emptyState;
     private final boolean lostState;
+    private final Set<Integer> greeted = new TreeSet<>();
+
+    /** Whether the cluster may have started at other versions than this replica would on an empty state. */
+    private volatile boolean startInDoubt;
 
     /** The peers whose jars may conflict. Replaced as a whole, because every frame reads it. */
     private volatile Map<Integer, Conflict> conflicts = Map.of();
@@ -54,6 +60,13 @@ public final class PeerJars {
         this.own = List.copyOf(own);
         this.emptyState = era == 0 ? emptyState : () -> false;
         this.lostState = lostState;
+        this.startInDoubt = isStartInDoubt();
+    }
+
+    /** The absence of conflicts is not enough, because a faulty peer can connect before the correct ones. */
+    private boolean isStartInDoubt() {
+        int agreeing = greeted.size() - conflicts.size();
+        return conflicts.size() > faulty || (lostState && !own.isEmpty() && agreeing <= faulty);
     }
 
     /**
@@ -71,6 +84,8 @@ public final class PeerJars {
             next.put(peer, new Conflict(jars, !compatible));
         }
         conflicts = next;
+        greeted.add(peer);
+        startInDoubt = isStartInDoubt();
         if (ignores(peer) && !Objects.equals(before, next.get(peer))) {
             LOG.warn(
                     "replica {}: ignoring replica {}, which runs with {}, while this replica has {}",
@@ -103,7 +118,10 @@ public final class PeerJars {
     /** Returns whether this frame from a replica must be dropped. */
     public boolean drops(int peer, Bytes frame) {
         Conflict conflict = conflicts.get(peer);
-        return conflict != null && (conflict.always() || (decides(frame) && emptyState.getAsBoolean()));
+        if (conflict != null && conflict.always()) {
+            return true;
+        }
+        return (conflict != null || startInDoubt) && decides(frame) && emptyState.getAsBoolean();
     }
 
     private static boolean decides(Bytes frame) {

@@ -85,6 +85,31 @@ class PeerJarsTest {
     }
 
     @Test
+    void faultyPeerCannotRelayDecisionsToAReplicaThatStartsAtADifferentVersion() {
+        AtomicBoolean emptyState = new AtomicBoolean(true);
+        PeerJars peers = new PeerJars(0, 1, 0, OWN, emptyState::get, true);
+        assertThat(peers.heard(3, greeting("jars=bank SAME 1 2"))).isEmpty();
+        assertThat(peers.drops(3, frame(MessageType.DECISION))).isTrue();
+        assertThat(peers.heard(1, greeting("jars=bank OTHER 2 3"))).isEmpty();
+        assertThat(peers.heard(2, greeting("jars=bank OTHER 2 3"))).isEmpty();
+
+        assertThat(MessageType.values())
+                .filteredOn(type -> peers.drops(3, frame(type)))
+                .containsExactly(MessageType.COMMIT, MessageType.DECISION);
+        emptyState.set(false);
+        assertThat(peers.drops(3, frame(MessageType.DECISION))).isFalse();
+    }
+
+    @Test
+    void faultyPeerCannotBlockAReplicaThatStartsAtTheSameVersion() {
+        PeerJars peers = new PeerJars(0, 1, 0, OWN, () -> true, true);
+        assertThat(peers.heard(3, greeting("jars=bank OTHER 2 3"))).isEmpty();
+        assertThat(peers.heard(1, greeting("jars=bank SAME 1 2"))).isEmpty();
+        assertThat(peers.heard(2, greeting("jars=bank SAME 1 2"))).isEmpty();
+        assertThat(peers.drops(1, frame(MessageType.DECISION))).isFalse();
+    }
+
+    @Test
     void everyFrameOfAPeerWithIncompatibleJarsIsDropped() {
         PeerJars peers = new PeerJars(0, 1, 0, OWN, () -> true, true);
         assertThat(peers.heard(1, greeting("jars=bank OTHER 1 2"))).isEmpty();
