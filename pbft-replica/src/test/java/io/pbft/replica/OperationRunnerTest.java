@@ -5,17 +5,22 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.Administrators;
+import io.pbft.protocol.Limits;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Outcome;
 import io.pbft.protocol.Rights;
 import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.ServiceChange;
+import io.pbft.protocol.service.Bundle;
+import io.pbft.protocol.service.Timer;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Input;
 import io.pbft.replica.core.ResultBudget;
 import io.pbft.replica.service.Bundles;
 import io.pbft.replica.service.Services;
+import io.pbft.replica.service.Timers;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -91,6 +96,32 @@ class OperationRunnerTest {
                     .extracting(Input.Result::outcome)
                     .containsExactly(Outcome.EXECUTED, Outcome.RESULTS_FULL, Outcome.EXECUTED);
         }
+    }
+
+    @Test
+    void partsOfABundleShareTheResultBudget() {
+        StateMachine filling = DriverBench.machine((operation, state) ->
+                operation.payload().isEmpty() ? Bytes.wrap(new byte[operation.resultBytesMax()]) : operation.payload());
+        Operation bundle = Operation.of(Bundle.of(List.of(Bytes.utf8("first"), Bytes.EMPTY, Bytes.EMPTY)));
+
+        assertThat(Bundles.over(filling)
+                        .apply(bundle.withResultBytesMax(100), store.state)
+                        .size())
+                .isEqualTo(100);
+    }
+
+    @Test
+    void timerDoesNotInheritTheResultBudgetOfTheTriggeringClient() {
+        List<Integer> budgets = new ArrayList<>();
+        Timers timers = Timers.over(DriverBench.machine((operation, state) -> {
+            budgets.add(operation.resultBytesMax());
+            return Bytes.EMPTY;
+        }));
+        Timer set = new Timer.Set("t", Duration.ZERO, Bytes.utf8("scheduled"));
+        timers.apply(Operation.of(Timer.SERVICE.operations().encode(set)), store.state);
+        timers.apply(Operation.of(Bytes.utf8("trigger")).withTimeMillis(1).withResultBytesMax(64), store.state);
+
+        assertThat(budgets).containsExactly(Limits.RESULT_BYTES_MAX, 64);
     }
 
     @Test

@@ -51,11 +51,15 @@ public final class Bundles implements StateMachine {
         if (!Bundle.is(operation.payloadView())) {
             return run.apply(operation);
         }
+        List<Bytes> parts = Bundle.operations(operation.payloadView());
         List<Bytes> results = new ArrayList<>();
+        // The encoded results also contain their count and the length of each.
+        int space = operation.resultBytesMax() - Integer.BYTES * (1 + parts.size());
         // Check the size after each result, so that an oversized bundle fails before all results are in memory.
         long left = Limits.RESULT_BYTES_MAX;
-        for (Bytes part : Bundle.operations(operation.payloadView())) {
-            Bytes result = run.apply(operation.withPayload(part));
+        for (Bytes part : parts) {
+            Bytes result = run.apply(operation.withPayload(part).withResultBytesMax(Math.max(0, space)));
+            space -= result.size();
             left -= result.size();
             if (left < 0) {
                 throw new IllegalStateException("the results of a bundle have at most " + Limits.RESULT_BYTES_MAX

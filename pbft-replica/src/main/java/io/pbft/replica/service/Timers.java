@@ -75,8 +75,13 @@ public final class Timers implements StateMachine {
     /** Runs a timer's operation and returns the bytes that it emitted. */
     private int execute(TimerTable.Due due, TimerTable.Entry timer, Operation now, State state) {
         Attempt attempt = new Attempt(state, EACH_EMITS_MAX);
+        // The result is discarded, so no client's result budget applies.
+        Operation scheduled = now.withPayload(timer.content())
+                .withClient(due.client())
+                .withRights(timer.rights())
+                .withResultBytesMax(Limits.RESULT_BYTES_MAX);
         try {
-            run(now.withPayload(timer.content()).withClient(due.client()).withRights(timer.rights()), attempt);
+            run(scheduled, attempt);
         } catch (Exception e) {
             attempt.undo();
             new TimerTable(state).failed(due, FailureText.describe(e));
