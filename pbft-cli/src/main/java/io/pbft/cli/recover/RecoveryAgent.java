@@ -57,6 +57,9 @@ final class RecoveryAgent {
     private final LongSupplier clock;
     private final Duration patience;
 
+    /** Read at startup, so that an unreadable file is reported before the replica's key is retired. */
+    private final ClusterConfig first;
+
     /** When this process last stopped the replica. It does so once per slot, which bounds the harm of lying peers. */
     private long lastStopMillis = Long.MIN_VALUE;
 
@@ -81,6 +84,7 @@ final class RecoveryAgent {
         this.replica = replica;
         this.clock = clock;
         this.patience = patience;
+        this.first = own.firstConfig();
         this.known = new EraDiscovery.Found(own.config(), List.of());
         this.nextKey = own.nextKey();
     }
@@ -113,7 +117,15 @@ final class RecoveryAgent {
             throw CliException.failed("the cluster accepts no new key for replica " + id + " before "
                     + Instant.ofEpochMilli(earliest) + ". To replace it earlier, run: pbft key rotate");
         }
+        // The process exits after a failure, so it cannot keep the key in memory until the disk has space.
+        own.keepNextKey(chooseNextKey());
         recover(cluster);
+    }
+
+    private Bytes chooseNextKey() {
+        Bytes next = nextKey.orElseGet(() -> Ed25519.newPrivateKey(new SecureRandom()));
+        nextKey = Optional.of(next);
+        return next;
     }
 
     /** Finishes a recovery whose key is in effect and returns true. Otherwise restarts a replica that it left stopped. */
@@ -179,8 +191,7 @@ final class RecoveryAgent {
         // A malformed list of digests is the operator's mistake and no reason to stop the replica.
         var unused = new ProgramDigests(own.digests());
         List<Integer> voting = requireMargin(cluster);
-        Bytes next = nextKey.orElseGet(() -> Ed25519.newPrivateKey(new SecureRandom()));
-        nextKey = Optional.of(next);
+        Bytes next = chooseNextKey();
         tryToStore(() -> own.keepNextKey(next));
         lastStopMillis = clock.getAsLong();
         LOG.info("Stopping replica {} for its recovery. Replicas {} are voting", id, voting);
@@ -296,7 +307,7 @@ final class RecoveryAgent {
             storeKnown();
             own.keepNextKey(next);
             own.setStopped(true);
-            data.rebuild(own.firstConfig(), cluster, own.linkFiles(cluster.era().number()));
+            data.rebuild(first, cluster, own.linkFiles(cluster.era().number()));
             own.setPreparedFor(key);
         }
         data.installKey(next);

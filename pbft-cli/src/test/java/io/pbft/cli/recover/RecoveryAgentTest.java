@@ -345,6 +345,28 @@ class RecoveryAgentTest {
     }
 
     @Test
+    void singleRecoveryDoesNotStartUnlessTheNewKeyIsStored() throws Exception {
+        create(4);
+        Files.createSymbolicLink(own.path().resolve("next.pem"), temporary.resolve("missing/file"));
+
+        assertThatThrownBy(() -> agent().recoverNow()).isInstanceOf(KeyFiles.KeyFileException.class);
+
+        assertThat(calls).isEmpty();
+        assertThat(cluster.era().number()).isOne();
+    }
+
+    @Test
+    void missingFirstConfigurationIsReportedBeforeTheKeyIsRetired() throws Exception {
+        create(4);
+        Files.delete(own.path().resolve("cluster.first.json"));
+
+        assertThatThrownBy(() -> agent().step()).hasMessageContaining("cluster.first.json");
+
+        assertThat(calls).isEmpty();
+        assertThat(cluster.era().number()).isOne();
+    }
+
+    @Test
     void replicaThatCannotBeStoppedLosesItsKeyAndGetsNoNewOne() throws Exception {
         create(4);
         Bytes stolen = KeyFiles.readPrivate(replica.key());
