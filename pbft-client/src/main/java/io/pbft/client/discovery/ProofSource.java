@@ -120,7 +120,7 @@ final class ProofSource implements AutoCloseable {
         List<Link> links = new ArrayList<>();
         while (from.era().number() < Math.max(inbox.era, awaitedEra)) {
             transport.send(peer, Lane.BULK, EraProofChain.question(from));
-            // A replica does not respond until it has a later era.
+            // Until a replica has a later era, it sends no response, or one with only administrator key changes.
             Bytes frame = from.era().number() < inbox.era
                     ? inbox.answers.take()
                     : inbox.answers.poll(ASK_AGAIN_MILLIS, TimeUnit.MILLISECONDS);
@@ -128,6 +128,10 @@ final class ProofSource implements AutoCloseable {
                 continue;
             }
             EraProofChain.Answer answer = EraProofChain.readAnswer(frame);
+            if (answer.links().isEmpty() && from.era().number() >= inbox.era) {
+                Thread.sleep(ASK_AGAIN_MILLIS);
+                continue;
+            }
             EraProofChain.Reached reached = EraProofChain.follow(from, answer, new Ed25519());
             long era = from.era().number();
             // Verification used the first proof for each era.
