@@ -22,7 +22,8 @@ import org.slf4j.LoggerFactory;
  * <p>On an empty state, the earliest version in a jar becomes the active one, so jars that start at different versions
  * also conflict until the replica has a checkpoint. The replica then drops only the messages that would make it execute,
  * so that a replica that has lost its state can still request a checkpoint and fetch it. Any peer can relay
- * decisions, so such a replica drops them from all peers unless more than f start at its versions and at most f conflict.
+ * decisions, so such a replica drops them from all peers unless more than f start at its versions and at most f
+ * conflict.
  *
  * <p>Thread-safe.
  */
