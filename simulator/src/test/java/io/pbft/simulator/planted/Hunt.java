@@ -1,5 +1,6 @@
 package io.pbft.simulator.planted;
 
+import java.util.ArrayList;
 import io.pbft.simulator.SimOptions;
 import io.pbft.simulator.SimResult;
 import io.pbft.simulator.Simulation;
@@ -15,23 +16,36 @@ import java.util.regex.Pattern;
  * if the run passed.
  */
 public final class Hunt implements LongFunction<String> {
+    private static final String EXACTLY = "exactly";
+
     private final SimOptions base;
+    private final List<String> words;
+    private final boolean exactly;
     private final Pattern aim;
 
     /**
      * Creates a seed runner.
      *
-     * @param options the command-line options that all runs share
+     * @param options the command-line options that all runs share. If they include the word {@code exactly},
+     *     no faults or parameters are generated
      * @param aim a regular expression; runs whose command line does not match it are skipped
      */
     public Hunt(String options, String aim) {
         this.aim = Pattern.compile(aim, Pattern.CASE_INSENSITIVE);
-        base = SimOptions.parse(List.of(options.split(" ")));
+        words = new ArrayList<>(List.of(options.split(" ")));
+        exactly = words.remove(EXACTLY);
+        base = SimOptions.parse(words);
+    }
+
+    private List<String> withSeed(long seed) {
+        List<String> all = new ArrayList<>(words);
+        all.addAll(List.of("--seed", Long.toString(seed)));
+        return all;
     }
 
     @Override
     public String apply(long seed) {
-        SimOptions options = Swarm.drawMoreThanF(seed, base);
+        SimOptions options = exactly ? SimOptions.parse(withSeed(seed)) : Swarm.drawMoreThanF(seed, base);
         // A bug's options add Byzantine replicas to the generated faults. Skip runs that then exceed f.
         boolean tooMany = !base.byzantine().isEmpty()
                 && options.faulty().size() > options.quorum().faulty();

@@ -39,6 +39,7 @@ class PlantedBugsTest {
         "reserves-too-late, persistence",
         "founders-after-a-restart, access",
         "one-complaint-is-enough, calm",
+        "no-write-throttle, calm",
         "left-out-for-all, robustness",
         "recovery-key-changes-parameters, access",
     })
