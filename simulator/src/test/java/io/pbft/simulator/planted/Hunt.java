@@ -1,11 +1,11 @@
 package io.pbft.simulator.planted;
 
-import java.util.ArrayList;
 import io.pbft.simulator.SimOptions;
 import io.pbft.simulator.SimResult;
 import io.pbft.simulator.Simulation;
 import io.pbft.simulator.Swarm;
 import io.pbft.simulator.check.Findings;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.function.LongFunction;
 import java.util.regex.Pattern;
