@@ -142,6 +142,22 @@ class JarMismatchTest {
         try (AdminClient admin = AdminClient.fromDirectory(dir)) {
             admin.activateService("echo", 2);
         }
+        assertRejoinsWithVersion2();
+    }
+
+    /** The replica executes nothing before it has a checkpoint, so the idle cluster must create one. */
+    @Test
+    @Tag("slow")
+    void replicaRejoinsAClusterThatStartedAtALaterVersionAndHasNoCheckpoint() throws IOException {
+        for (int id = 0; id < 4; id++) {
+            start(id, second);
+        }
+        assertThat(call()).isEqualTo("two");
+        assertThat(running.values()).allMatch(replica -> replica.status().stableCheckpoint() == 0);
+        assertRejoinsWithVersion2();
+    }
+
+    private void assertRejoinsWithVersion2() throws IOException {
         running.remove(3).close();
         Path lost = Files.move(dir.resolve("replica-3"), dir.resolve("lost"));
         Files.move(

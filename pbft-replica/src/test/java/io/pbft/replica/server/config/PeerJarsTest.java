@@ -13,6 +13,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 class PeerJarsTest {
     private static final String SAME = "a".repeat(64);
     private static final List<ServiceBuild> OWN = List.of(new ServiceBuild("bank", SAME, List.of(1, 2)));
+    private static final List<ServiceBuild> WITHOUT_FIRST = List.of(new ServiceBuild("bank", SAME, List.of(2)));
 
     @ParameterizedTest
     @CsvSource(
@@ -100,6 +101,31 @@ class PeerJarsTest {
         assertThat(peers.drops(3, frame(MessageType.DECISION))).isFalse();
     }
 
+    /** The cluster may have started at version 1, although no jar contains that version now. */
+    @Test
+    void replicaThatLostItsStateDoesNotReplayTheLogWithoutVersion1() {
+        AtomicBoolean emptyState = new AtomicBoolean(true);
+        PeerJars peers = new PeerJars(0, 1, 0, WITHOUT_FIRST, emptyState::get, true);
+        for (int peer = 1; peer <= 3; peer++) {
+            assertThat(peers.heard(peer, greeting("jars=bank SAME 2"))).isEmpty();
+        }
+
+        assertThat(MessageType.values())
+                .filteredOn(type -> peers.drops(3, frame(type)))
+                .containsExactly(MessageType.COMMIT, MessageType.DECISION);
+        emptyState.set(false);
+        assertThat(peers.drops(3, frame(MessageType.DECISION))).isFalse();
+    }
+
+    @Test
+    void newReplicaExecutesOnlyAfterMoreThanFPeersStartAtItsVersion() {
+        PeerJars peers = new PeerJars(0, 1, 0, WITHOUT_FIRST, () -> true, false);
+        assertThat(peers.heard(3, greeting("jars=bank SAME 2"))).isEmpty();
+        assertThat(peers.drops(3, frame(MessageType.DECISION))).isTrue();
+        assertThat(peers.heard(1, greeting("jars=bank SAME 2"))).isEmpty();
+        assertThat(peers.drops(3, frame(MessageType.DECISION))).isFalse();
+    }
+
     @Test
     void faultyPeerCannotBlockAReplicaThatStartsAtTheSameVersion() {
         PeerJars peers = new PeerJars(0, 1, 0, OWN, () -> true, true);
@@ -122,6 +148,8 @@ class PeerJarsTest {
 
     private static boolean ignores(String greeting, boolean emptyState) {
         PeerJars peers = new PeerJars(0, 1, 0, OWN, () -> emptyState, false);
+        assertThat(peers.heard(2, greeting("jars=bank SAME 1 2"))).isEmpty();
+        assertThat(peers.heard(3, greeting("jars=bank SAME 1 2"))).isEmpty();
         assertThat(peers.heard(1, greeting(greeting))).isEmpty();
         return peers.drops(1, frame(MessageType.COMMIT));
     }
