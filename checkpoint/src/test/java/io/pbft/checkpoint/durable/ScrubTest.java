@@ -223,6 +223,34 @@ class ScrubTest {
         assertWhole(store);
     }
 
+    /** The links are at the end of the remains, so the large values of the leaf need not be fetched. */
+    @Test
+    void leafKeepsItsLinksIfACorruptPatchChangesItsSize() throws Exception {
+        Bytes key = Bytes.utf8("small");
+        Bytes longer = Bytes.utf8("a longer value that occurs only once");
+        try (LmdbStateStore store = open("one");
+                LmdbStateStore other = open("other")) {
+            for (LmdbStateStore each : List.of(store, other)) {
+                seq = 0;
+                for (int i = 0; i < 12; i++) {
+                    each.state().put(Bytes.utf8("key " + i), Bytes.utf8(text(10 * i)));
+                }
+                each.state().put(key, Bytes.utf8("old"));
+                checkpoint(each);
+                each.state().put(key, longer);
+                checkpoint(each);
+            }
+            // Corrupt the number of bytes that the patch replaces.
+            flipAll(longer, -(Integer.BYTES + key.size() + 1 + Short.BYTES + 1));
+            pass(store);
+            checkpoint(store);
+            assertThat(store.lost().nodes()).hasSize(1);
+            restoreFrom(other, store);
+            assertThat(store.lost().nodes()).isEmpty();
+            assertThat(Trees.contents(store, 2)).isEqualTo(Trees.contents(other, 2));
+        }
+    }
+
     /** Cleaning leaves a corrupt record in place, reports it, and continues after the repair. */
     @Test
     void cleaningReportsCorruptRecordsInsteadOfFailing() throws Exception {
