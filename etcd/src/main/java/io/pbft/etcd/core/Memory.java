@@ -6,7 +6,11 @@ import io.pbft.etcd.codec.Item;
 
 /** Bounds the memory of all responses that are being assembled from pages. Not thread-safe. */
 final class Memory {
-    private static final long RESPONSE_BYTES_MAX = 256 << 20;
+    /**
+     * One response may use this fraction of the memory. Its JSON is up to a third larger, and must still fit into the
+     * server's limit for unsent responses, which is at least as large as this memory.
+     */
+    private static final int RESPONSE_DIVISOR = 2;
 
     /** An estimate of the objects that represent one key. */
     static final int ITEM_BYTES = 160;
@@ -24,7 +28,7 @@ final class Memory {
         private long bytes;
 
         private Claim(long claimMax) {
-            this.claimMax = Math.min(claimMax, bytesMax);
+            this.claimMax = Math.min(claimMax, bytesMax / RESPONSE_DIVISOR);
         }
 
         /**
@@ -51,7 +55,7 @@ final class Memory {
     }
 
     Claim claim() {
-        return claim(RESPONSE_BYTES_MAX);
+        return claim(bytesMax);
     }
 
     Claim claim(long claimMax) {

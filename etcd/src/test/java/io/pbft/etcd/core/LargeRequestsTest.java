@@ -23,6 +23,8 @@ import io.pbft.etcd.api.Lease.LeaseTimeToLiveRequest;
 import io.pbft.etcd.api.Lease.LeaseTimeToLiveResponse;
 import io.pbft.etcd.codec.KeyRange;
 import io.pbft.etcd.store.EtcdMachine;
+import io.pbft.etcd.wire.GatewayJson;
+import java.io.ByteArrayOutputStream;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
@@ -185,12 +187,29 @@ class LargeRequestsTest {
 
     @Test
     void responseBeyondTheMemoryLimitFailsAndReleasesItsMemory() {
-        cluster = new LocalCluster(new EtcdMachine(), new FrontEnd.Settings(0, 0, 1, 1, 0, 0, 600_000, 1, 1));
+        cluster = new LocalCluster(new EtcdMachine(), new FrontEnd.Settings(0, 0, 1, 1, 0, 0, 1_200_000, 1, 1));
         cluster.fill(100, 10_000, 0);
         assertFails(EtcdError.RESPONSE_TOO_LARGE, () -> cluster.range(RangeRequest.of(FIRST, END, 0, 0)));
         assertThat(cluster.range(RangeRequest.of(FIRST, END, 50, 0)).kvs()).hasSize(50);
         assertFails(EtcdError.RESPONSE_DROPPED, () -> cluster.txn(List.of(new DeleteRangeRequest(FIRST, END, true))));
         assertThat(cluster.get("k000000").count()).isZero();
+    }
+
+    /** The server's limit for unsent responses is at least this memory, and it closes a connection that exceeds it. */
+    @Test
+    void largestPermittedRangeFitsTheMemoryLimitAsJson() {
+        int memoryBytes = 600_000;
+        cluster = new LocalCluster(new EtcdMachine(), new FrontEnd.Settings(0, 0, 1, 1, 0, 0, memoryBytes, 1, 1));
+        cluster.fill(60, 10_000, 0);
+        List<Object> outcomes = new ArrayList<>();
+        for (long limit = 60; outcomes.stream().noneMatch(RangeResponse.class::isInstance); limit--) {
+            RangeRequest request = RangeRequest.of(FIRST, END, limit, 0);
+            outcomes = cluster.<RangeResponse>start(callback -> cluster.core.range(request, callback));
+            cluster.settle();
+        }
+        ByteArrayOutputStream json = new ByteArrayOutputStream();
+        GatewayJson.write(outcomes.get(0), json);
+        assertThat(json.size()).isBetween(memoryBytes / 2, memoryBytes);
     }
 
     @Test
