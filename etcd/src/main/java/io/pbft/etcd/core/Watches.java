@@ -90,8 +90,10 @@ final class Watches {
 
     void setNotified(boolean enabled) {
         notified = enabled;
-        if (enabled && watchers > 0) {
-            // A revision may have been committed between the last poll and the start of the notifications.
+        if (enabled && !streams.isEmpty()) {
+            // A revision may have been committed since the last poll, or since the read for a watcher that is still
+            // being
+            // created.
             poll();
         }
     }
