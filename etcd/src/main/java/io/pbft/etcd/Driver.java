@@ -293,12 +293,16 @@ final class Driver {
     /** Runs on the executor. */
     private void stop() {
         stopped = true;
-        core.stop();
-        ready.completeExceptionally(new EtcdException(EtcdError.STOPPED));
-        if (hasLeader) {
-            loseLeader();
+        try {
+            core.stop();
+        } finally {
+            // The error that caused the stop, such as a full heap, may have occurred again.
+            ready.completeExceptionally(new EtcdException(EtcdError.STOPPED));
+            if (hasLeader) {
+                loseLeader();
+            }
+            runInputs(Integer.MAX_VALUE);
         }
-        runInputs(Integer.MAX_VALUE);
     }
 
     void close() {

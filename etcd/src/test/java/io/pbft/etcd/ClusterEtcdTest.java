@@ -116,6 +116,32 @@ class ClusterEtcdTest {
     }
 
     @Test
+    void secondErrorWhileStoppingStillEndsHealthAndQueuedCalls() throws Exception {
+        try (ClusterEtcd etcd = frontEnd(cluster.clientConfig(0))) {
+            CompletableFuture<CompletableFuture<?>> queued = new CompletableFuture<>();
+            Watch.Listener failing = new Watch.Listener() {
+                @Override
+                public void onResponse(WatchResponse response) {
+                    queued.complete(etcd.status());
+                    throw new OutOfMemoryError("thrown by a test");
+                }
+
+                @Override
+                public void onError(EtcdException cause) {
+                    throw new OutOfMemoryError("thrown by a test again");
+                }
+            };
+            await(etcd.ready());
+            etcd.watch(failing).send(Watch.WatchCreateRequest.of(utf8("k"), Bytes.EMPTY, 0));
+            await(etcd.crash());
+            // The loop runs this task after the round that failed.
+            await(CompletableFuture.runAsync(() -> {}, loop));
+            assertThat(etcd.hasLeader()).isFalse();
+            assertThat(await(queued)).isCompletedExceptionally();
+        }
+    }
+
+    @Test
     void clusterThatMayContainRelease010IsRejected() {
         ClusterConfig now = cluster.config();
         ClusterConfig first = new ClusterConfig(now.clusterId(), now.replicas(), now.clients(), now.parameters());

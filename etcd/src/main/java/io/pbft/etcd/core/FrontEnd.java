@@ -108,8 +108,11 @@ public final class FrontEnd {
     /** Fails all requests and streams. The front end must not be used afterwards. */
     public void stop() {
         EtcdException stopped = new EtcdException(EtcdError.STOPPED);
-        watches.failAll(stopped);
-        dispatcher.failAll(stopped);
+        try {
+            watches.failAll(stopped);
+        } finally {
+            dispatcher.failAll(stopped);
+        }
     }
 
     public void range(RangeRequest request, Callback<RangeResponse> callback) {

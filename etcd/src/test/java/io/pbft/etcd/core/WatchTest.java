@@ -2,13 +2,16 @@ package io.pbft.etcd.core;
 
 import static io.pbft.crypto.Bytes.utf8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.tuple;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.etcd.api.EtcdError;
+import io.pbft.etcd.api.EtcdException;
 import io.pbft.etcd.api.Kv.DeleteRangeRequest;
 import io.pbft.etcd.api.Kv.PutRequest;
 import io.pbft.etcd.api.Kv.TxnRequest;
+import io.pbft.etcd.api.Watch;
 import io.pbft.etcd.api.Watch.WatchCancelRequest;
 import io.pbft.etcd.api.Watch.WatchCreateRequest;
 import io.pbft.etcd.api.Watch.WatchProgressRequest;
@@ -44,11 +47,45 @@ class WatchTest {
     void revisionJustBeforeTheFirstNotificationIsDeliveredWithoutAHeartbeat() {
         cluster.core.setNotified(false);
         client.send(ALL);
+        putThroughADifferentFrontEnd();
+        cluster.core.setNotified(true);
+        assertThat(client.events()).hasSize(1);
+    }
+
+    @Test
+    void revisionIsDeliveredWithoutAHeartbeatIfNotificationsStartWhileTheWatcherIsCreated() {
+        cluster.core.setNotified(false);
+        client.stream.send(ALL);
+        cluster.core.flush();
+        LocalCluster.Sent status = cluster.sent.remove();
+        Bytes beforeThePut = cluster.execute(status);
+        putThroughADifferentFrontEnd();
+        cluster.core.setNotified(true);
+        cluster.core.answered(status.id(), beforeThePut);
+        assertThat(client.events()).hasSize(1);
+    }
+
+    private void putThroughADifferentFrontEnd() {
         TxnRequest put = new TxnRequest(List.of(), List.of(PutRequest.of(utf8("k"), utf8("v"), 0)), List.of());
         Bytes command = Command.batch(List.of(CallCodec.encode(new Call.Txn(put, true))));
         cluster.execute(new LocalCluster.Sent(0, Effects.Mode.ORDERED, command));
-        cluster.core.setNotified(true);
-        assertThat(client.events()).hasSize(1);
+    }
+
+    @Test
+    void stopFailsPendingCallsEvenIfAListenerThrows() {
+        IllegalStateException thrown = new IllegalStateException("thrown by a test");
+        cluster.core.watch(new Watch.Listener() {
+            @Override
+            public void onResponse(WatchResponse response) {}
+
+            @Override
+            public void onError(EtcdException error) {
+                throw thrown;
+            }
+        });
+        List<Object> outcome = cluster.start(cluster.core::status);
+        assertThatThrownBy(cluster.core::stop).isSameAs(thrown);
+        assertThat(outcome).containsExactly(EtcdError.STOPPED);
     }
 
     @Test
