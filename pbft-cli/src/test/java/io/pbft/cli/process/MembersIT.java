@@ -3,51 +3,17 @@ package io.pbft.cli.process;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.pbft.cli.CommandRun;
 import io.pbft.cli.PbftProcess;
-import io.pbft.cli.cluster.ClusterFolder;
 import io.pbft.cli.support.Json;
 import io.pbft.replica.server.net.FreePorts;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.StreamSupport;
-import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.io.TempDir;
 
 /** Changes replicas, their keys and the parameters under continuous load. */
-class MembersIT {
-    @TempDir
-    private Path temp;
-
-    private Path dir;
-    private PbftProcess up;
-    private PbftProcess load;
-
-    @BeforeEach
-    void startClusterAndLoad() throws Exception {
-        dir = temp.resolve("cluster");
-        new ClusterFolder(dir).create(new ClusterFolder.Plan("127.0.0.1", FreePorts.on("127.0.0.1", 4), 3));
-        up = PbftProcess.start("up", "--dir", dir);
-        up.awaitErr(line -> line.startsWith("4 replicas are up"));
-        load = PbftProcess.start("bench", "--dir", dir, "--clients", 2, "--outstanding", 2, "--seconds", 120);
-    }
-
-    @AfterEach
-    void stop() {
-        load.close();
-        up.close();
-    }
-
-    private String run(Object... words) {
-        CommandRun run = CommandRun.of(words);
-        assertThat(run.exit()).as(List.of(words) + ": " + run.err()).isZero();
-        return run.out().strip();
-    }
-
+class MembersIT extends ClusterUnderLoad {
     /** Some replicas enter the new era shortly after the command has returned. */
     private void awaitAllIn(long era) {
         long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(PbftProcess.PATIENCE_SECONDS);

@@ -4,25 +4,19 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.pbft.cli.PbftProcess;
-import io.pbft.cli.cluster.ClusterFolder;
 import io.pbft.replica.server.ReplicaStatus;
 import io.pbft.replica.server.admin.AdminEndpoint;
-import io.pbft.replica.server.net.FreePorts;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.HttpURLConnection;
 import java.net.URI;
-import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
-import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
-import org.junit.jupiter.api.io.TempDir;
 
 /**
  * Pauses replica processes for three seconds under load, like a long garbage collection. A resumed replica must not
@@ -30,31 +24,8 @@ import org.junit.jupiter.api.io.TempDir;
  */
 @EnabledOnOs(OS.LINUX)
 @Tag("slow")
-class PauseIT {
+class PauseIT extends ClusterUnderLoad {
     private static final ObjectMapper JSON = new ObjectMapper();
-
-    @TempDir
-    private Path temp;
-
-    private Path dir;
-    private PbftProcess up;
-    private PbftProcess load;
-
-    @BeforeEach
-    void startClusterAndLoad() throws Exception {
-        dir = temp.resolve("cluster");
-        new ClusterFolder(dir).create(new ClusterFolder.Plan("127.0.0.1", FreePorts.on("127.0.0.1", 4), 2));
-        up = PbftProcess.start("up", "--dir", dir);
-        up.awaitErr(line -> line.startsWith("4 replicas are up"));
-        load = PbftProcess.start("bench", "--dir", dir, "--clients", 2, "--outstanding", 2, "--seconds", 60);
-        awaitProgress(0);
-    }
-
-    @AfterEach
-    void stop() {
-        load.close();
-        up.close();
-    }
 
     private ReplicaStatus status(int replica) throws IOException {
         int port = AdminEndpoint.locate(dir.resolve("replica-" + replica).resolve("admin.json"))
@@ -94,6 +65,7 @@ class PauseIT {
 
     @Test
     void pausedReplicaDoesNotTimeOutAndPausedPrimaryIsReplaced() throws Exception {
+        awaitProgress(0);
         long view = status(0).view();
         int primary = (int) (view % 4);
         int backup = (primary + 2) % 4;
