@@ -15,6 +15,14 @@ class OnceFailedTest {
             + "pipelineDepth=6,requestTimeoutMillis=330,statusIntervalMillis=60,viewChangeTimeoutMaxMillis=3000,"
             + "viewChangeTimeoutMillis=600,window=13";
 
+    /** All sources of a state transfer were in their longest backoff when the network healed. */
+    private static final String ALL_SOURCES_IN_BACKOFF = "--seed 1 --clients 2 --workload append --think 54742us"
+            + " --read-share 0.26 --latency 200us..4787us --drop 0.52 --drop-type state_nodes=1 --gst 39315720us"
+            + " --crash 2@0ms --restart 2@821141us --crash 3@804169us --crash 0@1185791us --restart 0@1235791us"
+            + " --crash 1@1185791us --restart 1@1235791us --parameters batchOperationsMax=11,checkpointInterval=3,"
+            + "fairnessTimeoutMillis=1480,pipelineDepth=5,requestTimeoutMillis=370,statusIntervalMillis=50,"
+            + "viewChangeTimeoutMaxMillis=2400,viewChangeTimeoutMillis=320,window=9";
+
     /**
      * A replica prepared a batch beyond its old window while fetching the state for the new window, and crashed. It
      * restarted with the old window and lost its votes beyond it.
@@ -257,6 +265,7 @@ class OnceFailedTest {
     @ParameterizedTest
     @ValueSource(
             strings = {
+                ALL_SOURCES_IN_BACKOFF,
                 CHECKPOINT_GONE,
                 INSTALLED_ON_THE_WAY,
                 PASSED_OVER_AND_FOUND,

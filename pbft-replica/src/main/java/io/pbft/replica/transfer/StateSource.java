@@ -16,6 +16,9 @@ final class StateSource {
     /** A new round-trip sample has a weight of one eighth in the moving average, as in RFC 6298. */
     static final int MEAN_WEIGHT = 8;
 
+    /** The maximum number of timed-out requests whose responses are still accepted. */
+    private static final int LATE_REQUESTS_MAX = 2 * StateSync.REQUESTS_PER_SOURCE_MAX;
+
     /**
      * A request to a source.
      *
@@ -41,7 +44,7 @@ final class StateSource {
     final int replica;
     final List<Asked> asked = new ArrayList<>();
 
-    /** Requests that have timed out, oldest first. Their responses are still accepted. */
+    /** Probes and requests that have timed out, oldest first. Their responses are still accepted. */
     final Deque<Asked> late = new ArrayDeque<>();
 
     boolean banned;
@@ -70,6 +73,13 @@ final class StateSource {
 
     StateSource(int replica) {
         this.replica = replica;
+    }
+
+    void addLate(Asked request) {
+        late.add(request);
+        if (late.size() > LATE_REQUESTS_MAX) {
+            late.removeFirst();
+        }
     }
 
     void measured(long ticks) {

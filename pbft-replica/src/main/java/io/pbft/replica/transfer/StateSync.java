@@ -45,6 +45,11 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Bans and timeouts are reported with the ID of the source.
  *
+ * <p><b>Probes</b> (rule: stalled transfers probe). After a long outage, every correct source is in a long backoff.
+ * While no node arrives, the replica therefore requests one node per {@link #PATIENCE_MILLIS} from such
+ * sources in rotation. A probe counts as a request that has already timed out. It reserves no node and leaves the backoff
+ * unchanged, so a silent source delays nothing, and a response has the same effect as any late response.
+ *
  * <p><b>Limits.</b> A request names as many nodes as are expected to fit into {@link #REQUEST_BYTES}. A response
  * exceeds {@link StateServer#ANSWER_BYTES} by at most one node. At most {@link #REQUESTS_MAX} requests are in flight.
  *
@@ -97,9 +102,6 @@ public final class StateSync {
     /** The request timeout for nearby sources, in typical round trips. */
     static final int LATE_FACTOR = 8;
 
-    /** The maximum number of timed-out requests per source whose responses are still accepted. */
-    private static final int LATE_REQUESTS_MAX = 2 * REQUESTS_PER_SOURCE_MAX;
-
     /** The delay before retrying a source that does not have the checkpoint. */
     static final int LACKS_MILLIS = 100;
 
@@ -117,6 +119,12 @@ public final class StateSync {
 
     /** The maximum number of times that a source's backoff doubles. */
     private static final int REST_DOUBLINGS_MAX = 6;
+
+    /**
+     * A backoff of up to this many doublings is not probed. The source may only be distant, and a probe would make its
+     * response useless as a sample of the round trip.
+     */
+    private static final int UNPROBED_DOUBLINGS = 2;
 
     /** Receives the events of a transfer. */
     public interface Notes {
@@ -157,6 +165,12 @@ public final class StateSync {
 
     /** The tick at which a stall will be reported. */
     private long stillDue;
+
+    /** The earliest tick of the next probe. */
+    private long probeDue;
+
+    /** The index of the source that was probed last. */
+    private int probed;
 
     private long nodesReceived;
     private long nodeBytesReceived;
@@ -227,6 +241,7 @@ public final class StateSync {
         }
         if (install == null) {
             startedTick = tick;
+            probeDue = tick + patienceTicks;
         }
         missed.clear();
         stillDue = tick + stillTicks;
@@ -327,6 +342,7 @@ public final class StateSync {
             source.gave = current.seq();
             source.gives = true;
             stillDue = tick + stillTicks;
+            probeDue = tick + patienceTicks;
             nodesReceived++;
             nodeBytesReceived += node.content().size();
             source.bytes += node.content().size();
@@ -383,7 +399,28 @@ public final class StateSync {
         if (sources.stream().allMatch(source -> source.banned)) {
             sources.forEach(source -> source.banned = false);
         }
+        if (tick >= probeDue) {
+            probe(current);
+        }
         proceed();
+    }
+
+    /** Requests one missing node, which may already be in flight, from the next source in a long backoff. */
+    private void probe(StateInstall current) {
+        probeDue = tick + patienceTicks;
+        for (int i = 0; i < sources.size(); i++) {
+            probed = (probed + 1) % sources.size();
+            StateSource source = sources.get(probed);
+            if (source.banned || source.restsUntil - tick <= patienceTicks << UNPROBED_DOUBLINGS) {
+                continue;
+            }
+            List<Bytes> wanted = new ArrayList<>(current.missing(missed.except(Set.of()), PATHS_PER_REQUEST_MAX));
+            List<Bytes> paths = missed.take(source.replica, wanted, 1);
+            if (!paths.isEmpty()) {
+                source.addLate(send(source, current, paths));
+                return;
+            }
+        }
     }
 
     private void sayLost(StateInstall current, StateInstall.Gap gap) {
@@ -424,10 +461,7 @@ public final class StateSync {
     }
 
     private void late(StateSource source, StateInstall current, long patience) {
-        source.late.addAll(source.asked);
-        while (source.late.size() > LATE_REQUESTS_MAX) {
-            source.late.removeFirst();
-        }
+        source.asked.forEach(source::addLate);
         release(source);
         if (source.answersLate && source.misses <= 1) {
             // The source is alive and has already been reported as slow.
@@ -541,13 +575,17 @@ public final class StateSync {
             if (paths.isEmpty()) {
                 continue;
             }
-            Set<Bytes> these = new TreeSet<>(paths);
-            boolean again =
-                    source.late.removeIf(request -> request.paths().stream().anyMatch(these::contains));
-            source.asked.add(new StateSource.Asked(current.seq(), paths, tick, again));
+            source.asked.add(send(source, current, paths));
             underWay.addAll(paths);
-            outbox.send(NodeId.replica(source.replica), new StateFetch(current.seq(), paths));
         }
+    }
+
+    /** Sends a request, which replaces the timed-out requests to the same source that it overlaps. */
+    private StateSource.Asked send(StateSource source, StateInstall current, List<Bytes> paths) {
+        Set<Bytes> these = new TreeSet<>(paths);
+        boolean again = source.late.removeIf(request -> request.paths().stream().anyMatch(these::contains));
+        outbox.send(NodeId.replica(source.replica), new StateFetch(current.seq(), paths));
+        return new StateSource.Asked(current.seq(), paths, tick, again);
     }
 
     /** Estimates the remaining time of the current phase from its rate so far. */

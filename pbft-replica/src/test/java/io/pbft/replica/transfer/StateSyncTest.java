@@ -136,6 +136,29 @@ class StateSyncTest extends StateSyncBench {
         isInstalled(SEQ);
     }
 
+    /** Source 0 never has the state, so its prompt responses must not keep the silent sources in their backoff. */
+    @Test
+    void stalledTransferProbesSilentSourcesInRotation() {
+        int[] lost = {0};
+        lies.set(0, message -> new StateNodes(SEQ, false, List.of()));
+        for (int id = 1; id < 3; id++) {
+            lies.set(id, message -> {
+                lost[0]++;
+                return new StateFetch(0, List.of());
+            });
+        }
+        fetch(SEQ);
+        int probeTicks = StateSync.PATIENCE_MILLIS / TICK_MILLIS;
+        for (int i = 0; i < 80 * probeTicks; i++) {
+            tick();
+        }
+        assertThat(notes).as("timeouts, which still double the backoff").hasSizeLessThanOrEqualTo(2 * 7);
+        assertThat(lost[0]).isLessThanOrEqualTo(80 + notes.size());
+        lies.set(2, UnaryOperator.identity());
+        run(3 * probeTicks);
+        isInstalled(SEQ);
+    }
+
     @Test
     void unrequestedNodesDoNotStallTheTransfer() {
         lies.set(0, message -> {
@@ -201,8 +224,8 @@ class StateSyncTest extends StateSyncBench {
         fetch(SEQ);
         runWithDelay(Set.of(0, 1, 2), 40, 2_000);
         isInstalled(SEQ);
-        // Only the first request to each source times out, because the round trip is known afterwards.
-        assertThat(notes).hasSizeBetween(1, 3).doesNotHaveDuplicates();
+        // Only the first request times out, because the round trip is known afterwards and no probe obscures it.
+        assertThat(notes).hasSize(1);
     }
 
     /** Each response arrives long after its request timed out and was possibly repeated. */
