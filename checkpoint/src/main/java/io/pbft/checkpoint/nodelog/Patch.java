@@ -66,7 +66,7 @@ final class Patch {
         return true;
     }
 
-    /** Keeps the {@linkplain StoredNode#parts parts} that both bodies have, and returns whether the others fit. */
+    /** Adds the {@linkplain StoredNode#parts parts} that differ between the bodies, and returns whether they fit. */
     private boolean addChangedParts(int[] old, int[] now) {
         int nextOld = 0;
         int nextNew = 0;

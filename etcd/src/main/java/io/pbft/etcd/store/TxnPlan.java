@@ -28,7 +28,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Chooses the branches of a transaction and checks the chosen operations, so that executing them cannot fail. As in
  * etcd, all comparisons and checks see the store before the transaction, including those of nested transactions. The
- * plan {@linkplain Budget#pay pays} for the entries that it reads, and for those that the execution will add. Not
+ * plan {@linkplain Budget#pay pays} for the entries that it reads and the entries that the execution will add. Not
  * thread-safe.
  */
 final class TxnPlan {
