@@ -8,28 +8,36 @@ import io.pbft.guest.wire.GuestLimits;
 import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
 import java.nio.charset.StandardCharsets;
+import java.util.Arrays;
 import java.util.Collections;
-import java.util.Map;
+import java.util.List;
 import java.util.NavigableMap;
-import java.util.Objects;
 import java.util.TreeMap;
 import java.util.function.IntFunction;
 
 /**
- * An image that reads its files on demand from chunks of equal size. The concatenated chunks contain the length of the
- * index, the index, and the contents of the files. The chunks are untrusted. Not thread-safe.
+ * An image that reads its files on demand from blocks of equal size. The concatenated blocks contain the length of the
+ * index, the index, and the contents of the files. The blocks are untrusted. Not thread-safe.
  */
 public final class PackedImage implements Image {
+    /** The unit of reading. It is smaller than the chunks of an upload, because loading a page fetches whole blocks. */
+    public static final int BLOCK_BYTES = 8 << 10;
+
+    public static final int BLOCKS_PER_CHUNK = CHUNK_BYTES / BLOCK_BYTES;
+
     static final int ENTRIES_MAX = 20_000;
     static final int INDEX_BYTES_MAX = 2 << 20;
 
     private static final int MODE_MAX = 07777;
 
-    private final IntFunction<Bytes> chunks;
+    private final IntFunction<Bytes> blocks;
     private final NavigableMap<String, Entry> entries = new TreeMap<>();
-    private final Map<String, Long> positions = new TreeMap<>();
+    /** The paths in order, and the position of each one's contents. They need much less heap than a second map. */
+    private final String[] paths;
 
-    /** The most recently used chunk, because neighboring pages are often loaded one after another. */
+    private final long[] positions;
+
+    /** The most recently used block, because neighboring pages are often loaded one after another. */
     private Bytes recent = Bytes.EMPTY;
 
     private int recentIndex = -1;
@@ -37,13 +45,14 @@ public final class PackedImage implements Image {
     /**
      * Reads and validates the index.
      *
-     * @throws RuntimeException if the chunks are not a valid image. The message is deterministic
+     * @param count the number of chunks
+     * @throws RuntimeException if the blocks are not a valid image. The message is deterministic
      */
-    public PackedImage(int count, IntFunction<Bytes> chunks) {
-        this.chunks = chunks;
+    public PackedImage(int count, IntFunction<Bytes> blocks) {
+        this.blocks = blocks;
         long size = (long) count * CHUNK_BYTES;
         require(count > 0, "it is empty");
-        int indexBytes = chunks.apply(0).getInt(0);
+        int indexBytes = blocks.apply(0).getInt(0);
         require(
                 indexBytes >= 0 && indexBytes <= Math.min(INDEX_BYTES_MAX, size - Integer.BYTES),
                 "its index is too long");
@@ -51,10 +60,22 @@ public final class PackedImage implements Image {
         copy(Integer.BYTES, index, 0, indexBytes);
         long contents = (long) Integer.BYTES + indexBytes;
         WireReader in = new WireReader(index);
-        for (int left = in.count("entries", ENTRIES_MAX, 1); left > 0; left--) {
-            readEntry(in, contents, size - contents);
+        positions = new long[in.count("entries", ENTRIES_MAX, 1)];
+        for (int i = 0; i < positions.length; i++) {
+            positions[i] = contents + readEntry(in, size - contents);
         }
         in.end();
+        paths = entries.keySet().toArray(String[]::new);
+    }
+
+    /** Returns the image that consists of these chunks. */
+    static PackedImage of(List<Bytes> chunks) {
+        return new PackedImage(
+                chunks.size(), index -> block(chunks.get(index / BLOCKS_PER_CHUNK), index % BLOCKS_PER_CHUNK));
+    }
+
+    public static Bytes block(Bytes chunk, int index) {
+        return chunk.slice(index * BLOCK_BYTES, (index + 1) * BLOCK_BYTES);
     }
 
     static void putEntry(WireWriter out, String path, Entry entry, long offset) {
@@ -71,7 +92,8 @@ public final class PackedImage implements Image {
         out.i64(offset);
     }
 
-    private void readEntry(WireReader in, long contents, long contentBytes) {
+    /** Adds the next entry, and returns the offset of its contents. */
+    private long readEntry(WireReader in, long contentBytes) {
         String path = path(in);
         Type type = switch (in.u8("type", 2)) {
             case 0 -> Type.FILE;
@@ -90,14 +112,15 @@ public final class PackedImage implements Image {
         Entry parent = entries.get(path.substring(0, slash));
         require(slash == 0 || (parent != null && parent.type() == Type.DIRECTORY), "a directory is missing");
         entries.put(path, entry);
-        positions.put(path, contents + offset);
+        return offset;
     }
 
     private static String path(WireReader in) {
         String path =
                 new String(in.bytes("path", GuestLimits.WORD_BYTES_MAX).toByteArray(), StandardCharsets.ISO_8859_1);
         require(path.indexOf('\0') < 0, "a path contains a NUL character");
-        return path;
+        // Most targets are empty, and share one string.
+        return path.isEmpty() ? "" : path;
     }
 
     private static void require(boolean valid, String problem) {
@@ -113,16 +136,16 @@ public final class PackedImage implements Image {
 
     @Override
     public void read(String path, long position, byte[] target, int offset, int length) {
-        copy(Objects.requireNonNull(positions.get(path)) + position, target, offset, length);
+        copy(positions[Arrays.binarySearch(paths, path)] + position, target, offset, length);
     }
 
     private void copy(long position, byte[] target, int offset, int length) {
         for (int done = 0; done < length; ) {
-            int index = (int) ((position + done) / CHUNK_BYTES);
-            int from = (int) ((position + done) % CHUNK_BYTES);
-            int count = Math.min(length - done, CHUNK_BYTES - from);
+            int index = (int) ((position + done) / BLOCK_BYTES);
+            int from = (int) ((position + done) % BLOCK_BYTES);
+            int count = Math.min(length - done, BLOCK_BYTES - from);
             if (index != recentIndex) {
-                recent = chunks.apply(index);
+                recent = blocks.apply(index);
                 recentIndex = index;
             }
             recent.view(from, from + count).copyTo(target, offset + done);

@@ -188,7 +188,6 @@ public final class RootFileSystem {
 
     /** Returns these files as an image, for a guest that runs outside a cluster. */
     public Image toImage() {
-        List<Bytes> chunks = pack();
-        return new PackedImage(chunks.size(), chunks::get);
+        return PackedImage.of(pack());
     }
 }

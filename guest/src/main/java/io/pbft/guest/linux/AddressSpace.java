@@ -28,8 +28,8 @@ final class AddressSpace implements PageSource {
     static final long LOWEST = 0x10000;
     static final long MAP_END = Memory.SIZE - (128 << 20);
     static final int READ_WRITE = Memory.READ | Memory.WRITE;
-    /** The most memory that one call copies or moves, which bounds the duration of that call. */
-    static final int COPY_MAX = 4 << 20;
+    /** The most memory that one call copies or moves, which bounds its duration and the pages that it changes. */
+    static final int COPY_MAX = 1 << 20;
 
     private static final int MAP_PRIVATE = 2;
     private static final int MAP_FIXED = 0x10;

@@ -2,7 +2,7 @@ package io.pbft.guest.linux;
 
 import java.util.Arrays;
 
-/** A FIFO queue of bytes. Operations take amortized linear time, and a large queue uses at most twice its size. */
+/** A FIFO queue of bytes. Operations take amortized linear time, and a large queue wastes at most a fifth of its array. */
 final class ByteQueue {
     private static final int RETAINED = 1024;
 
@@ -16,7 +16,7 @@ final class ByteQueue {
 
     void add(byte[] bytes, int length) {
         if (length > data.length - end) {
-            resize(size() * 3 / 2 + length);
+            resize(size() + size() / 8 + length);
         }
         System.arraycopy(bytes, 0, data, end, length);
         end += length;
@@ -28,8 +28,8 @@ final class ByteQueue {
 
     void remove(int count) {
         start += count;
-        if (data.length > RETAINED && size() < data.length / 2) {
-            resize(size() * 3 / 2);
+        if (data.length > RETAINED && data.length > size() + size() / 4) {
+            resize(size() + size() / 8);
         } else if (start == end) {
             start = 0;
             end = 0;

@@ -7,6 +7,7 @@ import java.util.BitSet;
 import java.util.Collection;
 import java.util.SortedMap;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
 
 /**
@@ -14,37 +15,41 @@ import java.util.function.UnaryOperator;
  * directions cannot disagree. An encoder writes and returns each argument. A decoder ignores it and returns the stored value.
  */
 final class Coder {
-    static final int PART_BYTES = 16 << 10;
+    private static final int PART_BYTES = 16 << 10;
 
     final boolean decoding;
-    private final ByteBuffer buffer;
-    private final Consumer<byte[]> parts;
+    private final ByteBuffer buffer = ByteBuffer.allocate(PART_BYTES);
+    /** Empties an encoder's buffer, or refills a decoder's. */
+    private final Consumer<ByteBuffer> exchange;
 
-    private Coder(boolean decoding, ByteBuffer buffer, Consumer<byte[]> parts) {
+    private Coder(boolean decoding, Consumer<ByteBuffer> exchange) {
         this.decoding = decoding;
-        this.buffer = buffer;
-        this.parts = parts;
+        this.exchange = exchange;
+        buffer.limit(decoding ? 0 : PART_BYTES);
     }
 
     /** Returns an encoder that emits parts of up to {@link #PART_BYTES}, so that it never holds the whole encoding. */
     static Coder encoder(Consumer<byte[]> parts) {
-        return new Coder(false, ByteBuffer.allocate(PART_BYTES), parts);
+        return new Coder(false, buffer -> {
+            byte[] part = new byte[buffer.position()];
+            buffer.get(0, part).clear();
+            parts.accept(part);
+        });
     }
 
-    static Coder decoder(byte[] encoded) {
-        return new Coder(true, ByteBuffer.wrap(encoded), part -> {});
+    /** Returns a decoder that requests an encoder's parts one at a time. */
+    static Coder decoder(Supplier<byte[]> parts) {
+        return new Coder(true, buffer -> buffer.clear().put(parts.get()).flip());
     }
 
     /** Emits the bytes that an encoder has buffered. */
     void flush() {
-        byte[] part = new byte[buffer.position()];
-        buffer.get(0, part).clear();
-        parts.accept(part);
+        exchange.accept(buffer);
     }
 
     long number(long value) {
         if (decoding) {
-            return buffer.getLong();
+            return reserve(Long.BYTES).getLong();
         }
         reserve(Long.BYTES).putLong(value);
         return value;
@@ -52,7 +57,7 @@ final class Coder {
 
     int integer(int value) {
         if (decoding) {
-            return buffer.getInt();
+            return reserve(Integer.BYTES).getInt();
         }
         reserve(Integer.BYTES).putInt(value);
         return value;
@@ -68,17 +73,17 @@ final class Coder {
 
     byte[] bytes(byte[] value) {
         int length = integer(value.length);
-        if (decoding) {
-            byte[] stored = new byte[length];
-            buffer.get(stored);
-            return stored;
-        }
+        byte[] bytes = decoding ? new byte[length] : value;
         for (int done = 0; done < length; ) {
             int count = Math.min(length - done, reserve(1).remaining());
-            buffer.put(value, done, count);
+            if (decoding) {
+                buffer.get(bytes, done, count);
+            } else {
+                buffer.put(bytes, done, count);
+            }
             done += count;
         }
-        return value;
+        return bytes;
     }
 
     String text(String value) {
@@ -123,9 +128,10 @@ final class Coder {
         }
     }
 
+    /** A number never spans two parts, so a decoder changes parts at the same places as the encoder did. */
     private ByteBuffer reserve(int length) {
         if (buffer.remaining() < length) {
-            flush();
+            exchange.accept(buffer);
         }
         return buffer;
     }

@@ -15,7 +15,7 @@ final class Epoll extends OpenFile {
     private static final int ONE_SHOT = 1 << 30;
     private static final int EDGE_TRIGGERED = 1 << 31;
     private static final int EVENT_BYTES = 16;
-    private static final int ITEMS_MAX = 16_384;
+    private static final int ITEMS_MAX = 2 * Descriptors.MAX;
     private static final int WATCHERS_MAX = Scheduler.THREADS_MAX;
 
     /** The registration of one descriptor. */

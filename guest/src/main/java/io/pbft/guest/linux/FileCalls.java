@@ -30,8 +30,8 @@ final class FileCalls {
     private static final long UTIME_OMIT = (1 << 30) - 2;
     /** The cost after which {@code getdents} returns the entries that it has found so far. */
     private static final int LISTING_CHARGE_MAX = 100_000;
-    /** Each open directory retains its path, so this limits the size of the descriptor table. */
-    private static final int DIRECTORY_PATH_MAX = 1024;
+    /** Each open directory retains its path, so their number is limited separately. */
+    private static final int OPEN_DIRECTORIES_MAX = 256;
 
     private final Kernel kernel;
     private String workingDirectory = "/";
@@ -86,7 +86,7 @@ final class FileCalls {
             require(node.type == FileType.DIRECTORY || (flags & O_DIRECTORY) == 0, ENOTDIR);
             require(node.type != FileType.SYMLINK, Errno.ELOOP);
             require(node.type != FileType.DIRECTORY || !(modify || create), EISDIR);
-            require(node.type != FileType.DIRECTORY || path.length() <= DIRECTORY_PATH_MAX, Errno.ENAMETOOLONG);
+            require(node.type != FileType.DIRECTORY || kernel.files.openDirectories < OPEN_DIRECTORIES_MAX, Errno.EMFILE);
             node = modify ? kernel.files.writable(path, !truncate) : node;
             if (truncate && node.type == FileType.FILE) {
                 resize(node, 0);

@@ -13,6 +13,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.BitSet;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
@@ -27,18 +28,17 @@ import org.jspecify.annotations.Nullable;
 final class FileSystem {
     static final int PATH_MAX = 4095;
     static final int BLOCK = 4096;
-    /** The largest file of the image that can be modified. The first modification copies the whole file. */
-    private static final int COPY_MAX = 4 << 20;
     /** The limit for the names and nodes of the writable layer, which every snapshot encodes. */
     private static final int METADATA_MAX = 1 << 20;
 
     private static final int ENTRY_BYTES = 96;
-    private static final int DELETES_PER_SNAPSHOT = 16_384;
+    private static final int DELETES_PER_SNAPSHOT = 4_096;
     private static final int RESOLVE_STEPS_MAX = 512;
     private static final Node WHITEOUT = new Node(0, FileType.WHITEOUT, 0, "");
 
     long limitBytes;
     long usedBytes;
+    int openDirectories;
 
     private final Store store;
     private Image image;
@@ -105,12 +105,23 @@ final class FileSystem {
         }
     }
 
-    /** Switches to an image while no file is open or mapped, and creates the directories that writable files need in it. */
-    void mount(Image next, long limit) {
+    /**
+     * Switches to an image while no file is open or mapped, and creates the directories that writable files need in it.
+     * Returns false if they exceed the limit on names.
+     */
+    boolean mount(Image next, long limit) {
         limitBytes = limit;
+        // The cost must not depend on whether this replica happens to have indexed the image already.
+        charge += 200L * next.entries().size();
         if (next != image) {
             image = next;
             indexImage();
+        }
+        for (String path : new ArrayList<>(upper.keySet())) {
+            if (find(path) == null && !lower.containsKey(path)) {
+                // The whiteout no longer hides anything.
+                bind(path, null);
+            }
         }
         for (String path : new ArrayList<>(upper.keySet())) {
             for (String child = path; find(child) != null && !child.equals("/"); child = parent(child)) {
@@ -118,10 +129,13 @@ final class FileSystem {
                 if (directory != null && directory.type == FileType.DIRECTORY) {
                     break;
                 }
+                if (!fitsMetadata(parent(child).length())) {
+                    return false;
+                }
                 bind(parent(child), newNode(FileType.DIRECTORY, 0755, ""));
             }
         }
-        takeCharge();
+        return true;
     }
 
     long takeCharge() {
@@ -249,7 +263,11 @@ final class FileSystem {
     }
 
     private void reserveMetadata(long bytes) {
-        require(metadataBytes + ENTRY_BYTES + bytes <= METADATA_MAX, ENOSPC);
+        require(fitsMetadata(bytes), ENOSPC);
+    }
+
+    private boolean fitsMetadata(long bytes) {
+        return metadataBytes + ENTRY_BYTES + bytes <= METADATA_MAX;
     }
 
     /** Returns the node at a path, after copying it to the writable layer if necessary. */
@@ -259,7 +277,7 @@ final class FileSystem {
             return original;
         }
         long length = keepContent && original.type == FileType.FILE ? original.size : 0;
-        require(length <= COPY_MAX, Errno.EROFS);
+        require(length <= AddressSpace.COPY_MAX, Errno.EROFS);
         require(usedBytes + length <= limitBytes, ENOSPC);
         Node copy = create(path, original.type, original.mode, original.type == FileType.FILE ? "" : original.text, 0);
         write(copy, 0, read(original, 0, (int) length));
@@ -272,6 +290,9 @@ final class FileSystem {
     }
 
     void unlink(String path) {
+        if (!upper.containsKey(path)) {
+            reserveMetadata(path.length());
+        }
         bind(path, lower.containsKey(path) ? WHITEOUT : null);
     }
 
@@ -282,7 +303,12 @@ final class FileSystem {
         moved.put(from, writable(from, true));
         charge += moved.size() * 100L;
         moved.values().removeIf(node -> node.type == FileType.WHITEOUT);
-        reserveMetadata((long) moved.size() * Math.max(0, to.length() - from.length()));
+        long growth = 0;
+        for (String path : moved.keySet()) {
+            // A path of the image leaves a whiteout behind.
+            growth += Math.max(0, to.length() - from.length()) + (lower.containsKey(path) ? ENTRY_BYTES + path.length() : 0);
+        }
+        reserveMetadata(growth);
         moved.forEach((path, node) -> {
             bind(to + path.substring(from.length()), node);
             unlink(path);
@@ -309,6 +335,7 @@ final class FileSystem {
     }
 
     void countOpen(Node node, int change) {
+        openDirectories += node.type == FileType.DIRECTORY ? change : 0;
         if (!node.inImage()) {
             node.opens += change;
             freeIfUnused(node);
@@ -331,8 +358,10 @@ final class FileSystem {
         if (size < node.size) {
             int kept = (int) ((size + BLOCK - 1) / BLOCK);
             charge += node.size / BLOCK / 8;
-            dirtyBlocks -= node.dirty.tailMap(kept).size();
-            node.dirty.tailMap(kept).clear();
+            if (!node.dirty.isEmpty()) {
+                dirtyBlocks -= node.dirty.tailMap(kept).size();
+                node.dirty.tailMap(kept).clear();
+            }
             BitSet dropped = (BitSet) node.stored.clone();
             dropped.clear(0, kept);
             if (!dropped.isEmpty()) {
@@ -405,6 +434,7 @@ final class FileSystem {
         byte[] block = node.dirty.get(index);
         if (block == null) {
             block = block(node, index).clone();
+            node.dirty = node.dirty.isEmpty() ? new TreeMap<>() : node.dirty;
             node.dirty.put(index, block);
             dirtyBlocks++;
             charge += 1000;
@@ -423,18 +453,20 @@ final class FileSystem {
     private void flush() {
         for (Node node : nodes.values()) {
             BitSet unused = garbage.getOrDefault(node.id, new BitSet(0));
+            node.stored = node.dirty.isEmpty() ? node.stored : (BitSet) node.stored.clone();
             node.dirty.forEach((index, block) -> {
                 store.put(key(node.id, index), block);
                 node.stored.set(index);
                 unused.clear(index);
             });
-            node.dirty.clear();
+            node.dirty = Collections.emptyNavigableMap();
         }
+        // A snapshot may delete more blocks than it writes, so that garbage cannot accumulate.
+        long deletes = DELETES_PER_SNAPSHOT + dirtyBlocks;
         dirtyBlocks = 0;
-        int deletes = 0;
         for (Map.Entry<Long, BitSet> entry : garbage.entrySet()) {
             BitSet blocks = entry.getValue();
-            for (; !blocks.isEmpty() && deletes < DELETES_PER_SNAPSHOT; deletes++) {
+            for (; !blocks.isEmpty() && deletes > 0; deletes--) {
                 store.delete(key(entry.getKey(), blocks.length() - 1));
                 blocks.clear(blocks.length() - 1);
             }
@@ -448,6 +480,7 @@ final class FileSystem {
         }
         limitBytes = coder.number(limitBytes);
         usedBytes = coder.number(usedBytes);
+        openDirectories = coder.integer(openDirectories);
         nextId = coder.number(nextId);
         metadataBytes = coder.number(metadataBytes);
         coder.map(

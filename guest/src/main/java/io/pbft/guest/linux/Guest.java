@@ -5,6 +5,7 @@ import io.pbft.guest.cpu.Processor;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
@@ -48,13 +49,9 @@ public final class Guest {
     /** Like {@link #restore(Image, Store)}, but reuses a CPU and with it the code that the CPU has translated. */
     public static Guest restore(Image image, Store store, Processor processor) {
         Guest guest = new Guest(image, store, processor);
-        List<byte[]> parts = new ArrayList<>();
-        for (byte[] part; (part = store.get(partKey(parts.size()))) != null; ) {
-            parts.add(part);
-        }
-        ByteBuffer encoded = ByteBuffer.allocate(parts.size() * Coder.PART_BYTES);
-        parts.forEach(encoded::put);
-        guest.kernel.code(Coder.decoder(encoded.array()));
+        int[] parts = {0};
+        guest.kernel.code(Coder.decoder(
+                () -> Objects.requireNonNull(store.get(partKey(parts[0]++)), "The snapshot is incomplete")));
         return guest;
     }
 
@@ -62,11 +59,13 @@ public final class Guest {
      * Replaces the process, if any, without running guest code. Writable files and the log are retained, memory is discarded,
      * and connections end. A program that cannot be loaded results in an {@link #exit()}. If the image is a different one,
      * the caller must take a snapshot before it restores the guest again.
+     *
+     * @return the cost in instructions
      */
-    public void start(Image image, Program program, long timeMillis, byte[] seed) {
+    public long start(Image image, Program program, long timeMillis, byte[] seed) {
         kernel.advance(timeMillis, seed);
         kernel.start(image, program);
-        kernel.settle();
+        return kernel.settle();
     }
 
     /**
@@ -110,7 +109,7 @@ public final class Guest {
         return kernel.network.connectFromOutside(id, port, client);
     }
 
-    /** Returns how many bytes {@link #send} accepts. Only sending or the end of the connection lowers the number. */
+    /** Returns how many bytes {@link #send} accepts now. Input for other connections can lower the number. */
     public int capacity(long id) {
         Socket remote = remote(id);
         return remote == null || remote.peer == null || remote.outputEnded ? 0 : remote.peer.free();

@@ -58,13 +58,16 @@ final class Kernel {
         terminate(0, "");
         exit = null;
         cpuNanos = 0;
-        files.mount(image, program.filesMax());
         space.limit(program.memoryMax());
         process.reset();
         signals.reset();
         paths.reset();
-        descriptors.openStandardStreams();
         try {
+            if (!files.mount(image, program.filesMax())) {
+                throw new Loader.Failure("Cannot keep the guest's files, because this image lacks too many of their"
+                        + " directories. Restart the guest with its previous image, and delete some files.");
+            }
+            descriptors.openStandardStreams();
             scheduler.startMain(new Loader(this).load(program));
         } catch (Loader.Failure e) {
             terminate(127, e.reason);

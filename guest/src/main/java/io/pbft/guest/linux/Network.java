@@ -20,10 +20,11 @@ import org.jspecify.annotations.Nullable;
 
 /** Creates sockets and pipes on a network that has only a loopback interface, and accepts connections from outside. */
 final class Network {
-    // Together, these limits bound all buffers to 2 * 4 MiB + 3,072 * 4 KiB = 20 MiB.
+    // Together, these limits bound all buffers to 4 MiB + 1 MiB + 2,560 * 2 KiB = 10 MiB.
     static final int CONNECTIONS_MAX = 1024;
-    private static final int SOCKETS_MAX = 3072;
-    private static final int BUFFERS_SOFT_MAX = 4 << 20;
+    private static final int SOCKETS_MAX = 2560;
+    private static final int WRITTEN_SOFT_MAX = 4 << 20;
+    private static final int INBOUND_SOFT_MAX = 1 << 20;
     private static final int INBOUND_WINDOW = 64 << 10;
     private static final int PIPE_WINDOW = 64 << 10;
 
@@ -47,13 +48,14 @@ final class Network {
     /** The remote ends of the connections from outside, by connection ID. */
     final TreeMap<Long, Socket> connections = new TreeMap<>();
     /** The bytes in buffers that the guest writes to. */
-    long bufferedBytes;
+    long writtenBytes;
+    /** The bytes from outside that the guest has not read. */
+    long inboundBytes;
 
     private final Kernel kernel;
     /** Bound sockets by {@link #portKey}. IPv4 and IPv6 have separate ports. */
     private final TreeMap<Integer, Socket> bound = new TreeMap<>();
 
-    private long reservedBytes;
     private int sockets;
     private int lastEphemeral;
 
@@ -61,8 +63,17 @@ final class Network {
         this.kernel = kernel;
     }
 
-    boolean isUnderPressure() {
-        return bufferedBytes >= BUFFERS_SOFT_MAX;
+    /** Returns whether all buffers of one direction are so full that each socket gets only its minimum. */
+    boolean isUnderPressure(boolean inbound) {
+        return inbound ? inboundBytes >= INBOUND_SOFT_MAX : writtenBytes >= WRITTEN_SOFT_MAX;
+    }
+
+    void countBuffered(boolean inbound, int change) {
+        if (inbound) {
+            inboundBytes += change;
+        } else {
+            writtenBytes += change;
+        }
     }
 
     private static int portKey(int port, int family) {
@@ -80,7 +91,6 @@ final class Network {
 
     void released(Socket socket) {
         sockets--;
-        reservedBytes -= socket.reserved ? socket.window : 0;
         bound.remove(portKey(socket.port, socket.family), socket);
     }
 
@@ -122,9 +132,8 @@ final class Network {
         remote.port = nextEphemeral();
         connections.put(id, remote);
         Socket accepted = enqueue(listener, remote, (LOOPBACK & 0xff000000) | ((client + 1) & 0xffffff));
-        accepted.reserved = true;
-        accepted.window = reservedBytes < BUFFERS_SOFT_MAX ? INBOUND_WINDOW : Socket.WINDOW_MIN;
-        reservedBytes += accepted.window;
+        accepted.inbound = true;
+        accepted.window = INBOUND_WINDOW;
         return true;
     }
 
@@ -238,15 +247,16 @@ final class Network {
     long accept(Task task, int fd, long address, long length, int flags) {
         Socket listener = get(fd);
         require(listener.state == State.LISTENING && (flags & ~(O_NONBLOCK | O_CLOEXEC)) == 0, EINVAL);
-        Socket accepted = listener.backlog.peek();
-        if (accepted == null) {
+        if (listener.backlog.isEmpty()) {
             return kernel.descriptors.await(task, listener, false, 0);
         }
+        Socket accepted = listener.backlog.first();
         int acceptedFd = kernel.descriptors.lowestFree(0);
         if (address != 0) {
             writeAddress(accepted, true, address, length);
         }
-        return kernel.descriptors.install(acceptedFd, listener.backlog.remove(), flags);
+        listener.backlog.remove(accepted);
+        return kernel.descriptors.install(acceptedFd, accepted, flags);
     }
 
     /** Connects to one of the guest's own ports. This completes immediately, also in non-blocking mode. */
@@ -386,8 +396,8 @@ final class Network {
     }
 
     void code(Coder coder) {
-        bufferedBytes = coder.number(bufferedBytes);
-        reservedBytes = coder.number(reservedBytes);
+        writtenBytes = coder.number(writtenBytes);
+        inboundBytes = coder.number(inboundBytes);
         sockets = coder.integer(sockets);
         lastEphemeral = coder.integer(lastEphemeral);
         Socket blank = new Socket(kernel, AF_INET);

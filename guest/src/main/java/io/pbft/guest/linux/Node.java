@@ -1,12 +1,15 @@
 package io.pbft.guest.linux;
 
 import java.util.BitSet;
-import java.util.TreeMap;
+import java.util.Collections;
+import java.util.NavigableMap;
 
 /** An inode. Nodes of the image never change. {@link FileSystem} replaces one with a writable copy when necessary. */
 final class Node {
     /** The lowest ID of a writable node. The ID of a node in the image is its position in path order, from 1. */
     static final long FIRST_WRITABLE = 1L << 32;
+
+    private static final BitSet NO_BLOCKS = new BitSet(0);
 
     enum FileType {
         FILE(8),
@@ -34,10 +37,10 @@ final class Node {
 
     int links;
     int opens;
-    /** The blocks that changed since the last snapshot. */
-    final TreeMap<Integer, byte[]> dirty = new TreeMap<>();
-    /** The blocks that the store holds. A block that is neither dirty nor stored reads as zeros. */
-    BitSet stored = new BitSet();
+    /** The blocks that changed since the last snapshot. Most nodes have none, and share an immutable map. */
+    NavigableMap<Integer, byte[]> dirty = Collections.emptyNavigableMap();
+    /** The blocks that the store holds. Other clean blocks read as zeros. The set may be shared, so replace it to change it. */
+    BitSet stored = NO_BLOCKS;
 
     Node(long id, FileType type, int mode, String text) {
         this.id = id;
@@ -60,7 +63,8 @@ final class Node {
         text = coder.text(text);
         links = coder.integer(links);
         opens = coder.integer(opens);
-        stored = coder.bits(stored);
+        BitSet blocks = coder.bits(stored);
+        stored = blocks.isEmpty() ? NO_BLOCKS : blocks;
         return this;
     }
 }

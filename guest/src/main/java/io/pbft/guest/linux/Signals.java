@@ -151,6 +151,8 @@ final class Signals {
     }
 
     void deliverFault(Task task, Trap trap, long address) {
+        // A fault is a Java exception, which may have unwound dozens of translated calls.
+        kernel.charge(4_000);
         int signal = switch (trap) {
             case BREAKPOINT -> SIGTRAP;
             case ILLEGAL_INSTRUCTION -> SIGILL;

@@ -2,7 +2,8 @@ package io.pbft.guest.linux;
 
 import static io.pbft.guest.linux.Errno.require;
 
-import java.util.ArrayDeque;
+import java.util.Comparator;
+import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -15,8 +16,12 @@ final class Socket extends OpenFile {
     static final int AF_INET = 2;
     static final int AF_INET6 = 10;
     static final int WINDOW = 256 << 10;
-    /** The buffer size that a socket always gets. Writes to a pipe are atomic up to this size. */
-    static final int WINDOW_MIN = 4096;
+    /** The buffer size that a socket always gets. */
+    static final int WINDOW_MIN = 2048;
+    /** Writes to a pipe are atomic up to this size, so the one buffer of its two ends always gets it. */
+    private static final int PIPE_BUF = 2 * WINDOW_MIN;
+
+    private static final Comparator<Socket> OLDEST_FIRST = Comparator.comparingLong(socket -> socket.id);
 
     enum State {
         NEW,
@@ -33,12 +38,14 @@ final class Socket extends OpenFile {
     final ByteQueue input = new ByteQueue();
     /** The most bytes that {@link #input} holds. */
     int window = WINDOW;
-    /** Whether the input comes from outside. Its window is then reserved, so that the sender can rely on it. */
-    boolean reserved;
+    /** Whether the input comes from outside. */
+    boolean inbound;
 
     boolean inputEnded;
     boolean outputEnded;
-    final ArrayDeque<Socket> backlog = new ArrayDeque<>(0);
+    /** The connections that wait to be accepted. An array would retain its largest size in each listener. */
+    final TreeSet<Socket> backlog = new TreeSet<>(OLDEST_FIRST);
+
     int port;
     boolean wildcard = true;
     int peerPort;
@@ -69,7 +76,7 @@ final class Socket extends OpenFile {
     @Override
     void consume(int count) {
         input.remove(count);
-        kernel.network.bufferedBytes -= reserved ? 0 : count;
+        kernel.network.countBuffered(inbound, -count);
         if (peer != null && count > 0) {
             peer.changed(OUT);
         }
@@ -81,7 +88,8 @@ final class Socket extends OpenFile {
     }
 
     int free() {
-        return Math.max(0, (reserved || !kernel.network.isUnderPressure() ? window : WINDOW_MIN) - input.size());
+        int minimum = family == PIPE ? PIPE_BUF : WINDOW_MIN;
+        return Math.max(0, (kernel.network.isUnderPressure(inbound) ? minimum : window) - input.size());
     }
 
     @Override
@@ -90,7 +98,7 @@ final class Socket extends OpenFile {
             throw new Errno(Errno.EPIPE);
         }
         int free = peer.free();
-        return family == PIPE && wanted <= WINDOW_MIN && free < wanted ? 0 : Math.min(wanted, free);
+        return family == PIPE && wanted <= PIPE_BUF && free < wanted ? 0 : Math.min(wanted, free);
     }
 
     @Override
@@ -101,7 +109,7 @@ final class Socket extends OpenFile {
     void append(byte[] bytes, int length) {
         if (peer != null && length > 0) {
             peer.input.add(bytes, length);
-            kernel.network.bufferedBytes += peer.reserved ? 0 : length;
+            kernel.network.countBuffered(peer.inbound, length);
             peer.changed(IN);
         }
     }
@@ -118,7 +126,7 @@ final class Socket extends OpenFile {
             return state == State.NEW ? OUT | HUP : backlog.isEmpty() ? 0 : IN;
         }
         int in = input.size() > 0 ? IN : 0;
-        int out = peer == null || outputEnded || peer.free() >= (family == PIPE ? WINDOW_MIN : 1) ? OUT : 0;
+        int out = peer == null || outputEnded || peer.free() >= (family == PIPE ? PIPE_BUF : 1) ? OUT : 0;
         if (family == PIPE) {
             return readable() ? in | (peer == null ? HUP : 0) : out | (peer == null ? ERR : 0);
         }
@@ -163,7 +171,7 @@ final class Socket extends OpenFile {
         peer = coder.flag(peer == null) ? null : kernel.network.code(coder, peer == null ? this : peer);
         input.code(coder);
         window = coder.integer(window);
-        reserved = coder.flag(reserved);
+        inbound = coder.flag(inbound);
         inputEnded = coder.flag(inputEnded);
         outputEnded = coder.flag(outputEnded);
         coder.collection(backlog, this, socket -> kernel.network.code(coder, socket));

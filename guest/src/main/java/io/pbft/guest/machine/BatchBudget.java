@@ -23,13 +23,13 @@ final class BatchBudget {
     // The accounts other than the guests, whose names cannot contain a space.
     static final String INSPECTION = " inspection";
     static final String COLLECTION = " collection";
+    static final String UPLOADS = " uploads";
 
     private final State state;
     private final long seq;
     private final String account;
     private final Map<String, Long> reserveSpent = new TreeMap<>();
     private long mainSpent;
-    private boolean snapshotTaken;
 
     BatchBudget(State state, long seq, String account) {
         this.state = state;
@@ -45,14 +45,9 @@ final class BatchBudget {
         return reserveSpent.getOrDefault(account, 0L) >= RESERVE ? 0 : Math.max(MAIN - mainSpent, RESERVE_GRANT);
     }
 
-    /** Returns false once the batch contains a snapshot, so that the pauses of several guests do not add up. */
-    boolean allowsSnapshot() {
-        return !snapshotTaken;
-    }
-
-    void chargeSnapshot() {
-        snapshotTaken = true;
-        save();
+    /** Charges the main budget only. Snapshots and starts have their own rate limit, so they leave the reserve intact. */
+    void chargeMain(long instructions) {
+        charge(Math.min(instructions, MAIN - mainSpent));
     }
 
     void charge(long instructions) {
@@ -68,7 +63,6 @@ final class BatchBudget {
         state.put(Keys.BUDGET, Fields.encode(out -> {
             out.i64(seq);
             out.i64(mainSpent);
-            out.bool(snapshotTaken);
             Fields.putList(out, List.copyOf(reserveSpent.entrySet()), spent -> {
                 Fields.putText(out, spent.getKey());
                 out.i64(spent.getValue());
@@ -79,7 +73,6 @@ final class BatchBudget {
     private void read(WireReader in) {
         in.i64("seq");
         mainSpent = in.i64("spent");
-        snapshotTaken = in.bool("snapshot");
         for (int left = Fields.number(in, "accounts"); left > 0; left--) {
             reserveSpent.put(Fields.text(in, "account"), in.i64("spent"));
         }

@@ -23,6 +23,9 @@ import org.jspecify.annotations.Nullable;
  * digest is cleared before the guest changes and set by {@link #commit}, so an exception leaves the cache invalid.
  */
 final class CachedGuest {
+    /** A deletion reads the old value and changes the state's tree, so it counts like writing this many bytes. */
+    private static final int DELETION_BYTES = 1_024;
+
     private final String name;
     private final GuestListener listener;
     private @Nullable Guest guest;
@@ -90,8 +93,8 @@ final class CachedGuest {
         listener.reloaded(name, head.logEntries);
     }
 
-    /** Starts the program. Unless this is the guest's first start, {@link #load} must have been called. */
-    void start(Head head, Definition definition, long timeMillis, Digest seed) {
+    /** Starts the program and returns the cost. Unless this is the first start, {@link #load} must have been called. */
+    long start(Head head, Definition definition, long timeMillis, Digest seed) {
         Image image = image(definition);
         digest = null;
         if (head.starts == 0) {
@@ -99,10 +102,15 @@ final class CachedGuest {
             guest = Guest.create(image, new SnapshotStore());
             guest.memory().limitCache(cacheBytes);
         }
-        guest().start(image, definition.program(), timeMillis, seed.toBytes().toByteArray());
-        head.extend(definition.encode());
+        long cost = guest().start(image, definition.program(), timeMillis, seed.toBytes().toByteArray());
+        head.extend(Fields.encode(out -> {
+            out.bytes(definition.encode());
+            out.i64(timeMillis);
+            out.digest(seed);
+        }));
         head.starts++;
         head.startedMillis = timeMillis;
+        return cost;
     }
 
     /** Executes an entry on the loaded guest, without writing to the state. */
@@ -120,7 +128,7 @@ final class CachedGuest {
         state().put(Keys.log(space, head.logEntries++), stored);
         head.extend(stored);
         head.logBytes += stored.size();
-        head.logInstructions += effect.instructions();
+        head.logInstructions += entry.cost(effect);
         head.instructions += effect.instructions();
         head.steps++;
     }
@@ -131,7 +139,7 @@ final class CachedGuest {
                 new StepResult(true, effect.truncated(), 0, effect.outputs()).encode());
     }
 
-    /** Replaces the log by a snapshot, and returns the number of bytes written. */
+    /** Replaces the log by a snapshot, and returns the number of bytes that the replica has to process for it. */
     long snapshot(Head head) {
         listener.began();
         digest = null;
@@ -167,7 +175,7 @@ final class CachedGuest {
     private Image image(Definition definition) {
         return new PackedImage(
                 definition.imageChunks(),
-                index -> state().get(Keys.chunk(definition.imageSpace(), index)).orElseThrow());
+                index -> state().get(Keys.imageBlock(definition.imageSpace(), index)).orElseThrow());
     }
 
     private final class SnapshotStore implements Store {
@@ -193,6 +201,7 @@ final class CachedGuest {
             state().delete(Keys.snapshot(space, key));
             written.bytes(Bytes.wrap(key));
             written.i64(-1);
+            writtenBytes += DELETION_BYTES;
         }
     }
 }

@@ -6,15 +6,15 @@ import io.pbft.guest.linux.Program;
 import io.pbft.guest.wire.Fields;
 import io.pbft.guest.wire.GuestLimits;
 import io.pbft.guest.wire.Launch;
-import java.util.SortedMap;
-import java.util.TreeMap;
+import java.util.List;
+import java.util.stream.Stream;
 
 /**
  * The part of a guest's record that only its owner changes.
  *
  * @param space contains the guest's snapshot and log
  */
-record Definition(int owner, long space, long imageSpace, int imageChunks, Launch launch) {
+record Definition(long imageSpace, int imageChunks, int owner, long space, Launch launch) {
     static Definition of(StateView state, String name) {
         return state.get(Keys.definition(name)).map(Definition::decode).orElseThrow(() -> missing(name));
     }
@@ -23,13 +23,21 @@ record Definition(int owner, long space, long imageSpace, int imageChunks, Launc
         return new IllegalArgumentException("There is no guest named " + name);
     }
 
-    static SortedMap<String, Definition> all(StateView state) {
-        SortedMap<String, Definition> all = new TreeMap<>();
-        for (StateView.Entry entry : state.scan(Keys.DEFINITIONS, Bytes.EMPTY, GuestLimits.GUESTS_MAX)) {
-            Bytes name = entry.key().slice(Keys.DEFINITIONS.size(), entry.key().size());
-            all.put(name.toUtf8(), decode(entry.value()));
-        }
-        return all;
+    static List<String> names(StateView state) {
+        return entries(state)
+                .map(entry -> entry.key()
+                        .slice(Keys.DEFINITIONS.size(), entry.key().size())
+                        .toUtf8())
+                .toList();
+    }
+
+    /** Does not decode the definitions, which can be long, because a request that fails afterwards is not charged. */
+    static List<Long> imageSpaces(StateView state) {
+        return entries(state).map(entry -> entry.value().getLong(0)).toList();
+    }
+
+    private static Stream<StateView.Entry> entries(StateView state) {
+        return state.scan(Keys.DEFINITIONS, Bytes.EMPTY, GuestLimits.GUESTS_MAX).stream();
     }
 
     Program program() {
@@ -38,10 +46,10 @@ record Definition(int owner, long space, long imageSpace, int imageChunks, Launc
 
     Bytes encode() {
         return Fields.encode(out -> {
-            out.u32(owner);
-            out.i64(space);
             out.i64(imageSpace);
             out.u32(imageChunks);
+            out.u32(owner);
+            out.i64(space);
             launch.put(out);
         });
     }
@@ -50,10 +58,10 @@ record Definition(int owner, long space, long imageSpace, int imageChunks, Launc
         return Fields.decode(
                 bytes,
                 in -> new Definition(
-                        Fields.number(in, "owner"),
-                        in.i64("space"),
                         in.i64("image"),
                         Fields.number(in, "chunks"),
+                        Fields.number(in, "owner"),
+                        in.i64("space"),
                         Launch.read(in)));
     }
 }

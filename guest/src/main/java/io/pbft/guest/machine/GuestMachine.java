@@ -16,7 +16,6 @@ import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Consumer;
 
@@ -34,7 +33,7 @@ public final class GuestMachine implements StateMachine {
      */
     private static final Bytes TOO_LARGE = Bytes.wrap(new byte[Limits.RESULT_BYTES_MAX]);
 
-    private static final long INSPECTION_CHARGE = 50_000;
+    private static final long REQUEST_CHARGE = 50_000;
     private static final long COLLECTION_CHARGE = 500_000;
 
     private final SnapshotPolicy policy;
@@ -90,6 +89,7 @@ public final class GuestMachine implements StateMachine {
     private Bytes manage(GuestRequest request, Operation operation, State state) {
         Images images = new Images(state, operation.client());
         if (request instanceof GuestRequest.Prepare prepare) {
+            admit(operation, state, BatchBudget.UPLOADS, "uploading images");
             boolean complete = images.prepare(prepare, operation.timeMillis());
             return Fields.encode(out -> out.bool(complete));
         } else if (request instanceof GuestRequest.Upload upload) {
@@ -121,12 +121,16 @@ public final class GuestMachine implements StateMachine {
         return Spaces.collect(state);
     }
 
-    private Bytes inspect(GuestRequest.Inspection request, Operation operation, State state) {
-        BatchBudget budget = new BatchBudget(state, operation.seq(), BatchBudget.INSPECTION);
+    private static void admit(Operation operation, State state, String account, String activity) {
+        BatchBudget budget = new BatchBudget(state, operation.seq(), account);
         if (budget.grant() == 0) {
-            throw new IllegalStateException("Too many clients are inspecting guests at the same time. Try again");
+            throw new IllegalStateException("Too many clients are " + activity + " at the same time. Try again");
         }
-        budget.charge(INSPECTION_CHARGE);
+        budget.charge(REQUEST_CHARGE);
+    }
+
+    private Bytes inspect(GuestRequest.Inspection request, Operation operation, State state) {
+        admit(operation, state, BatchBudget.INSPECTION, "inspecting guests");
         if (request instanceof GuestRequest.Status status) {
             return supervisor(status.name(), operation, state).status().encode();
         } else if (request instanceof GuestRequest.Log log) {
@@ -142,13 +146,12 @@ public final class GuestMachine implements StateMachine {
                 out.bytes(content == null ? Bytes.EMPTY : Bytes.wrap(content));
             });
         }
-        List<String> names = List.copyOf(Definition.all(state).keySet());
-        return Fields.encode(out -> Fields.putWords(out, names));
+        return Fields.encode(out -> Fields.putWords(out, Definition.names(state)));
     }
 
-    /** Runs a start or restart if the gate is open, and returns whether it did. */
-    private static Bytes launch(Operation operation, State state, Runnable action) {
-        boolean open = LaunchGate.isOpen(state, operation.seq());
+    /** Runs a start or restart if its snapshot is allowed, and returns whether it did. */
+    private Bytes launch(Operation operation, State state, Runnable action) {
+        boolean open = new HeapQuota(state, operation.seq(), policy).allowsLaunch();
         if (open) {
             action.run();
         }
@@ -163,7 +166,7 @@ public final class GuestMachine implements StateMachine {
     }
 
     private void start(GuestRequest.Start start, Operation operation, State state, Images images) {
-        Set<String> names = Definition.all(state).keySet();
+        List<String> names = Definition.names(state);
         if (names.contains(start.name())) {
             throw new IllegalStateException("A guest named " + start.name() + " already exists. Restart or remove it");
         }
@@ -181,7 +184,7 @@ public final class GuestMachine implements StateMachine {
 
     private static Definition define(Operation operation, long space, Launch launch, Images images) {
         Images.Stored image = images.complete(launch.image());
-        return new Definition(operation.client(), space, image.space(), image.chunks(), launch);
+        return new Definition(image.space(), image.chunks(), operation.client(), space, launch);
     }
 
     /** Works without loading the guest, so that it can always be removed. */
@@ -192,6 +195,7 @@ public final class GuestMachine implements StateMachine {
         state.delete(Keys.head(name));
         Spaces.discard(state, definition.space());
         new Images(state, definition.owner()).release(definition.launch().image());
+        new HeapQuota(state, operation.seq(), policy).recordDirty(name, 0);
         caches.remove(name);
     }
 
@@ -208,7 +212,7 @@ public final class GuestMachine implements StateMachine {
     private Supervisor supervisor(String name, Head head, Operation operation, State state) {
         if (!caches.containsKey(name)) {
             // A state transfer or a rollback can remove a guest without an operation.
-            caches.keySet().retainAll(Definition.all(state).keySet());
+            caches.keySet().retainAll(Definition.names(state));
         }
         CachedGuest cache = caches.computeIfAbsent(name, absent -> new CachedGuest(name, listener));
         cache.attach(state, cacheBytes / caches.size());

@@ -10,13 +10,14 @@ import java.util.List;
 /** The part of a guest's record that changes with every step. Each operation decodes its own mutable copy. */
 final class Head {
     /** Covers instruction counting, scheduling, the results of system calls and all stored formats. */
-    static final int MACHINE_VERSION = 2;
+    static final int MACHINE_VERSION = 3;
 
     /** Covers the guest's whole history: its definition, its log entries with their outputs, and its snapshots. */
     Digest chain = Digest.ZERO;
 
     int logEntries;
     long logBytes;
+    /** The cost of replaying the log. */
     long logInstructions;
 
     /** The batch of the last snapshot, and how many batches must pass before the next one. */

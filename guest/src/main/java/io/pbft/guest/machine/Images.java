@@ -1,7 +1,6 @@
 package io.pbft.guest.machine;
 
 import io.pbft.checkpoint.State;
-import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.guest.image.PackedImage;
@@ -9,58 +8,76 @@ import io.pbft.guest.wire.Fields;
 import io.pbft.guest.wire.GuestLimits;
 import io.pbft.guest.wire.GuestRequest;
 import io.pbft.protocol.MalformedMessage;
+import io.pbft.protocol.wire.WireReader;
+import io.pbft.protocol.wire.WireWriter;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.Predicate;
 
-/** The uploaded images, as seen by one operation. A stored chunk never changes. */
+/**
+ * The uploaded images, as seen by one operation. A stored block never changes. One state entry lists all images, because a
+ * scan would also visit the images that were deleted since the last checkpoint.
+ */
 final class Images {
     /** How long an image that no guest uses is retained after its upload was announced. */
     static final long RETENTION_MILLIS = 3_600_000;
 
-    /** An image whose chunks lie in {@code space}. */
-    record Stored(long space, int chunks, int received, long announcedMillis) {
-        Bytes encode() {
-            return Fields.encode(out -> {
-                out.i64(space);
-                out.u32(chunks);
-                out.u32(received);
-                out.i64(announcedMillis);
-            });
+    /**
+     * An image whose blocks lie in {@code space}. Each client has its own image names, so that no client can replace the
+     * contents of another client's image.
+     */
+    record Stored(int client, Digest digest, long space, int chunks, int received, long announcedMillis) {
+        Stored with(int newReceived, long newAnnouncedMillis) {
+            return new Stored(client, digest, space, chunks, newReceived, newAnnouncedMillis);
         }
 
-        static Stored decode(Bytes bytes) {
-            return Fields.decode(
-                    bytes,
-                    in -> new Stored(
-                            in.i64("space"),
-                            Fields.number(in, "chunks"),
-                            Fields.number(in, "received"),
-                            in.i64("time")));
+        void put(WireWriter out) {
+            out.u32(client);
+            out.digest(digest);
+            out.i64(space);
+            out.u32(chunks);
+            out.u32(received);
+            out.i64(announcedMillis);
+        }
+
+        static Stored read(WireReader in) {
+            return new Stored(
+                    Fields.number(in, "client"),
+                    in.digest("image"),
+                    in.i64("space"),
+                    Fields.number(in, "chunks"),
+                    Fields.number(in, "received"),
+                    in.i64("time"));
         }
     }
 
     private final State state;
     private final int client;
+    private final List<Stored> all = new ArrayList<>();
 
     Images(State state, int client) {
         this.state = state;
         this.client = client;
+        state.get(Keys.IMAGES)
+                .map(WireReader::ofViews)
+                .ifPresent(in -> all.addAll(Fields.list(in, "images", GuestLimits.IMAGES_MAX, () -> Stored.read(in))));
     }
 
     /** Returns whether the image is already complete. */
     boolean prepare(GuestRequest.Prepare request, long timeMillis) {
         expire(timeMillis);
         Stored image = find(request.image()).orElseGet(() -> {
-            if (all().size() >= GuestLimits.IMAGES_MAX) {
+            if (all.size() >= GuestLimits.IMAGES_MAX) {
                 throw new IllegalStateException("The cluster already stores " + GuestLimits.IMAGES_MAX
                         + " images. Remove a guest, or wait an hour for unused images to expire");
             }
-            return new Stored(Spaces.allocate(state), request.chunks(), 0, timeMillis);
+            return new Stored(client, request.image(), Spaces.allocate(state), request.chunks(), 0, timeMillis);
         });
         if (image.chunks() != request.chunks()) {
             throw new IllegalArgumentException("An image of a different size was announced under this digest");
         }
-        save(request.image(), new Stored(image.space(), image.chunks(), image.received(), timeMillis));
+        update(image.with(image.received(), timeMillis));
         return image.received() == image.chunks();
     }
 
@@ -69,12 +86,13 @@ final class Images {
         if (request.index() >= image.chunks() || request.chunk().size() != GuestLimits.CHUNK_BYTES) {
             throw new IllegalArgumentException("The chunk does not fit the announced image");
         }
-        Bytes key = Keys.chunk(image.space(), request.index());
-        if (state.get(key).isEmpty()) {
-            state.put(key, request.chunk());
-            Stored updated = new Stored(image.space(), image.chunks(), image.received() + 1, image.announcedMillis());
-            save(request.image(), updated);
-            if (updated.received() == updated.chunks() && !isValid(updated)) {
+        int first = request.index() * PackedImage.BLOCKS_PER_CHUNK;
+        if (state.get(Keys.imageBlock(image.space(), first)).isEmpty()) {
+            for (int i = 0; i < PackedImage.BLOCKS_PER_CHUNK; i++) {
+                state.put(Keys.imageBlock(image.space(), first + i), PackedImage.block(request.chunk(), i));
+            }
+            update(image.with(image.received() + 1, image.announcedMillis()));
+            if (image.received() + 1 == image.chunks() && !isValid(image)) {
                 release(request.image());
             }
         }
@@ -85,7 +103,7 @@ final class Images {
         try {
             var unused = new PackedImage(
                     image.chunks(),
-                    index -> state.get(Keys.chunk(image.space(), index)).orElseThrow());
+                    index -> state.get(Keys.imageBlock(image.space(), index)).orElseThrow());
             return true;
         } catch (IllegalArgumentException | MalformedMessage e) {
             return false;
@@ -102,41 +120,41 @@ final class Images {
 
     /** Deletes an image of this client, unless a guest uses it. */
     void release(Digest digest) {
-        find(digest).ifPresent(image -> deleteIfUnused(Keys.image(client, digest), image, usedSpaces()));
+        find(digest).ifPresent(image -> deleteUnused(image::equals));
     }
 
     void expire(long timeMillis) {
-        List<Long> used = usedSpaces();
-        for (StateView.Entry entry : all()) {
-            Stored image = Stored.decode(entry.value());
-            if (timeMillis - image.announcedMillis() >= RETENTION_MILLIS) {
-                deleteIfUnused(entry.key(), image, used);
+        deleteUnused(image -> timeMillis - image.announcedMillis() >= RETENTION_MILLIS);
+    }
+
+    private void deleteUnused(Predicate<Stored> selected) {
+        List<Long> used = Definition.imageSpaces(state);
+        for (Stored image : List.copyOf(all)) {
+            if (selected.test(image) && !used.contains(image.space())) {
+                all.remove(image);
+                Spaces.discard(state, image.space());
+                save();
             }
         }
     }
 
-    private List<Long> usedSpaces() {
-        return Definition.all(state).values().stream()
-                .map(Definition::imageSpace)
-                .toList();
-    }
-
-    private void deleteIfUnused(Bytes key, Stored image, List<Long> used) {
-        if (!used.contains(image.space())) {
-            state.delete(key);
-            Spaces.discard(state, image.space());
-        }
-    }
-
-    private List<StateView.Entry> all() {
-        return state.scan(Keys.IMAGES, Bytes.EMPTY, GuestLimits.IMAGES_MAX);
-    }
-
     private Optional<Stored> find(Digest digest) {
-        return state.get(Keys.image(client, digest)).map(Stored::decode);
+        return all.stream()
+                .filter(image -> image.client() == client && image.digest().equals(digest))
+                .findFirst();
     }
 
-    private void save(Digest digest, Stored image) {
-        state.put(Keys.image(client, digest), image.encode());
+    private void update(Stored image) {
+        all.removeIf(old -> old.space() == image.space());
+        all.add(image);
+        save();
+    }
+
+    private void save() {
+        if (all.isEmpty()) {
+            state.delete(Keys.IMAGES);
+        } else {
+            state.put(Keys.IMAGES, Fields.encode(out -> Fields.putList(out, all, image -> image.put(out))));
+        }
     }
 }

@@ -1,8 +1,6 @@
 package io.pbft.guest.machine;
 
 import io.pbft.crypto.Bytes;
-import io.pbft.crypto.Digest;
-import io.pbft.guest.wire.Fields;
 import java.nio.ByteBuffer;
 
 /**
@@ -13,8 +11,8 @@ final class Keys {
     static final Bytes BUDGET = Bytes.utf8("b");
     static final Bytes DEFINITIONS = Bytes.utf8("d");
     static final Bytes IMAGES = Bytes.utf8("i");
-    static final Bytes LAUNCH_GATE = Bytes.utf8("l");
     static final Bytes NEXT_SPACE = Bytes.utf8("n");
+    static final Bytes QUOTA = Bytes.utf8("q");
     static final Bytes GARBAGE = Bytes.utf8("x");
 
     private Keys() {}
@@ -27,24 +25,17 @@ final class Keys {
         return Bytes.utf8("h" + name);
     }
 
-    /** Each client has its own image names, so that no client can replace the contents of another client's image. */
-    static Bytes image(int client, Digest digest) {
-        return Fields.encode(out -> {
-            out.raw(IMAGES);
-            out.u32(client);
-            out.digest(digest);
-        });
-    }
-
-    static Bytes garbage(long space) {
-        return GARBAGE.concat(space(space));
+    /** Returns the key of an element in the queue of discarded spaces. {@link #GARBAGE} describes that queue. */
+    static Bytes garbage(long position) {
+        return GARBAGE.concat(
+                Bytes.wrap(ByteBuffer.allocate(Long.BYTES).putLong(position).array()));
     }
 
     static Bytes space(long space) {
         return Bytes.wrap(start(space, 0).array());
     }
 
-    static Bytes chunk(long space, int index) {
+    static Bytes imageBlock(long space, int index) {
         return Bytes.wrap(start(space, Integer.BYTES).putInt(index).array());
     }
 

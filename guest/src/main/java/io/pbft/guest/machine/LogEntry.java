@@ -35,6 +35,12 @@ record LogEntry(
         List<SocketInput> inputs,
         List<Integer> blocked,
         List<Integer> ended) {
+    /** The number of bytes that a guest can change, send or receive for the cost of one instruction. */
+    static final int BYTES_PER_INSTRUCTION = 4;
+
+    private static final int CONNECTION_CHARGE = 100;
+    private static final int BLOCKED_CHARGE = 20;
+
     /**
      * The outcome of a log entry.
      *
@@ -54,6 +60,18 @@ record LogEntry(
     /** Returns an entry that kills the process instead of running it. */
     LogEntry asKill() {
         return new LogEntry(timeMillis, seed, 0, outputBytes, Guest.SIGKILL, client, serial, inputs, blocked, ended);
+    }
+
+    /** Returns the guest's instructions, plus the cost of handling the inputs and outputs. */
+    long cost(Effect effect) {
+        long bytes = inputs.stream().mapToLong(input -> input.data().size()).sum()
+                + effect.outputs().stream()
+                        .mapToLong(output -> output.data().size())
+                        .sum();
+        return effect.instructions()
+                + bytes / BYTES_PER_INSTRUCTION
+                + (long) CONNECTION_CHARGE * (inputs.size() + effect.outputs().size())
+                + (long) BLOCKED_CHARGE * blocked.size();
     }
 
     Effect execute(Guest guest) {

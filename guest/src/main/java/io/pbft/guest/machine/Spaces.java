@@ -4,6 +4,8 @@ import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
 import io.pbft.guest.wire.Fields;
+import io.pbft.protocol.Limits;
+import io.pbft.protocol.wire.WireReader;
 import java.util.List;
 
 /** Allocates the spaces of {@link Keys}, and deletes discarded ones in portions that do not delay other operations. */
@@ -21,26 +23,64 @@ final class Spaces {
     }
 
     static void discard(State state, long space) {
-        state.put(Keys.garbage(space), Keys.space(space));
+        Queue queue = Queue.of(state);
+        state.put(Keys.garbage(queue.end), Keys.space(space));
+        queue.end++;
+        queue.save(state);
     }
 
     /** Deletes some entries of discarded spaces, and returns whether more may remain. */
     static boolean collect(State state) {
+        Queue queue = Queue.of(state);
         long bytes = 0;
-        for (int entries = 0; entries < COLLECT_ENTRIES && bytes < COLLECT_BYTES; entries += SCAN_ENTRIES) {
-            List<StateView.Entry> garbage = state.scan(Keys.GARBAGE, Bytes.EMPTY, 1);
-            if (garbage.isEmpty()) {
-                return false;
-            }
-            List<StateView.Entry> found = state.scan(garbage.get(0).value(), Bytes.EMPTY, SCAN_ENTRIES);
+        for (int entries = 0;
+                queue.first < queue.end && entries < COLLECT_ENTRIES && bytes < COLLECT_BYTES;
+                entries += SCAN_ENTRIES) {
+            Bytes space = state.get(Keys.garbage(queue.first)).orElseThrow();
+            List<StateView.Entry> found = state.scan(space, queue.cursor, SCAN_ENTRIES);
             for (StateView.Entry entry : found) {
                 state.delete(entry.key());
                 bytes += entry.value().size();
+                queue.cursor = entry.key().concat(Bytes.wrap(new byte[1]));
             }
             if (found.size() < SCAN_ENTRIES) {
-                state.delete(garbage.get(0).key());
+                state.delete(Keys.garbage(queue.first++));
+                queue.cursor = Bytes.EMPTY;
             }
         }
-        return true;
+        queue.save(state);
+        return queue.first < queue.end;
+    }
+
+    /**
+     * The discarded spaces. A scan reads deleted entries again until their checkpoint is on disk, so the collection
+     * continues at a cursor and never searches from the start.
+     */
+    private static final class Queue {
+        long first;
+        long end;
+        Bytes cursor = Bytes.EMPTY;
+
+        static Queue of(State state) {
+            Queue queue = new Queue();
+            state.get(Keys.GARBAGE).map(WireReader::ofViews).ifPresent(in -> {
+                queue.first = in.i64("first");
+                queue.end = in.i64("end");
+                queue.cursor = in.bytes("cursor", Limits.KEY_BYTES_MAX);
+            });
+            return queue;
+        }
+
+        void save(State state) {
+            if (first == end) {
+                state.delete(Keys.GARBAGE);
+                return;
+            }
+            state.put(Keys.GARBAGE, Fields.encode(out -> {
+                out.i64(first);
+                out.i64(end);
+                out.bytes(cursor);
+            }));
+        }
     }
 }

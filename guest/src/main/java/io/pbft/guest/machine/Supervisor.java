@@ -21,8 +21,8 @@ final class Supervisor {
     /** The cost of a step in addition to its instructions. It covers scanning the connections and writing the log. */
     static final long STEP_CHARGE = 10_000;
 
-    /** The number of bytes that a guest can change or send for the cost of one instruction. */
-    private static final int BYTES_PER_INSTRUCTION = 4;
+    /** A step that can end with a snapshot may exceed its limit on dirty pages by one part in this many. */
+    private static final int OVERSHOOT_PARTS = 4;
 
     private static final int TEXT_CHARS_MAX = 300;
     private static final int CALLS_SHOWN_MAX = 256;
@@ -34,6 +34,8 @@ final class Supervisor {
     private final State state;
     private final SnapshotPolicy policy;
     private final GuestListener listener;
+    private final BatchBudget budget;
+    private final HeapQuota quota;
 
     Supervisor(
             String name,
@@ -50,6 +52,8 @@ final class Supervisor {
         this.state = state;
         this.policy = policy;
         this.listener = listener;
+        this.budget = new BatchBudget(state, operation.seq(), name);
+        this.quota = new HeapQuota(state, operation.seq(), policy);
     }
 
     /** Returns the guest for inspection. */
@@ -66,13 +70,13 @@ final class Supervisor {
         head.stopping = false;
         head.lastExit = "";
         boot(definition);
-        LaunchGate.close(state, operation.seq(), 1);
-        cache.commit(head);
+        quota.recordLaunch();
+        commit();
     }
 
     /** A start is not a log entry, so it ends with a snapshot. */
     private void boot(Definition definition) {
-        cache.start(head, definition, operation.timeMillis(), operation.seed());
+        budget.chargeMain(cache.start(head, definition, operation.timeMillis(), operation.seed()));
         recordExit();
         snapshot();
     }
@@ -86,6 +90,11 @@ final class Supervisor {
         head.stopping = true;
         run(new LogEntry(
                 operation.timeMillis(), operation.seed(), 0, 0, Guest.SIGTERM, 0, 0, List.of(), List.of(), List.of()));
+        commit();
+    }
+
+    private void commit() {
+        quota.recordDirty(name, cache.guest().dirtyBytes());
         cache.commit(head);
     }
 
@@ -98,13 +107,11 @@ final class Supervisor {
                 return StepResult.OUT_OF_SEQUENCE;
             }
         }
-        BatchBudget budget = new BatchBudget(state, operation.seq(), name);
         if (budget.grant() == 0) {
             return defer(step);
         }
         boolean restart = cache.load(head).exit() != null && millisUntilDue() == 0;
-        if (maySnapshot(budget) && (restart || isSnapshotDue())) {
-            budget.chargeSnapshot();
+        if (maySnapshot() && (restart || isSnapshotDue())) {
             if (restart) {
                 boot(Definition.of(state, name));
             } else {
@@ -114,29 +121,26 @@ final class Supervisor {
             return defer(step);
         }
         List<Integer> ended = head.sessions.advance(operation.timeMillis(), session, step.last());
-        LogEntry.Effect effect = run(new LogEntry(
+        LogEntry entry = new LogEntry(
                 operation.timeMillis(),
                 operation.seed(),
-                grant(budget),
+                grant(),
                 outputBytes,
                 0,
                 operation.client(),
                 session == null ? 0 : session.serial,
                 step.inputs(),
                 step.blocked(),
-                ended));
-        int sent = effect.outputs().stream()
-                .mapToInt(output -> output.data().size())
-                .sum();
-        budget.charge(STEP_CHARGE + effect.instructions() + sent / BYTES_PER_INSTRUCTION);
+                ended);
+        LogEntry.Effect effect = run(entry);
+        budget.charge(STEP_CHARGE + entry.cost(effect));
         if (effect.instructions() > 0) {
             notifyOthers(session == null ? 0 : session.serial);
         }
-        if (isSnapshotDue() && maySnapshot(budget)) {
-            budget.chargeSnapshot();
+        if (isSnapshotDue() && maySnapshot()) {
             snapshot();
         }
-        cache.commit(head);
+        commit();
         boolean busy = effect.truncated() || cache.guest().runnable();
         return new StepResult(true, busy, millisUntilDue(), effect.outputs());
     }
@@ -150,14 +154,16 @@ final class Supervisor {
         return StepResult.DEFERRED;
     }
 
-    private boolean maySnapshot(BatchBudget budget) {
-        return budget.allowsSnapshot() && head.maySnapshot(operation.seq());
+    /** A guest waits longer for its own last snapshot than the other guests do, so it cannot keep them from theirs. */
+    private boolean maySnapshot() {
+        return quota.allowsSnapshot() && head.maySnapshot(operation.seq());
     }
 
-    /** Keeps the dirty pages close to their threshold if they would have to wait on the heap for a snapshot. */
-    private long grant(BatchBudget budget) {
-        long headroom = Math.max(0, policy.dirtyBytes() - cache.guest().dirtyBytes()) / BYTES_PER_INSTRUCTION;
-        return maySnapshot(budget) ? budget.grant() : Math.min(budget.grant(), headroom + BatchBudget.RESERVE_GRANT);
+    /** Keeps the dirty pages close to their limit, especially if they would have to wait on the heap for a snapshot. */
+    private long grant() {
+        long limit = quota.dirtyLimit(name);
+        long headroom = Math.max(0, limit - cache.guest().dirtyBytes()) + (maySnapshot() ? limit / OVERSHOOT_PARTS : 0);
+        return Math.min(budget.grant(), headroom / LogEntry.BYTES_PER_INSTRUCTION + BatchBudget.RESERVE_GRANT);
     }
 
     private LogEntry.Effect run(LogEntry entry) {
@@ -202,14 +208,16 @@ final class Supervisor {
     }
 
     private boolean isSnapshotDue() {
-        return policy.isDue(head, cache.guest().dirtyBytes());
+        return cache.guest().dirtyBytes() >= quota.dirtyLimit(name) || policy.isLogFull(head);
     }
 
     private void snapshot() {
-        long bytes = cache.snapshot(head);
-        LaunchGate.close(state, operation.seq(), policy.batchesAfter(bytes, 1));
+        // The log has occupied the heap in the same way as the snapshot will.
+        long bytes = head.logBytes + cache.snapshot(head);
+        quota.recordSnapshot(bytes);
+        budget.chargeMain(bytes / LogEntry.BYTES_PER_INSTRUCTION);
         head.snapshotSeq = operation.seq();
-        head.snapshotBatches = policy.batchesAfter(bytes, Definition.all(state).size());
+        head.snapshotBatches = policy.batchesAfter(bytes, Definition.names(state).size());
     }
 
     /** Notifies the other forwarders that have output waiting. */

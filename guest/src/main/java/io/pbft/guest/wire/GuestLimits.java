@@ -4,7 +4,9 @@ import java.util.regex.Pattern;
 
 /** The limits of the guest service. They affect replicated results, so all replicas need the same values. */
 public final class GuestLimits {
-    public static final int GUESTS_MAX = 4;
+    /** This many guests at all their limits fit into the heap of {@code pbft up}. */
+    public static final int GUESTS_MAX = 3;
+
     public static final int IMAGES_MAX = 8;
     public static final int CHUNK_BYTES = 64 << 10;
     public static final int CHUNKS_MAX = 4_096;

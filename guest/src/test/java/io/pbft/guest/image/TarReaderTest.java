@@ -112,7 +112,7 @@ class TarReaderTest {
             chunk[random.nextInt(110)] = (byte) random.nextInt();
             Image image;
             try {
-                image = new PackedImage(1, List.of(Bytes.wrap(chunk))::get);
+                image = PackedImage.of(List.of(Bytes.wrap(chunk)));
             } catch (IllegalArgumentException | MalformedMessage e) {
                 rejected++;
                 continue;

@@ -138,6 +138,36 @@ class FileSystemTest {
     }
 
     @Test
+    void deletionsOfImageFilesCountAsNamesWhileTheImageHasTheFiles() {
+        String directory = ("/" + "d".repeat(250)).repeat(15) + "/";
+        Map<String, String> files = new TreeMap<>();
+        IntStream.range(0, 300).forEach(i -> files.put(directory + i, ""));
+        TestProcess large = new TestProcess(files);
+        assertThat(files.keySet().stream().map(path -> large.call(Call.UNLINK, CWD, path, 0)))
+                .startsWith(0L)
+                .endsWith((long) -Errno.ENOSPC);
+        large.image = TestProcess.image(Map.of());
+        large.restart();
+        assertThat(large.call(Call.SYMLINK, "t".repeat(4000), CWD, "/link")).isZero();
+    }
+
+    @Test
+    void startFailsIfTheImageLacksTooManyDirectoriesOfWritableFiles() {
+        String directory = ("/" + "d".repeat(250)).repeat(12);
+        Map<String, String> files = new TreeMap<>();
+        IntStream.range(0, 100).forEach(i -> files.put("/" + i + directory + "/file", ""));
+        TestProcess large = new TestProcess(files);
+        files.keySet().forEach(path -> large.writeFile(path, "saved"));
+        large.image = TestProcess.image(Map.of());
+        large.restart();
+        assertThat(large.guest.exit()).asString().contains("lacks too many");
+        large.image = TestProcess.image(files);
+        large.restart();
+        assertThat(large.guest.exit()).isNull();
+        assertThat(files.keySet()).allMatch(path -> "saved".equals(large.readFile(path)));
+    }
+
+    @Test
     void logKeepsItsTail() {
         process.call(Call.WRITE, 1, BUFFER, 1 << 20);
         process.call(Call.WRITE, 2, "end", 3);

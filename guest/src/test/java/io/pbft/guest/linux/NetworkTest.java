@@ -131,14 +131,19 @@ class NetworkTest {
 
     @Test
     void connectionsAndTheirInputAreLimited() {
+        byte[] input = new byte[1 << 20];
         long accepted = 0;
         for (int id = 0; process.guest.connect(id, PORT, 0); id++) {
-            accepted += process.guest.capacity(id);
+            accepted += process.guest.send(id, input);
         }
         assertThat(process.guest.connections()).hasSize(Network.CONNECTIONS_MAX);
-        assertThat(accepted).isLessThan(8 << 20);
-        assertThat(process.guest.send(0, new byte[1 << 20])).isEqualTo(64 << 10);
-        assertThat(process.guest.capacity(0)).isZero();
+        assertThat(accepted).isBetween(2L << 20, 3L << 20);
+        assertThat(process.guest.capacity(Network.CONNECTIONS_MAX - 1)).isZero();
+        // Once the guest has read its input, every connection has its full window again.
+        for (int id = 0; id < Network.CONNECTIONS_MAX; id++) {
+            process.call(Call.READ, process.call(Call.ACCEPT, listener, 0, 0), BUFFER, input.length);
+        }
+        assertThat(process.guest.send(Network.CONNECTIONS_MAX - 1, input)).isEqualTo(64 << 10);
     }
 
     @Test
@@ -151,8 +156,8 @@ class NetworkTest {
             }
         }
         assertThat(result).isEqualTo(-Errno.ENFILE);
-        assertThat(buffered).isBetween(4L << 20, 16L << 20);
+        assertThat(buffered).isBetween(4L << 20, 9L << 20);
         process.restart();
-        assertThat(process.guest.kernel.network.bufferedBytes).isZero();
+        assertThat(process.guest.kernel.network.writtenBytes).isZero();
     }
 }

@@ -178,6 +178,13 @@ class SchedulerTest {
     }
 
     @Test
+    void handledFaultPaysForUnwindingTranslatedCalls() {
+        Assembler code = handling(11, 4).ld(T0, ZERO, 42).label("handler").syscall(94);
+        Assembler noFault = handling(11, 4).ld(T0, Assembler.SP, -8).label("handler").syscall(94);
+        assertThat(run(code).kernel.cpuNanos - run(noFault).kernel.cpuNanos).isGreaterThan(4_000);
+    }
+
+    @Test
     void unhandledFaultNamesTheInstruction() {
         assertThat(run(new Assembler().ld(T0, ZERO, 0)).exit())
                 .isEqualTo(new Guest.Exit(139, "The program was terminated by signal 11 at instruction 0x10000."));

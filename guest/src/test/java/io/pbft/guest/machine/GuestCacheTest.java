@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
 import io.pbft.guest.cpu.assembler.ElfWriter;
 import io.pbft.guest.linux.TestGuests;
 import io.pbft.guest.wire.GuestRequest;
@@ -139,6 +140,23 @@ class GuestCacheTest {
         }
         assertThat(disturbed.notes).containsExactly("repaired");
         assertThat(disturbed.root()).isEqualTo(steady.root());
+    }
+
+    @Test
+    void chainCoversTheTimeAndSeedOfAStart() {
+        startBoth();
+        assertThat(List.of(chainAfterStart(1, "a"), chainAfterStart(2, "a"), chainAfterStart(1, "b")))
+                .doesNotHaveDuplicates();
+    }
+
+    private Digest chainAfterStart(long timeMillis, String seed) {
+        return steady.transact(false, state -> {
+            CachedGuest cache = new CachedGuest(NAME, GuestListener.NONE);
+            cache.attach(state, 0);
+            Head head = new Head();
+            cache.start(head, Definition.of(state, NAME), timeMillis, Digest.of(Bytes.utf8(seed)));
+            return head.chain;
+        });
     }
 
     private void flipBit(long address) {

@@ -224,7 +224,7 @@ class GuestMachineTest {
         collect();
         assertThat(replica.entries())
                 .extracting(StateView.Entry::key)
-                .containsExactly(Keys.BUDGET, Keys.LAUNCH_GATE, Keys.NEXT_SPACE);
+                .containsExactly(Keys.BUDGET, Keys.NEXT_SPACE, Keys.QUOTA);
         assertThatThrownBy(() -> replica.idle(NAME)).hasMessage("There is no guest named counter");
     }
 
@@ -248,7 +248,7 @@ class GuestMachineTest {
         GuestRequest restart = new GuestRequest.Restart(NAME, Launch.UNCHANGED);
         assertThat(replica.call(restart).get(0)).isZero();
         assertThat(replica.root()).isEqualTo(root);
-        replica.sameBatch = false;
+        replica.seq += 2;
         assertThat(replica.call(restart).get(0)).isOne();
     }
 
@@ -258,7 +258,7 @@ class GuestMachineTest {
             replica.start("guest-" + i, TestGuests.counterServer());
         }
         assertThatThrownBy(() -> replica.start("more", TestGuests.counterServer()))
-                .hasMessageContaining("already runs 4 guests");
+                .hasMessageContaining("already runs 3 guests");
         assertThatThrownBy(() -> replica.start(NAME, TestGuests.counterServer()))
                 .hasMessageContaining("already exists");
     }

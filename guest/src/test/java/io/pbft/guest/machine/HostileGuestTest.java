@@ -139,8 +139,9 @@ class HostileGuestTest {
     }
 
     @Test
-    void guestsTakeOneSnapshotPerBatchAndWaitWithFewDirtyPages() {
-        SnapshotPolicy policy = new SnapshotPolicy(1 << 20, Long.MAX_VALUE, Long.MAX_VALUE, Integer.MAX_VALUE, 4 << 20);
+    void guestsShareTheDirtyPagesAndTheSnapshotRateAndAllProgress() {
+        int share = 1 << 20;
+        SnapshotPolicy policy = new SnapshotPolicy(share, Long.MAX_VALUE, Long.MAX_VALUE, Integer.MAX_VALUE, 128 << 10);
         TestReplica busy = new TestReplica(policy);
         Assembler writer = new Assembler().li(T0, 4_096).li(T1, ElfWriter.DATA + TestGuests.DATA_BYTES);
         writer.label("all")
@@ -150,33 +151,37 @@ class HostileGuestTest {
                 .add(A0, A0, T0)
                 .bne(A0, T1, "next")
                 .j("all");
-        List<String> names = new ArrayList<>(List.of("a", "b"));
+        List<String> names = new ArrayList<>(List.of("a", "b", "c"));
         for (String name : names) {
-            busy.seq += 10;
+            busy.seq += 100;
             busy.start(name, TestGuests.executable(writer));
         }
-        long before = busy.snapshots;
+        busy.seq += 100;
         busy.sameBatch = true;
-        for (int batch = 1; batch <= 12; batch++) {
+        long unpaid = 0;
+        for (int batch = 1; batch <= 100; batch++) {
             busy.seq++;
-            long snapshots = busy.snapshots;
-            for (int i = 0; i < 10; i++) {
+            long before = busy.snapshotBytes;
+            for (int i = 0; i < 3; i++) {
                 names.forEach(busy::idle);
             }
-            assertThat(busy.snapshots - snapshots).isLessThanOrEqualTo(1);
-            for (String name : names) {
-                busy.transact(true, state -> {
-                    busy.machine.injectFault(
-                            name,
-                            Operation.of(Bytes.EMPTY),
-                            state,
-                            memory -> assertThat(memory.dirtyBytes()).isLessThan(policy.dirtyBytes() + (256 << 10)));
-                    return true;
-                });
-            }
+            unpaid = Math.max(0, unpaid - policy.bytesPerBatch()) + busy.snapshotBytes - before;
+            assertThat(unpaid).as("bytes written ahead of the rate").isLessThan(share * 7L / 4);
+            assertThat(names.stream().mapToLong(name -> dirtyBytes(busy, name)).sum())
+                    .isLessThan(share * 9L / 4);
             Collections.rotate(names, batch % 3);
         }
-        assertThat(busy.snapshots - before).isGreaterThan(5);
+        busy.seq++;
+        assertThat(names).allMatch(name -> busy.status(name).snapshots() > 4);
+    }
+
+    private static long dirtyBytes(TestReplica replica, String name) {
+        long[] bytes = {0};
+        return replica.transact(true, state -> {
+            replica.machine.injectFault(
+                    name, Operation.of(Bytes.EMPTY), state, memory -> bytes[0] = memory.dirtyBytes());
+            return bytes[0];
+        });
     }
 
     @Test

@@ -1,0 +1,158 @@
+package io.pbft.guest.machine;
+
+import static io.pbft.guest.cpu.assembler.Assembler.A0;
+import static io.pbft.guest.cpu.assembler.Assembler.T0;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.pbft.checkpoint.State;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.guest.cpu.assembler.Assembler;
+import io.pbft.guest.linux.TestGuests;
+import io.pbft.guest.wire.GuestLimits;
+import io.pbft.guest.wire.GuestRequest;
+import io.pbft.guest.wire.Launch;
+import io.pbft.guest.wire.SocketInput;
+import io.pbft.replica.Operation;
+import java.util.List;
+import java.util.Optional;
+import java.util.TreeSet;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+
+/** Checks that the replica's work for a request is small, or is charged to the batch. */
+class HostWorkTest {
+    private static final String NAME = "guest";
+
+    private final TestReplica replica = new TestReplica(SnapshotPolicy.DEFAULT);
+    private final TreeSet<Bytes> deleted = new TreeSet<>();
+    private long deletedKeysScanned;
+    private long bytesRead;
+
+    @Test
+    void scansDoNotPassOverKeysThatEarlierRequestsDeleted() {
+        Bytes chunk = Bytes.wrap(new byte[GuestLimits.CHUNK_BYTES]);
+        for (int image = 0; image < 50; image++) {
+            // The image is invalid, so its last chunk discards it.
+            int chunks = image == 0 ? 200 : 1;
+            Digest digest = Digest.of(Bytes.utf8("image " + image));
+            metered(new GuestRequest.Prepare(digest, chunks));
+            for (int i = 0; i < chunks; i++) {
+                metered(new GuestRequest.Upload(digest, i, chunk));
+            }
+        }
+        for (boolean more = true; more; ) {
+            more = metered(new GuestRequest.Collect()).get(0) == 1;
+        }
+        assertThat(deleted).hasSizeGreaterThan(250);
+        assertThat(deletedKeysScanned).isZero();
+    }
+
+    @Test
+    void shortReadOfAnImageFetchesLittleOfTheState() {
+        replica.start(
+                NAME, TestGuests.executable(new Assembler().label("l").j("l").bytes(new byte[1 << 20])));
+        long size = TestGuests.executable(new Assembler().bytes(new byte[1 << 20])).length;
+        metered(new GuestRequest.ReadFile(NAME, TestGuests.PATH, size - 1));
+        assertThat(bytesRead).isBetween(1L, 20_000L);
+    }
+
+    @Test
+    void floodOfAnnouncementsIsLimited() {
+        replica.sameBatch = true;
+        assertThatThrownBy(() -> IntStream.range(0, 200)
+                        .forEach(i -> replica.call(new GuestRequest.Prepare(Digest.of(Bytes.EMPTY), 1))))
+                .hasMessageContaining("Try again");
+    }
+
+    @Test
+    void refusedInputsAndBlockedConnectionsAreCharged() {
+        replica.start(NAME, TestGuests.counterServer());
+        replica.connect(NAME);
+        List<Integer> ids = IntStream.rangeClosed(1, 1_000).boxed().toList();
+        List<SocketInput> refused = ids.stream()
+                .map(id -> new SocketInput(id, 1, Bytes.EMPTY, SocketInput.End.NONE))
+                .toList();
+        assertThat(costOf(new GuestRequest.Step(NAME, 1, 2, refused, List.of(), false)))
+                .isGreaterThan(100_000);
+        assertThat(costOf(new GuestRequest.Step(NAME, 1, 3, List.of(), ids, false)))
+                .isGreaterThan(2 * Supervisor.STEP_CHARGE);
+        long untilSnapshot = replica.transact(false, state -> Head.of(state, NAME).logInstructions);
+        assertThat(untilSnapshot).isGreaterThan(100_000);
+    }
+
+    @Test
+    void snapshotsAndStartsAreCharged() {
+        Assembler hog =
+                new Assembler().syscall(222, 0, 1L << 30, 3, 0x22, -1, 0).li(T0, 4_096);
+        hog.label("next").sd(A0, A0, 0).add(A0, A0, T0).j("next");
+        TestReplica.startRequests(NAME, TestGuests.executable(hog), 0).forEach(replica::call);
+        for (long before = replica.snapshots; replica.snapshots == before; ) {
+            replica.idle(NAME);
+        }
+        replica.seq += 1_000;
+        // The restart unmaps about 20 MiB, and deletes those pages in its snapshot.
+        assertThat(costOf(new GuestRequest.Restart(NAME, Launch.UNCHANGED))).isGreaterThan(1_000_000);
+    }
+
+    @Test
+    void floodOfRestartsLeavesBatchesForTheSnapshotsOfOtherGuests() {
+        TestReplica eager = new TestReplica(TestReplica.EAGER);
+        eager.start(NAME, TestGuests.counterServer());
+        eager.start("restarted", TestGuests.counterServer());
+        eager.sameBatch = true;
+        for (int batch = 0; batch < 40; batch++) {
+            eager.seq++;
+            eager.call(new GuestRequest.Restart("restarted", Launch.UNCHANGED));
+            eager.idle(NAME);
+        }
+        assertThat(eager.status(NAME).steps()).isGreaterThan(30);
+    }
+
+    /** Executes a request in a new batch, and returns how much of the main budget it has used. */
+    private long costOf(GuestRequest request) {
+        replica.call(request);
+        return BatchBudget.MAIN - replica.transact(false, state -> new BatchBudget(state, replica.seq, "").grant());
+    }
+
+    private Bytes metered(GuestRequest request) {
+        Operation operation = replica.operation(request.encode());
+        return replica.transact(true, state -> replica.machine.apply(operation, new Meter(state)));
+    }
+
+    /** Counts like the durable store, whose scans visit deleted keys until the next checkpoint is on disk. */
+    private final class Meter implements State {
+        private final State state;
+
+        Meter(State state) {
+            this.state = state;
+        }
+
+        @Override
+        public Optional<Bytes> get(Bytes key) {
+            Optional<Bytes> value = state.get(key);
+            bytesRead += value.map(Bytes::size).orElse(0);
+            return value;
+        }
+
+        @Override
+        public List<Entry> scan(Bytes prefix, Bytes from, int limit) {
+            deletedKeysScanned += deleted.tailSet(from).stream()
+                    .filter(key -> key.startsWith(prefix))
+                    .count();
+            return state.scan(prefix, from, limit);
+        }
+
+        @Override
+        public void put(Bytes key, Bytes value) {
+            state.put(key, value);
+        }
+
+        @Override
+        public boolean delete(Bytes key) {
+            deleted.add(key);
+            return state.delete(key);
+        }
+    }
+}
