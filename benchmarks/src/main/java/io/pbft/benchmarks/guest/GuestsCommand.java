@@ -34,12 +34,13 @@ public final class GuestsCommand implements Callable<Integer> {
         NGINX,
         FAULTS,
         VALKEY,
-        COMMANDS
+        COMMANDS,
+        HOSTILE
     }
 
     @Parameters(
             paramLabel = "TRIAL",
-            description = "Some of rate, memcached, nginx, faults, valkey and commands (default: all).")
+            description = "Some of rate, memcached, nginx, faults, valkey, commands and hostile (default: all).")
     @SuppressWarnings("FieldCanBeFinal") // picocli assigns it.
     private List<Trial> trials = List.of(Trial.values());
 
@@ -109,6 +110,10 @@ public final class GuestsCommand implements Callable<Integer> {
             case VALKEY -> new ValkeySuite().run(serve(Server.VALKEY), scratch, units, Duration.ofSeconds(unitSeconds));
             case FAULTS -> FaultsTrial.run(cluster());
             case COMMANDS -> CommandsTrial.run(cluster());
+            case HOSTILE -> {
+                stopServers();
+                HostileTrial.run(cluster(), seconds);
+            }
         }
     }
 

@@ -86,7 +86,9 @@ final class FileCalls {
             require(node.type == FileType.DIRECTORY || (flags & O_DIRECTORY) == 0, ENOTDIR);
             require(node.type != FileType.SYMLINK, Errno.ELOOP);
             require(node.type != FileType.DIRECTORY || !(modify || create), EISDIR);
-            require(node.type != FileType.DIRECTORY || kernel.files.openDirectories < OPEN_DIRECTORIES_MAX, Errno.EMFILE);
+            require(
+                    node.type != FileType.DIRECTORY || kernel.files.openDirectories < OPEN_DIRECTORIES_MAX,
+                    Errno.EMFILE);
             node = modify ? kernel.files.writable(path, !truncate) : node;
             if (truncate && node.type == FileType.FILE) {
                 resize(node, 0);

@@ -306,7 +306,8 @@ final class FileSystem {
         long growth = 0;
         for (String path : moved.keySet()) {
             // A path of the image leaves a whiteout behind.
-            growth += Math.max(0, to.length() - from.length()) + (lower.containsKey(path) ? ENTRY_BYTES + path.length() : 0);
+            growth += Math.max(0, to.length() - from.length())
+                    + (lower.containsKey(path) ? ENTRY_BYTES + path.length() : 0);
         }
         reserveMetadata(growth);
         moved.forEach((path, node) -> {

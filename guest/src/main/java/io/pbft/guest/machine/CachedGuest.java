@@ -102,7 +102,8 @@ final class CachedGuest {
             guest = Guest.create(image, new SnapshotStore());
             guest.memory().limitCache(cacheBytes);
         }
-        long cost = guest().start(image, definition.program(), timeMillis, seed.toBytes().toByteArray());
+        long cost = guest().start(
+                        image, definition.program(), timeMillis, seed.toBytes().toByteArray());
         head.extend(Fields.encode(out -> {
             out.bytes(definition.encode());
             out.i64(timeMillis);
@@ -175,7 +176,8 @@ final class CachedGuest {
     private Image image(Definition definition) {
         return new PackedImage(
                 definition.imageChunks(),
-                index -> state().get(Keys.imageBlock(definition.imageSpace(), index)).orElseThrow());
+                index -> state().get(Keys.imageBlock(definition.imageSpace(), index))
+                        .orElseThrow());
     }
 
     private final class SnapshotStore implements Store {

@@ -1,7 +1,6 @@
 package io.pbft.guest.machine;
 
 import io.pbft.checkpoint.State;
-import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.guest.image.PackedImage;
 import io.pbft.guest.wire.Fields;

@@ -217,7 +217,8 @@ final class Supervisor {
         quota.recordSnapshot(bytes);
         budget.chargeMain(bytes / LogEntry.BYTES_PER_INSTRUCTION);
         head.snapshotSeq = operation.seq();
-        head.snapshotBatches = policy.batchesAfter(bytes, Definition.names(state).size());
+        head.snapshotBatches =
+                policy.batchesAfter(bytes, Definition.names(state).size());
     }
 
     /** Notifies the other forwarders that have output waiting. */

@@ -10,12 +10,12 @@ import io.pbft.crypto.Bytes;
 import io.pbft.guest.image.RootFileSystem;
 import io.pbft.guest.linux.TestProcess.Call;
 import java.lang.management.ManagementFactory;
-import java.lang.ref.Reference;
 import org.junit.jupiter.api.Test;
 
 /** Measures the heap that a guest's kernel retains at its limits. The figures in the manual depend on these bounds. */
 class KernelHeapTest {
     private final TestProcess process = new TestProcess();
+    private final RootFileSystem files = new RootFileSystem();
 
     @Test
     void fullSocketBuffers() {
@@ -76,7 +76,6 @@ class KernelHeapTest {
 
     @Test
     void imageWithTheMostFiles() {
-        RootFileSystem files = new RootFileSystem();
         for (int i = 0; i < 20_000; i++) {
             files.addFile("/" + "f".repeat(68) + i, 0644, Bytes.EMPTY);
         }
@@ -85,14 +84,12 @@ class KernelHeapTest {
             process.image = files.toImage();
             process.restart();
         });
-        Reference.reachabilityFence(files);
     }
 
     private void assertRetainsAtMost(double mebibytes, Runnable action) {
         long before = liveBytes();
         action.run();
         assertThat((liveBytes() - before) / (double) (1 << 20)).isLessThan(mebibytes);
-        Reference.reachabilityFence(process);
     }
 
     /** The serial collector leaves some garbage in place, except in every fourth collection. */
@@ -100,7 +97,9 @@ class KernelHeapTest {
         long least = Long.MAX_VALUE;
         for (int i = 0; i < 4; i++) {
             System.gc();
-            least = Math.min(least, ManagementFactory.getMemoryMXBean().getHeapMemoryUsage().getUsed());
+            least = Math.min(
+                    least,
+                    ManagementFactory.getMemoryMXBean().getHeapMemoryUsage().getUsed());
         }
         return least;
     }

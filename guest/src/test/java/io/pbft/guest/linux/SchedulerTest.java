@@ -180,7 +180,8 @@ class SchedulerTest {
     @Test
     void handledFaultPaysForUnwindingTranslatedCalls() {
         Assembler code = handling(11, 4).ld(T0, ZERO, 42).label("handler").syscall(94);
-        Assembler noFault = handling(11, 4).ld(T0, Assembler.SP, -8).label("handler").syscall(94);
+        Assembler noFault =
+                handling(11, 4).ld(T0, Assembler.SP, -8).label("handler").syscall(94);
         assertThat(run(code).kernel.cpuNanos - run(noFault).kernel.cpuNanos).isGreaterThan(4_000);
     }
 
