@@ -1,6 +1,5 @@
 package io.pbft.guest.cpu;
 
-import java.util.Map;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.LongPredicate;
@@ -8,7 +7,7 @@ import java.util.function.LongPredicate;
 /** The instructions of a region: the blocks that are reachable from its entry without entering a called function. */
 final class FlowGraph {
     /** Keeps the generated method below 8,000 bytes, above which HotSpot does not compile it. */
-    private static final int BYTECODE_MAX = 7000;
+    private static final int BYTECODE_MAX = 7700;
 
     final long entry;
     final TreeMap<Long, Instruction> instructions = new TreeMap<>();
@@ -43,7 +42,7 @@ final class FlowGraph {
             Instruction instruction = Decoder.decode(memory.fetch(pc));
             instructions.put(pc, instruction);
             Op op = instruction.op();
-            bytecode += isCall(instruction) ? 80 : op.endsBlock() ? 60 : 30;
+            bytecode += isCall(instruction) ? 100 : op.endsBlock() ? 60 : op.accessBytes() > 0 ? 48 : 20;
             long next = pc + instruction.length();
             if (op.isBranch() || (op == Op.JAL && !isCall(instruction))) {
                 successors.add(pc + instruction.immediate());
@@ -60,17 +59,5 @@ final class FlowGraph {
 
     static boolean isCall(Instruction instruction) {
         return (instruction.op() == Op.JAL || instruction.op() == Op.JALR) && instruction.rd() == Hart.RA;
-    }
-
-    /** Returns whether the memory contains these instructions as constant code. */
-    boolean matches(Memory memory) {
-        for (Map.Entry<Long, Instruction> instruction : instructions.entrySet()) {
-            long pc = instruction.getKey();
-            if (!memory.isConstantCode(pc)
-                    || memory.fetch(pc) != instruction.getValue().bits()) {
-                return false;
-            }
-        }
-        return true;
     }
 }

@@ -1,9 +1,6 @@
 package io.pbft.guest.cpu;
 
-import java.lang.invoke.MethodHandles;
-import java.lang.invoke.VarHandle;
 import java.nio.ByteBuffer;
-import java.nio.ByteOrder;
 import java.util.Arrays;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -35,7 +32,7 @@ public final class Memory {
 
     public static final int MAPPINGS_MAX = 8192;
     /** The limit on the total length of executable mappings, whose pages the cache retains once they are loaded. */
-    public static final long EXECUTABLE_BYTES_MAX = 32L << 20;
+    public static final long EXECUTABLE_BYTES_MAX = 16L << 20;
     /** The budget units that it costs to make a page dirty. */
     public static final int PAGE_CHARGE = 1024;
     /** The budget units that it costs to read a clean page that was not read recently, whether or not it is loaded. */
@@ -52,9 +49,6 @@ public final class Memory {
     private static final int CODE_TLB_SIZE = 1 << 10;
     private static final int CODE_CHANGE_CHARGE = 8192;
     private static final long NO_PAGE = OFFSET_MASK;
-    private static final VarHandle SHORT = view(short[].class);
-    private static final VarHandle INT = view(int[].class);
-    private static final VarHandle LONG = view(long[].class);
 
     private final Mappings mappings = new Mappings();
     private final Pages pages;
@@ -64,9 +58,9 @@ public final class Memory {
     // Misses are charged, so the tags must be the same on every replica. That does not apply to the tags for code.
     private final long[] readTags = new long[TLB_SIZE];
     private final long[] writeTags = new long[TLB_SIZE];
-    private final byte[][] tlb = new byte[TLB_SIZE][];
+    private final long[][] tlb = new long[TLB_SIZE][];
     private final long[] codeTags = new long[CODE_TLB_SIZE];
-    private final byte[][] codeTlb = new byte[CODE_TLB_SIZE][];
+    private final long[][] codeTlb = new long[CODE_TLB_SIZE][];
 
     /** The {@link Site} in translated code that can have caused the last fault. */
     long site;
@@ -83,16 +77,12 @@ public final class Memory {
         this.pages = new Pages(source);
         this.limitBytes = limitBytes;
         invalidate(0, SIZE);
-        Arrays.fill(codeTags, NO_PAGE);
+        invalidateCode();
     }
 
     /** Changes the limit on private pages. */
     public void limit(long bytes) {
         limitBytes = bytes;
-    }
-
-    private static VarHandle view(Class<?> type) {
-        return MethodHandles.byteArrayViewVarHandle(type, ByteOrder.LITTLE_ENDIAN);
     }
 
     /** Maps zeros, like {@link #map(long, long, int, long, long)} with {@link #ANONYMOUS}. */
@@ -154,11 +144,11 @@ public final class Memory {
 
     /**
      * Moves mappings with their content to a free range ({@code mremap}). Returns false if the source has holes, if the
-     * target is not free, or at {@link #MAPPINGS_MAX}.
+     * target is not free, or at a limit on mappings or page tables.
      */
     public boolean move(long start, long length, long target) {
         List<Mapping> parts = beginChange(start, length);
-        if (!beginChange(target, length).isEmpty() || !covers(parts, length) || isFull(2)) {
+        if (!beginChange(target, length).isEmpty() || !covers(parts, length) || isFull(2) || pages.isTooScattered()) {
             return false;
         }
         long shift = target - start;
@@ -231,7 +221,7 @@ public final class Memory {
         for (Mapping part : parts) {
             if (part.executableBytes() > 0) {
                 codeVersion = new Object();
-                Arrays.fill(codeTags, NO_PAGE);
+                invalidateCode();
                 charge += CODE_CHANGE_CHARGE;
             }
         }
@@ -246,6 +236,11 @@ public final class Memory {
             writeTags[slot] = NO_PAGE;
             tlb[slot] = Pages.ZEROS;
         }
+    }
+
+    private void invalidateCode() {
+        Arrays.fill(codeTags, NO_PAGE);
+        Arrays.fill(codeTlb, Pages.ZEROS);
     }
 
     /** Returns the size of the private pages, which counts towards the limit. */
@@ -275,16 +270,16 @@ public final class Memory {
     public byte[] snapshot(PageSink sink) {
         pages.flush(sink);
         resetRecentPages();
-        byte[] ranges = pages.saveRanges();
+        byte[] tables = pages.saveTables();
         int count = mappings.all().size();
         ByteBuffer out =
-                ByteBuffer.allocate(2 * Long.BYTES + Integer.BYTES + count * (4 * Long.BYTES + 1) + ranges.length);
+                ByteBuffer.allocate(2 * Long.BYTES + Integer.BYTES + count * (4 * Long.BYTES + 1) + tables.length);
         out.putLong(limitBytes).putLong(charge).putInt(count);
         for (Mapping mapping : mappings.all()) {
             out.putLong(mapping.start()).putLong(mapping.end()).put((byte) mapping.permissions());
             out.putLong(mapping.file()).putLong(mapping.offset());
         }
-        return out.put(ranges).array();
+        return out.put(tables).array();
     }
 
     /** Recreates the memory as of a {@link #snapshot}, without loading any page. */
@@ -295,7 +290,7 @@ public final class Memory {
         for (int count = in.getInt(); count > 0; count--) {
             memory.mappings.put(new Mapping(in.getLong(), in.getLong(), in.get(), in.getLong(), in.getLong()));
         }
-        memory.pages.restoreRanges(in);
+        memory.pages.restoreTables(in);
         return memory;
     }
 
@@ -317,7 +312,7 @@ public final class Memory {
     }
 
     private void resetRecentPages() {
-        pages.recent.clear();
+        pages.clearRecent();
         invalidate(0, SIZE);
         trimCache();
     }
@@ -335,16 +330,16 @@ public final class Memory {
 
     /** Injects a fault: flips the lowest bit of a byte in the loaded copy of its page, unless the page is untouched zeros. */
     public void flipBit(long address) {
-        byte[] page = pages.forReading(address & -PAGE_SIZE, require(address, READ | WRITE | EXECUTE));
+        long[] page = pages.forReading(address & -PAGE_SIZE, require(address, READ | WRITE | EXECUTE));
         if (page != Pages.ZEROS) {
-            page[offset(address)] ^= 1;
+            Words.set(page, offset(address), ~Words.get(page, offset(address)), 1);
         }
     }
 
     /** Evicts all clean pages that were not read recently, including executable ones. The guest cannot observe this. */
     public void evictCleanPages() {
         pages.evict(0, SIZE);
-        Arrays.fill(codeTags, NO_PAGE);
+        invalidateCode();
     }
 
     /** Compares one loaded clean page, in rotation, with its source. Returns false if it was corrupt and is now repaired. */
@@ -361,7 +356,7 @@ public final class Memory {
         for (int done = 0; done < length; ) {
             int position = offset(address + done);
             int count = Math.min(length - done, PAGE_SIZE - position);
-            System.arraycopy(readable(address + done), position, into, offset + done, count);
+            Words.read(readable(address + done), position, into, offset + done, count);
             done += count;
         }
     }
@@ -371,7 +366,7 @@ public final class Memory {
         for (int done = 0; done < length; ) {
             int position = offset(address + done);
             int count = Math.min(length - done, PAGE_SIZE - position);
-            System.arraycopy(from, offset + done, writable(address + done), position, count);
+            Words.write(writable(address + done), position, from, offset + done, count);
             done += count;
         }
     }
@@ -408,88 +403,93 @@ public final class Memory {
         store(address, value, Long.BYTES, 0);
     }
 
-    // Translated code calls the next two methods. Both are deliberately longer than the 75 bytes that a replica's JIT
+    // Translated code calls the next three methods. Each is deliberately longer than the 75 bytes that a replica's JIT
     // compiler inlines, because inlining every access triples the time that it takes to compile a server.
 
     /** Returns a value in the lowest {@code size} bytes. The other bytes are undefined. */
     long load(long address, int size, long site) {
         int slot = slot(address);
-        int start = offset(address);
-        if (readTags[slot] == address - start && start <= PAGE_SIZE - Long.BYTES) {
-            return (long) LONG.get(tlb[slot], start);
+        if (readTags[slot] == (address & (-PAGE_SIZE | (size - 1)))) {
+            return Words.get(tlb[slot], offset(address));
         }
         this.site = site;
-        long value = 0;
-        for (int i = 0; i < size; i++) {
-            value |= (readable(address + i)[offset(address + i)] & 0xffL) << (8 * i);
-        }
-        return value;
+        long value = Words.get(readable(address), offset(address));
+        int done = Long.BYTES - (offset(address) & 7);
+        return done >= size ? value : value | Words.get(readable(address + done), offset(address + done)) << (8 * done);
     }
 
     void store(long address, long value, int size, long site) {
         int slot = slot(address);
-        int start = offset(address);
-        if (writeTags[slot] != address - start || start + size > PAGE_SIZE) {
-            this.site = site;
-            storeSlowly(address, value, size);
-        } else if (size == Long.BYTES) {
-            LONG.set(tlb[slot], start, value);
-        } else if (size == Integer.BYTES) {
-            INT.set(tlb[slot], start, (int) value);
-        } else if (size == Short.BYTES) {
-            SHORT.set(tlb[slot], start, (short) value);
-        } else {
-            tlb[slot][start] = (byte) value;
+        if (writeTags[slot] == (address & (-PAGE_SIZE | (size - 1)))) {
+            Words.set(tlb[slot], offset(address), value, Words.mask(size));
+            return;
         }
-    }
-
-    private void storeSlowly(long address, long value, int size) {
+        this.site = site;
         // Obtain both pages first, so that a store that faults writes nothing.
-        byte[] first = writable(address);
-        int start = offset(address);
-        byte[] second = start + size > PAGE_SIZE ? writable(address - start + PAGE_SIZE) : first;
-        for (int i = 0; i < size; i++) {
-            byte[] page = start + i < PAGE_SIZE ? first : second;
-            page[offset(address + i)] = (byte) (value >>> (8 * i));
+        long[] first = writable(address);
+        int done = Long.BYTES - (offset(address) & 7);
+        if (done < size) {
+            Words.set(writable(address + done), offset(address + done), value >>> (8 * done), Words.mask(size - done));
+        }
+        Words.set(first, offset(address), value, Words.mask(size));
+    }
+
+    /**
+     * Returns the page for an {@link AccessRun}, with the effects of the run's first access. Returns null without any effect
+     * if the accesses must be made one by one.
+     */
+    long @Nullable [] pageOfRun(long address, int length, int alignment, boolean storing) {
+        if (offset(address) + length > PAGE_SIZE || (offset(address) & (alignment - 1)) != 0) {
+            return null;
+        }
+        int slot = slot(address);
+        if ((storing ? writeTags : readTags)[slot] == (address & -PAGE_SIZE)) {
+            return tlb[slot];
+        }
+        try {
+            return storing ? loadForWriting(address) : loadForReading(address);
+        } catch (Fault fault) {
+            // The interpreter raises the fault again, with the address of the first access.
+            return null;
         }
     }
 
-    private byte[] readable(long address) {
+    private long[] readable(long address) {
         int slot = slot(address);
         return readTags[slot] == (address & -PAGE_SIZE) ? tlb[slot] : loadForReading(address);
     }
 
-    private byte[] writable(long address) {
+    private long[] writable(long address) {
         int slot = slot(address);
         return writeTags[slot] == (address & -PAGE_SIZE) ? tlb[slot] : loadForWriting(address);
     }
 
-    private byte[] loadForReading(long address) {
+    private long[] loadForReading(long address) {
         long page = address & -PAGE_SIZE;
         Mapping mapping = require(address, READ | WRITE);
-        boolean first = !pages.recent.contains(page) && pages.hasSource(page, mapping);
+        boolean first = !pages.isRecent(page) && pages.hasSource(page, mapping);
         addCharge(first ? READ_CHARGE : MISS_CHARGE);
         if (first) {
-            if (pages.recent.size() == RECENT_PAGES_MAX) {
+            if (pages.recentCount() == RECENT_PAGES_MAX) {
                 resetRecentPages();
             }
-            pages.recent.add(page);
+            pages.markRecent(page);
         }
         return enter(page, pages.forReading(page, mapping), NO_PAGE);
     }
 
-    private byte[] loadForWriting(long address) {
+    private long[] loadForWriting(long address) {
         long page = address & -PAGE_SIZE;
         Mapping mapping = require(address, WRITE);
         boolean dirty = pages.isDirty(page);
-        if (!dirty && !pages.isStored(page) && privateBytes() + PAGE_SIZE > limitBytes) {
+        if (!dirty && !pages.isStored(page) && (privateBytes() + PAGE_SIZE > limitBytes || pages.lacksTable(page))) {
             throw new Fault(Trap.OUT_OF_MEMORY, address);
         }
         addCharge(dirty ? MISS_CHARGE : PAGE_CHARGE);
         return enter(page, pages.forWriting(page, mapping), page);
     }
 
-    private byte[] enter(long page, byte[] data, long writeTag) {
+    private long[] enter(long page, long[] data, long writeTag) {
         int slot = slot(page);
         readTags[slot] = page;
         writeTags[slot] = writeTag;
@@ -497,7 +497,8 @@ public final class Memory {
         return data;
     }
 
-    private void addCharge(int amount) {
+    /** Charges for work that is about to be done, or preempts the hart if the charge has reached its limit. */
+    void addCharge(int amount) {
         if (charge >= chargeLimit) {
             throw Fault.PREEMPTED;
         }
@@ -521,11 +522,6 @@ public final class Memory {
 
     /** Returns the 16 or 32 bits of an instruction. */
     int fetch(long pc) {
-        int slot = slot(pc) & (CODE_TLB_SIZE - 1);
-        if (codeTags[slot] == (pc & -PAGE_SIZE) && offset(pc) <= PAGE_SIZE - Integer.BYTES) {
-            int bits = (int) INT.get(codeTlb[slot], offset(pc));
-            return Instruction.isCompressed(bits) ? bits & 0xffff : bits;
-        }
         int low = fetchHalf(pc);
         return Instruction.isCompressed(low) ? low : low | fetchHalf(pc + 2) << 16;
     }
@@ -538,7 +534,7 @@ public final class Memory {
             // A write replaces the shared page of zeros, but changes any other page in place.
             codeTags[slot] = codeTlb[slot] == Pages.ZEROS ? NO_PAGE : page;
         }
-        return (short) SHORT.get(codeTlb[slot], offset(address)) & 0xffff;
+        return (int) Words.get(codeTlb[slot], offset(address)) & 0xffff;
     }
 
     private Mapping require(long address, int anyOf) {

@@ -63,6 +63,26 @@ enum Op {
     EBREAK,
     ILLEGAL;
 
+    /** Returns whether the operation only computes a register, and cannot fault. */
+    boolean isArithmetic() {
+        return compareTo(AUIPC) <= 0;
+    }
+
+    boolean isStore() {
+        return compareTo(SB) >= 0 && compareTo(SD) <= 0;
+    }
+
+    /** Returns the size of a plain load or store, or 0 for any other operation. */
+    int accessBytes() {
+        return switch (this) {
+            case LB, LBU, SB -> Byte.BYTES;
+            case LH, LHU, SH -> Short.BYTES;
+            case LW, LWU, FLW, SW -> Integer.BYTES;
+            case LD, SD -> Long.BYTES;
+            default -> 0;
+        };
+    }
+
     boolean isBranch() {
         return compareTo(BEQ) >= 0 && compareTo(BGEU) <= 0;
     }

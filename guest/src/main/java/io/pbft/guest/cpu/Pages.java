@@ -1,33 +1,36 @@
 package io.pbft.guest.cpu;
 
+import static io.pbft.guest.cpu.PageTable.bit;
+
 import java.nio.ByteBuffer;
+import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
-import java.util.TreeSet;
+import java.util.function.Consumer;
 
 /**
  * The content of an address space, by page address. A page becomes private at its first write. It is dirty until the next
- * snapshot, and stored afterwards. Only {@link #clean} is a cache; the other collections are the same on every replica.
+ * snapshot, and stored afterwards. Stored pages and file pages are clean, and their loaded copies are only a cache.
  */
 final class Pages {
-    static final byte[] ZEROS = new byte[Memory.PAGE_SIZE];
+    static final long[] ZEROS = new long[Words.PER_PAGE];
     static final int DELETES_PER_SNAPSHOT = 4096;
-
-    private static final long END_OF_RANGES = -1;
-
-    /** The clean pages that the guest has been charged for reading. It is empty after a snapshot. */
-    final TreeSet<Long> recent = new TreeSet<>();
+    /** The limit on page tables that are in use. It bounds the heap that a guest can occupy with scattered pages. */
+    static final int TABLES_MAX = 16_384;
 
     private final PageSource source;
-    private final TreeMap<Long, byte[]> dirty = new TreeMap<>();
-    /** Private pages that have not changed since the last snapshot. */
-    private final TreeSet<Long> stored = new TreeSet<>();
-    /** Pages of earlier snapshots that a later one must overwrite or delete. */
-    private final TreeSet<Long> outdated = new TreeSet<>();
-    /** Loaded copies of stored pages and of file pages. */
-    private final TreeMap<Long, byte[]> clean = new TreeMap<>();
+    private final TreeMap<Long, PageTable> tables = new TreeMap<>();
+    private final byte[] buffer = new byte[Memory.PAGE_SIZE];
+    /** The result of the last lookup. It is in {@link #tables} unless it is empty. */
+    private PageTable last = new PageTable(0);
 
+    private int dirtyCount;
+    private int storedCount;
+    private int recentCount;
+    private int cleanCount;
+    private int tablesInUse;
     private long nextToVerify;
 
     Pages(PageSource source) {
@@ -35,23 +38,40 @@ final class Pages {
     }
 
     int dirtyCount() {
-        return dirty.size();
+        return dirtyCount;
     }
 
     int privateCount() {
-        return dirty.size() + stored.size();
+        return dirtyCount + storedCount;
+    }
+
+    int recentCount() {
+        return recentCount;
     }
 
     int cleanCount() {
-        return clean.size();
+        return cleanCount;
     }
 
     boolean isDirty(long page) {
-        return dirty.containsKey(page);
+        return (table(page).dirty & bit(page)) != 0;
     }
 
     boolean isStored(long page) {
-        return stored.contains(page);
+        return (table(page).stored & bit(page)) != 0;
+    }
+
+    boolean isRecent(long page) {
+        return (table(page).recent & bit(page)) != 0;
+    }
+
+    /** Returns whether making this page private would require more than {@link #TABLES_MAX} tables. */
+    boolean lacksTable(long page) {
+        return isTooScattered() && !table(page).isInUse();
+    }
+
+    boolean isTooScattered() {
+        return tablesInUse >= TABLES_MAX;
     }
 
     /** Returns whether the content of a page comes from the page source. */
@@ -60,131 +80,192 @@ final class Pages {
     }
 
     /** Returns the addresses of the private pages in the range. */
-    TreeSet<Long> privateWithin(long start, long end) {
-        TreeSet<Long> pages = new TreeSet<>(stored.subSet(start, end));
-        pages.addAll(dirty.subMap(start, end).keySet());
+    List<Long> privateWithin(long start, long end) {
+        List<Long> pages = new ArrayList<>();
+        for (PageTable table : tables(start, end)) {
+            for (long left = (table.dirty | table.stored) & table.within(start, end); left != 0; left &= left - 1) {
+                pages.add(table.first(left));
+            }
+        }
         return pages;
     }
 
+    void markRecent(long page) {
+        change(table(page), table -> table.recent |= bit(page));
+    }
+
+    void clearRecent() {
+        tables(0, Memory.SIZE).forEach(each -> change(each, table -> table.recent = 0));
+    }
+
     /** Returns the content of a page, which the caller must not modify. */
-    byte[] forReading(long page, Mapping mapping) {
-        byte[] data = dirty.get(page);
-        if (data == null) {
-            data = clean.get(page);
-        }
-        if (data == null) {
+    long[] forReading(long page, Mapping mapping) {
+        if ((table(page).loaded & bit(page)) == 0) {
             if (!hasSource(page, mapping)) {
                 return ZEROS;
             }
-            data = load(page, mapping);
-            clean.put(page, data);
+            long[] words = load(page, mapping);
+            change(table(page), table -> table.load(page, words));
         }
-        return data;
+        return table(page).content(page);
     }
 
     /** Marks a page as dirty and returns its content. */
-    byte[] forWriting(long page, Mapping mapping) {
-        byte[] data = dirty.get(page);
-        if (data == null) {
-            data = clean.remove(page);
-            if (data == null) {
-                data = load(page, mapping);
-            }
-            if (stored.remove(page)) {
-                outdated.add(page);
-            }
-            dirty.put(page, data);
+    long[] forWriting(long page, Mapping mapping) {
+        long[] words = forReading(page, mapping);
+        if (!isDirty(page)) {
+            makeDirty(page, words == ZEROS ? new long[Words.PER_PAGE] : words);
         }
-        return data;
+        return table(page).content(page);
     }
 
-    private byte[] load(long page, Mapping mapping) {
-        byte[] data = new byte[Memory.PAGE_SIZE];
+    private void makeDirty(long page, long[] words) {
+        change(table(page), table -> {
+            table.load(page, words);
+            table.outdated |= table.stored & bit(page);
+            table.stored &= ~bit(page);
+            table.dirty |= bit(page);
+        });
+    }
+
+    private long[] load(long page, Mapping mapping) {
+        Arrays.fill(buffer, (byte) 0);
         if (isStored(page)) {
-            source.readStored(page, data);
-        } else if (mapping.file() != Memory.ANONYMOUS) {
-            source.readFile(mapping.file(), mapping.offsetOf(page), data);
+            source.readStored(page, buffer);
+        } else {
+            source.readFile(mapping.file(), mapping.offsetOf(page), buffer);
         }
-        return data;
+        long[] words = new long[Words.PER_PAGE];
+        Words.write(words, 0, buffer, 0, buffer.length);
+        return words;
     }
 
     /** Moves a private page to an address that has no page. */
     void move(long page, Mapping mapping, long target) {
-        dirty.put(target, forWriting(page, mapping));
-        dirty.remove(page);
+        makeDirty(target, forReading(page, mapping));
+        discard(page, page + Memory.PAGE_SIZE);
     }
 
     void discard(long start, long end) {
-        outdated.addAll(stored.subSet(start, end));
-        stored.subSet(start, end).clear();
-        dirty.subMap(start, end).clear();
-        recent.subSet(start, end).clear();
-        evict(start, end);
+        for (PageTable each : tables(start, end)) {
+            long range = each.within(start, end);
+            change(each, table -> {
+                table.outdated |= table.stored & range;
+                table.stored &= ~range;
+                table.dirty &= ~range;
+                table.recent &= ~range;
+                table.unload(range);
+            });
+        }
     }
 
     /** Retains the recently read pages, which are the only clean pages that the data TLB can refer to. */
     void evict(long start, long end) {
-        clean.subMap(start, end).keySet().retainAll(recent);
+        for (PageTable each : tables(start, end)) {
+            change(each, table -> table.unload(table.clean() & ~table.recent & table.within(start, end)));
+        }
     }
 
-    /** Compares the next loaded clean page with its source. Returns false if it differed and was repaired. */
+    /**
+     * Compares one loaded clean page with its source, unless the next table has none left. Returns false if the page
+     * differed and was repaired.
+     */
     boolean verifyNext(Mappings mappings) {
-        Map.Entry<Long, byte[]> entry = clean.ceilingEntry(nextToVerify);
-        entry = entry != null ? entry : clean.firstEntry();
-        Mapping mapping = entry == null ? null : mappings.at(entry.getKey());
-        if (entry == null || mapping == null) {
+        Map.Entry<Long, PageTable> entry = tables.ceilingEntry(nextToVerify & -PageTable.BYTES);
+        if (entry == null) {
+            nextToVerify = 0;
             return true;
         }
-        nextToVerify = entry.getKey() + 1;
-        byte[] expected = load(entry.getKey(), mapping);
-        boolean intact = Arrays.equals(expected, entry.getValue());
-        System.arraycopy(expected, 0, entry.getValue(), 0, expected.length);
+        PageTable table = entry.getValue();
+        long left = table.clean() & table.within(nextToVerify, Memory.SIZE);
+        long page = table.first(left);
+        nextToVerify = left == 0 ? table.start + PageTable.BYTES : page + Memory.PAGE_SIZE;
+        Mapping mapping = mappings.at(page);
+        if (left == 0 || mapping == null) {
+            return true;
+        }
+        long[] expected = load(page, mapping);
+        boolean intact = Arrays.equals(expected, table.content(page));
+        System.arraycopy(expected, 0, table.content(page), 0, expected.length);
         return intact;
     }
 
     /** Deletes more outdated pages than it writes, so that they cannot accumulate, and leaves the rest for later. */
     void flush(PageSink sink) {
-        dirty.keySet().forEach(outdated::remove);
-        for (int left = DELETES_PER_SNAPSHOT + dirty.size(); left > 0 && !outdated.isEmpty(); left--) {
-            sink.delete(outdated.pollFirst());
-        }
-        dirty.forEach(sink::put);
-        stored.addAll(dirty.keySet());
-        clean.putAll(dirty);
-        dirty.clear();
-    }
-
-    /** Encodes the addresses of the stored and the outdated pages as ranges. */
-    byte[] saveRanges() {
-        ByteBuffer out = ByteBuffer.allocate((stored.size() + outdated.size() + 1) * 2 * Long.BYTES);
-        putRanges(out, stored);
-        putRanges(out, outdated);
-        return Arrays.copyOf(out.array(), out.position());
-    }
-
-    private static void putRanges(ByteBuffer out, TreeSet<Long> pages) {
-        long end = END_OF_RANGES;
-        for (long page : pages) {
-            if (page != end) {
-                out.putLong(page).putLong(0);
+        int deletes = DELETES_PER_SNAPSHOT + dirtyCount;
+        for (PageTable each : tables(0, Memory.SIZE)) {
+            long outdated = each.outdated & ~each.dirty;
+            for (; outdated != 0 && deletes > 0; outdated &= outdated - 1, deletes--) {
+                sink.delete(each.first(outdated));
             }
-            end = page + Memory.PAGE_SIZE;
-            out.putLong(out.position() - Long.BYTES, end);
+            for (long left = each.dirty; left != 0; left &= left - 1) {
+                byte[] bytes = new byte[Memory.PAGE_SIZE];
+                Words.read(each.content(each.first(left)), 0, bytes, 0, bytes.length);
+                sink.put(each.first(left), bytes);
+            }
+            long remaining = outdated;
+            change(each, table -> {
+                table.outdated = remaining;
+                table.stored |= table.dirty;
+                table.dirty = 0;
+            });
         }
-        out.putLong(END_OF_RANGES);
     }
 
-    void restoreRanges(ByteBuffer in) {
-        readRanges(in, stored);
-        readRanges(in, outdated);
-    }
-
-    private static void readRanges(ByteBuffer in, TreeSet<Long> pages) {
-        for (long start; (start = in.getLong()) != END_OF_RANGES; ) {
-            long end = in.getLong();
-            for (long page = start; page < end; page += Memory.PAGE_SIZE) {
-                pages.add(page);
+    /** Encodes the addresses of the stored and the outdated pages. */
+    byte[] saveTables() {
+        ByteBuffer out = ByteBuffer.allocate(tablesInUse * 3 * Long.BYTES);
+        for (PageTable table : tables.values()) {
+            if (table.isInUse()) {
+                out.putLong(table.start).putLong(table.stored).putLong(table.outdated);
             }
         }
+        return out.array();
+    }
+
+    void restoreTables(ByteBuffer in) {
+        while (in.hasRemaining()) {
+            change(table(in.getLong()), table -> {
+                table.stored = in.getLong();
+                table.outdated = in.getLong();
+            });
+        }
+    }
+
+    private PageTable table(long page) {
+        long start = page & -PageTable.BYTES;
+        if (last.start != start) {
+            PageTable found = tables.get(start);
+            last = found != null ? found : new PageTable(start);
+        }
+        return last;
+    }
+
+    /** Returns a copy of the list of tables that overlap a range. */
+    private List<PageTable> tables(long start, long end) {
+        return start == end
+                ? List.of()
+                : new ArrayList<>(tables.subMap(start & -PageTable.BYTES, end).values());
+    }
+
+    /** Every change of a table passes through this method, which maintains the counts and stores only nonempty tables. */
+    private void change(PageTable table, Consumer<PageTable> change) {
+        boolean wasEmpty = table.isEmpty();
+        count(table, -1);
+        change.accept(table);
+        count(table, 1);
+        if (wasEmpty && !table.isEmpty()) {
+            tables.put(table.start, table);
+        } else if (!wasEmpty && table.isEmpty()) {
+            tables.remove(table.start);
+        }
+    }
+
+    private void count(PageTable table, int sign) {
+        dirtyCount += sign * Long.bitCount(table.dirty);
+        storedCount += sign * Long.bitCount(table.stored);
+        recentCount += sign * Long.bitCount(table.recent);
+        cleanCount += sign * Long.bitCount(table.clean());
+        tablesInUse += table.isInUse() ? sign : 0;
     }
 }

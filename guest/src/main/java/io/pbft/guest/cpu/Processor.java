@@ -13,15 +13,27 @@ public final class Processor {
     /** The limit on guest calls that are nested on the Java stack. */
     private static final int DEPTH_MAX = 48;
 
+    /** The additional cost of a floating-point computation, which may have to be done with integers. */
+    static final int FLOAT_CHARGE = 8;
+
     private static final int FFLAGS = 1;
     private static final int FRM = 2;
     private static final int FCSR = 3;
     private static final int CYCLE = 0xc00;
     private static final int INSTRET = 0xc02;
 
+    /** Takes the place of a callee that would exceed {@link #DEPTH_MAX}. */
+    private static final Region UNWINDING = new Region() {
+        @Override
+        long run(Processor cpu, long[] x, Memory memory, long pc, int depth) {
+            return cpu.unwind(pc);
+        }
+    };
+
     /** The number of instructions that are left in this run. It is negative if the run has exceeded its budget. */
     long budget;
 
+    private final Interpreter interpreter = new Interpreter();
     private final Regions regions;
     private final FloatUnit floatUnit = new FloatUnit();
     private final Atomics atomics = new Atomics();
@@ -47,7 +59,7 @@ public final class Processor {
     }
 
     Processor(int threshold, Function<FlowGraph, Region> translator) {
-        regions = new Regions(threshold, translator);
+        regions = new Regions(interpreter, threshold, translator);
     }
 
     /**
@@ -68,7 +80,7 @@ public final class Processor {
         memory.limitCharge(budget);
         try {
             while (trap == null) {
-                runUntil(hart.pc, Region.STOPPED, hart.registers, memory, 0);
+                runUntil(hart.pc, Region.STOPPED, memory, 0);
             }
             return trap;
         } catch (Fault fault) {
@@ -103,17 +115,30 @@ public final class Processor {
 
     // The interpreter and translated code call the remaining methods.
 
-    /** Runs until the guest reaches {@code end}, the return address of a call. Returns false if it stopped instead. */
-    boolean runUntil(long start, long end, long[] x, Memory memory, int depth) {
-        if (depth > DEPTH_MAX) {
-            unwind(start);
-            return false;
-        }
+    /**
+     * Returns the region for the target of a call. Each call site invokes the result itself, so that the JIT compiler sees a
+     * single receiver there.
+     */
+    Region callee(long target, Memory memory, int depth) {
+        return depth > DEPTH_MAX ? UNWINDING : regions.find(target, memory);
+    }
+
+    /** Continues a call whose first region has returned {@code pc}. Returns false if the guest stopped. */
+    boolean finishCall(long pc, long returnAddress, Memory memory, int depth) {
+        return pc == returnAddress || runUntil(pc, returnAddress, memory, depth);
+    }
+
+    /** Runs until the guest reaches {@code end}. Returns false if it stopped instead. */
+    private boolean runUntil(long start, long end, Memory memory, int depth) {
         long pc = start;
         while (pc != end && pc != Region.STOPPED) {
-            pc = regions.find(pc, memory).run(this, x, memory, pc, depth + 1);
+            pc = regions.find(pc, memory).run(this, hart.registers, memory, pc, depth);
         }
         return pc != Region.STOPPED;
+    }
+
+    void runAccesses(Memory memory, long site, int count) {
+        interpreter.runAccesses(this, hart.registers, memory, site, count);
     }
 
     /** Preempts the hart if its budget is used up. */
@@ -149,7 +174,10 @@ public final class Processor {
             switch (bits & 0x7f) {
                 case 0x2f -> atomics.execute(bits, hart, memory);
                 case 0x73 -> executeCsr(bits, Site.uncounted(site));
-                default -> floatUnit.execute(bits, hart);
+                default -> {
+                    memory.addCharge(FLOAT_CHARGE);
+                    floatUnit.execute(bits, hart);
+                }
             }
         } finally {
             // The accesses of an atomic instruction overwrite the site.

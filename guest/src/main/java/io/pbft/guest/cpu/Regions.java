@@ -15,18 +15,16 @@ final class Regions {
     /** The limit on translated instructions, at which all translations are dropped. */
     static final int SIZE_MAX = 150_000;
     /** The number of instructions that the guest must execute to pay for one translation. */
-    static final int PRICE = 20_000;
+    static final int PRICE = 50_000;
     /** The number of translations that the guest can save up for. */
-    static final int BURST = 256;
+    static final int BURST = 128;
 
     private static final int CLASS_SIZE = 32;
     private static final int SLOTS = 1 << 16;
 
-    private record Translation(FlowGraph graph, Region region) {}
-
     private final int threshold;
     private final Function<FlowGraph, Region> translator;
-    private final Region interpreter = new Interpreter();
+    private final Region interpreter;
     /** The regions that match the current memory. Each is in the slot of its entry or in the neighboring slot. */
     private final Region[] active = new Region[SLOTS];
     /** How often blocks were interpreted. Blocks may share a slot, which only affects what is translated. */
@@ -40,7 +38,8 @@ final class Regions {
     private long translations;
     private long failures;
 
-    Regions(int threshold, Function<FlowGraph, Region> translator) {
+    Regions(Region interpreter, int threshold, Function<FlowGraph, Region> translator) {
+        this.interpreter = interpreter;
         this.threshold = threshold;
         this.translator = translator;
     }
@@ -104,7 +103,7 @@ final class Regions {
 
     private Region translate(long pc, Memory memory) {
         Translation translation = known.get(pc);
-        if (translation == null || !translation.graph.matches(memory)) {
+        if (translation == null || !translation.matches(memory)) {
             if (credit < PRICE || !memory.isConstantCode(pc)) {
                 return interpreter;
             }
@@ -121,7 +120,7 @@ final class Regions {
             translations++;
         }
         // The other blocks are about to reach the threshold too, but need no regions of their own.
-        for (long block : translation.graph.blocks) {
+        for (long block : translation.blocks) {
             counts[slot(block)] = Math.min(counts[slot(block)], 1);
         }
         return translation.region;

@@ -3,24 +3,30 @@ package io.pbft.guest.cpu;
 import static org.objectweb.asm.Opcodes.ACC_FINAL;
 import static org.objectweb.asm.Opcodes.ACC_SUPER;
 import static org.objectweb.asm.Opcodes.ALOAD;
+import static org.objectweb.asm.Opcodes.ASTORE;
 import static org.objectweb.asm.Opcodes.BIPUSH;
 import static org.objectweb.asm.Opcodes.DUP;
+import static org.objectweb.asm.Opcodes.DUP2;
 import static org.objectweb.asm.Opcodes.GETFIELD;
 import static org.objectweb.asm.Opcodes.GETSTATIC;
 import static org.objectweb.asm.Opcodes.GOTO;
 import static org.objectweb.asm.Opcodes.I2B;
 import static org.objectweb.asm.Opcodes.I2L;
 import static org.objectweb.asm.Opcodes.I2S;
+import static org.objectweb.asm.Opcodes.IADD;
+import static org.objectweb.asm.Opcodes.IAND;
 import static org.objectweb.asm.Opcodes.IFEQ;
 import static org.objectweb.asm.Opcodes.IFGE;
 import static org.objectweb.asm.Opcodes.IFLT;
 import static org.objectweb.asm.Opcodes.IFNE;
+import static org.objectweb.asm.Opcodes.IFNULL;
 import static org.objectweb.asm.Opcodes.ILOAD;
 import static org.objectweb.asm.Opcodes.INVOKESPECIAL;
 import static org.objectweb.asm.Opcodes.INVOKESTATIC;
 import static org.objectweb.asm.Opcodes.INVOKEVIRTUAL;
 import static org.objectweb.asm.Opcodes.ISHL;
 import static org.objectweb.asm.Opcodes.ISHR;
+import static org.objectweb.asm.Opcodes.ISTORE;
 import static org.objectweb.asm.Opcodes.IUSHR;
 import static org.objectweb.asm.Opcodes.L2I;
 import static org.objectweb.asm.Opcodes.LADD;
@@ -48,6 +54,7 @@ import java.lang.invoke.MethodHandles;
 import java.util.Locale;
 import java.util.Map;
 import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
 import org.objectweb.asm.ClassWriter;
 import org.objectweb.asm.Label;
 import org.objectweb.asm.MethodVisitor;
@@ -65,6 +72,7 @@ final class Translator {
     private static final String MEMORY = Type.getInternalName(Memory.class);
     private static final String FAULT = Type.getInternalName(Fault.class);
     private static final String ALU = Type.getInternalName(Alu.class);
+    private static final String WORDS = Type.getInternalName(Words.class);
     private static final String RUN = "(L" + PROCESSOR + ";[JL" + MEMORY + ";JI)J";
 
     // The local variables of Region.run.
@@ -73,6 +81,10 @@ final class Translator {
     private static final int MEM = 3;
     private static final int PC = 4;
     private static final int DEPTH = 6;
+
+    // The page of the current AccessRun, and the offset in it at which the run's range starts.
+    private static final int PAGE = 7;
+    private static final int OFFSET = 8;
 
     private final FlowGraph graph;
     private final MethodVisitor code;
@@ -141,27 +153,60 @@ final class Translator {
                 transfer(instruction, pc, pc + instruction.length());
                 return;
             }
-            instruction(instruction, pc);
-            uncounted++;
-            pc += instruction.length();
+            AccessRun run = AccessRun.at(pc, instruction, this::continuation);
+            pc = run == null ? instruction(instruction, pc, null) : accessRun(run, pc);
         } while (!labels.containsKey(pc));
         count();
         jump(pc);
     }
 
-    private void instruction(Instruction instruction, long pc) {
+    /** Returns the instruction at an address, unless a block starts there or the budget is checked there. */
+    private @Nullable Instruction continuation(long pc) {
+        return labels.containsKey(pc) || Preemption.startsPage(pc) ? null : graph.instructions.get(pc);
+    }
+
+    /** Generates a run, which the interpreter executes if there is no single page for it. Returns the next address. */
+    private long accessRun(AccessRun run, long start) {
+        Instruction first = run.instructions().get(0);
+        long site = Site.of(start, uncounted);
+        code.visitVarInsn(ALOAD, MEM);
+        address(first.rs1(), run.start());
+        emit(DUP2, L2I);
+        integer(Memory.PAGE_SIZE - 1);
+        code.visitInsn(IAND);
+        code.visitVarInsn(ISTORE, OFFSET);
+        integer(run.length());
+        integer(run.alignment());
+        integer(first.op().isStore() ? 1 : 0);
+        invoke(MEMORY, "pageOfRun", "(JIIZ)[J");
+        code.visitInsn(DUP);
+        code.visitVarInsn(ASTORE, PAGE);
+        Label interpreted = new Label();
+        code.visitJumpInsn(IFNULL, interpreted);
+        long pc = start;
+        for (Instruction instruction : run.instructions()) {
+            pc = instruction(instruction, pc, run);
+        }
+        Label end = new Label();
+        code.visitJumpInsn(GOTO, end);
+        code.visitLabel(interpreted);
+        code.visitVarInsn(ALOAD, CPU);
+        code.visitVarInsn(ALOAD, MEM);
+        constant(site);
+        integer(run.instructions().size());
+        invoke(PROCESSOR, "runAccesses", "(L" + MEMORY + ";JI)V");
+        code.visitLabel(end);
+        return pc;
+    }
+
+    /** Generates an instruction that does not end its block, and returns the next address. */
+    private long instruction(Instruction instruction, long pc, @Nullable AccessRun run) {
         switch (instruction.op()) {
-            case LB -> load(instruction, pc, Byte.BYTES, L2I, I2B, I2L);
-            case LH -> load(instruction, pc, Short.BYTES, L2I, I2S, I2L);
-            case LW -> load(instruction, pc, Integer.BYTES, L2I, I2L);
-            case LD -> load(instruction, pc, Long.BYTES);
-            case LBU -> load(instruction, pc, Byte.BYTES);
-            case LHU -> load(instruction, pc, Short.BYTES);
-            case LWU, FLW -> load(instruction, pc, Integer.BYTES);
-            case SB -> store(instruction, pc, Byte.BYTES);
-            case SH -> store(instruction, pc, Short.BYTES);
-            case SW -> store(instruction, pc, Integer.BYTES);
-            case SD -> store(instruction, pc, Long.BYTES);
+            case LB -> load(instruction, pc, run, L2I, I2B, I2L);
+            case LH -> load(instruction, pc, run, L2I, I2S, I2L);
+            case LW -> load(instruction, pc, run, L2I, I2L);
+            case LD, LBU, LHU, LWU, FLW -> load(instruction, pc, run);
+            case SB, SH, SW, SD -> store(instruction, pc, run);
             case FLOAT, ATOMIC, CSR -> {
                 code.visitVarInsn(ALOAD, CPU);
                 integer(instruction.bits());
@@ -175,6 +220,8 @@ final class Translator {
                 code.visitInsn(LASTORE);
             }
         }
+        uncounted++;
+        return pc + instruction.length();
     }
 
     private void arithmetic(Instruction instruction) {
@@ -208,17 +255,26 @@ final class Translator {
         }
     }
 
-    private void load(Instruction instruction, long pc, int size, int... signExtension) {
+    private void load(Instruction instruction, long pc, @Nullable AccessRun run, int... signExtension) {
         Op op = instruction.op();
+        int size = op.accessBytes();
         element(instruction.rd());
-        code.visitVarInsn(ALOAD, MEM);
-        address(instruction);
-        integer(size);
-        constant(Site.of(pc, uncounted));
-        invoke(MEMORY, "load", "(JIJ)J");
+        if (run == null) {
+            code.visitVarInsn(ALOAD, MEM);
+            address(instruction.rs1(), instruction.immediate());
+            integer(size);
+            constant(Site.of(pc, uncounted));
+            invoke(MEMORY, "load", "(JIJ)J");
+        } else if (size == Long.BYTES) {
+            wordOfRun(instruction, run);
+            code.visitInsn(LALOAD);
+        } else {
+            offsetInRun(instruction, run);
+            code.visitMethodInsn(INVOKESTATIC, WORDS, "get", "([JI)J", false);
+        }
         emit(signExtension);
         if (op == Op.LBU || op == Op.LHU || op == Op.LWU) {
-            constant((1L << (8 * size)) - 1);
+            constant(Words.mask(size));
             code.visitInsn(LAND);
         } else if (op == Op.FLW) {
             constant(FloatUnit.BOX);
@@ -227,13 +283,42 @@ final class Translator {
         code.visitInsn(LASTORE);
     }
 
-    private void store(Instruction instruction, long pc, int size) {
-        code.visitVarInsn(ALOAD, MEM);
-        address(instruction);
-        register(instruction.rs2());
-        integer(size);
-        constant(Site.of(pc, uncounted));
-        invoke(MEMORY, "store", "(JJIJ)V");
+    private void store(Instruction instruction, long pc, @Nullable AccessRun run) {
+        int size = instruction.op().accessBytes();
+        if (run == null) {
+            code.visitVarInsn(ALOAD, MEM);
+            address(instruction.rs1(), instruction.immediate());
+            register(instruction.rs2());
+            integer(size);
+            constant(Site.of(pc, uncounted));
+            invoke(MEMORY, "store", "(JJIJ)V");
+        } else if (size == Long.BYTES) {
+            wordOfRun(instruction, run);
+            register(instruction.rs2());
+            code.visitInsn(LASTORE);
+        } else {
+            offsetInRun(instruction, run);
+            register(instruction.rs2());
+            constant(Words.mask(size));
+            code.visitMethodInsn(INVOKESTATIC, WORDS, "set", "([JIJJ)V", false);
+        }
+    }
+
+    /** Pushes the page and an index. The index ends with a constant, so that the JIT compiler merges the bounds checks. */
+    private void wordOfRun(Instruction access, AccessRun run) {
+        code.visitVarInsn(ALOAD, PAGE);
+        code.visitVarInsn(ILOAD, OFFSET);
+        integer(3);
+        code.visitInsn(IUSHR);
+        integer((access.immediate() - run.start()) / Long.BYTES);
+        code.visitInsn(IADD);
+    }
+
+    private void offsetInRun(Instruction access, AccessRun run) {
+        code.visitVarInsn(ALOAD, PAGE);
+        code.visitVarInsn(ILOAD, OFFSET);
+        integer(access.immediate() - run.start());
+        code.visitInsn(IADD);
     }
 
     private void transfer(Instruction instruction, long pc, long next) {
@@ -264,7 +349,7 @@ final class Translator {
             if (op == Op.JAL) {
                 constant(target);
             } else {
-                address(instruction);
+                address(instruction.rs1(), instruction.immediate());
                 constant(~1L);
                 code.visitInsn(LAND);
             }
@@ -298,19 +383,35 @@ final class Translator {
     /** Runs the function whose address is on the stack, and continues at {@code next} when the guest returns there. */
     private void call(long next) {
         code.visitVarInsn(LSTORE, PC);
+        // cpu.finishCall(cpu.callee(pc, memory, depth).run(cpu, x, memory, pc, depth + 1), next, memory, depth + 1)
+        code.visitVarInsn(ALOAD, CPU);
         code.visitVarInsn(ALOAD, CPU);
         code.visitVarInsn(LLOAD, PC);
-        constant(next);
-        code.visitVarInsn(ALOAD, X);
         code.visitVarInsn(ALOAD, MEM);
         code.visitVarInsn(ILOAD, DEPTH);
-        invoke(PROCESSOR, "runUntil", "(JJ[JL" + MEMORY + ";I)Z");
+        invoke(PROCESSOR, "callee", "(JL" + MEMORY + ";I)L" + REGION + ";");
+        code.visitVarInsn(ALOAD, CPU);
+        code.visitVarInsn(ALOAD, X);
+        code.visitVarInsn(ALOAD, MEM);
+        code.visitVarInsn(LLOAD, PC);
+        calleeDepth();
+        invoke(REGION, "run", RUN);
+        constant(next);
+        code.visitVarInsn(ALOAD, MEM);
+        calleeDepth();
+        invoke(PROCESSOR, "finishCall", "(JJL" + MEMORY + ";I)Z");
         Label stopped = new Label();
         code.visitJumpInsn(IFEQ, stopped);
         jump(next);
         code.visitLabel(stopped);
         constant(Region.STOPPED);
         code.visitInsn(LRETURN);
+    }
+
+    private void calleeDepth() {
+        code.visitVarInsn(ILOAD, DEPTH);
+        integer(1);
+        code.visitInsn(IADD);
     }
 
     private void jump(long target) {
@@ -338,10 +439,10 @@ final class Translator {
         constant(Site.of(pc, uncounted));
     }
 
-    private void address(Instruction instruction) {
-        register(instruction.rs1());
-        if (instruction.immediate() != 0) {
-            constant(instruction.immediate());
+    private void address(int base, int offset) {
+        register(base);
+        if (offset != 0) {
+            constant(offset);
             code.visitInsn(LADD);
         }
     }

@@ -7,6 +7,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.pbft.guest.cpu.assembler.BareProcess;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
 import java.util.Arrays;
 import java.util.Random;
 import java.util.function.Function;
@@ -42,6 +44,50 @@ class MemoryTest {
         memory.discard(0, PAGE);
         memory.writeLong(4 * PAGE, 1);
         assertThat(memory.privateBytes()).isEqualTo(4 * PAGE);
+    }
+
+    @Test
+    void scatteredPagesAreLimitedByTheirPageTables() {
+        memory.limit(Long.MAX_VALUE);
+        memory.map(0, Memory.SIZE / 2, WRITE);
+        for (int i = 0; i < Pages.TABLES_MAX; i++) {
+            memory.writeLong(i * PageTable.BYTES, 1);
+            if (i % 1_000 == 0) {
+                memory.snapshot(store);
+                memory.evictCleanPages();
+                store.storedPages.clear();
+            }
+        }
+        assertFault(() -> memory.writeLong(Pages.TABLES_MAX * PageTable.BYTES, 1), Trap.OUT_OF_MEMORY);
+        assertThat(memory.move(0, PAGE, Memory.SIZE / 2)).isFalse();
+        memory.writeLong(PAGE, 1);
+
+        memory.discard(0, PageTable.BYTES);
+        memory.snapshot(store);
+        memory.writeLong(Pages.TABLES_MAX * PageTable.BYTES, 1);
+    }
+
+    @Test
+    void unalignedValuesAndCopiesAgreeWithAByteArray() {
+        memory.map(0, 2 * PAGE, WRITE);
+        ByteBuffer model = ByteBuffer.allocate(2 * Memory.PAGE_SIZE).order(ByteOrder.LITTLE_ENDIAN);
+        Random random = new Random(1);
+        for (int i = 0; i < 2_000; i++) {
+            int address = Memory.PAGE_SIZE - random.nextInt(32);
+            byte[] bytes = new byte[random.nextInt(40)];
+            random.nextBytes(bytes);
+            memory.write(address, bytes, 0, bytes.length);
+            model.put(address, bytes);
+            address = Memory.PAGE_SIZE - random.nextInt(32);
+            memory.writeInt(address, ~i);
+            model.putInt(address, ~i);
+
+            address = Memory.PAGE_SIZE - random.nextInt(32);
+            assertThat(memory.readLong(address)).isEqualTo(model.getLong(address));
+            assertThat(memory.readShort(address)).isEqualTo(model.getShort(address));
+            memory.read(address, bytes, 0, bytes.length);
+            assertThat(ByteBuffer.wrap(bytes)).isEqualTo(model.slice(address, bytes.length));
+        }
     }
 
     @Test
@@ -255,9 +301,9 @@ class MemoryTest {
         };
     }
 
-    /** Half of the pages share their TLB slots with the other half. */
+    /** Half of the pages share their TLB slots with the other half, and each half spans two page tables. */
     private static long randomPage(Random random) {
-        return random.nextInt(8) * PAGE + ((long) random.nextInt(2) << 32);
+        return PageTable.BYTES + random.nextInt(-4, 4) * PAGE + ((long) random.nextInt(2) << 32);
     }
 
     private static Object outcome(Function<Memory, Object> operation, Memory memory) {

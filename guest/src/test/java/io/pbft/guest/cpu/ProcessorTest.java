@@ -88,6 +88,19 @@ class ProcessorTest {
 
     @ParameterizedTest
     @ValueSource(ints = {0, 1})
+    void runEndsWhenFloatingPointHasUsedTheBudget(int threshold) {
+        BareProcess process = process(
+                new Assembler().label("loop").r(0x53, 0, 3 << 2 | 1, 1, 2, 3).j("loop"));
+        process.memory.takeCharge();
+        Processor processor = new Processor(threshold);
+
+        assertThat(processor.run(process.hart, process.memory, 1000L * Processor.FLOAT_CHARGE, 0))
+                .isEqualTo(Trap.PREEMPTED);
+        assertThat(processor.executed()).isEqualTo(2000);
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {0, 1})
     void faultingInstructionHasNoEffect(int threshold) {
         expectTrap(threshold, new Assembler().ld(A0, A1, 0), 8, Trap.UNMAPPED, 8);
         expectTrap(threshold, new Assembler().ld(A0, A1, 0), DATA + (1L << 40), Trap.UNMAPPED, DATA + (1L << 40));

@@ -117,6 +117,52 @@ class TranslatorTest {
         assertThat(translating.translations()).isGreaterThan(100);
     }
 
+    /** The bases lie near the borders between writable, read-only and unmapped pages, and are sometimes misaligned. */
+    @ParameterizedTest
+    @ValueSource(ints = {1, 2, 3})
+    void accessesWithACommonBaseHaveTheSameEffectsAndCharges(int seed) {
+        Random random = new Random(seed);
+        int functionBytes = 64;
+        Assembler asm = new Assembler();
+        for (int function = 0; function < 100; function++) {
+            for (int i = 0; i < 12; i++) {
+                randomAccess(asm, random);
+            }
+            asm.ecall().align(functionBytes);
+        }
+        BareProcess expected = new BareProcess(asm.assemble(), 1 << 16);
+        BareProcess actual = new BareProcess(asm.assemble(), 1 << 16);
+        Processor translating = new Processor(1);
+        for (int run = 0; run < 5_000; run++) {
+            long base = DATA + 4096L * random.nextInt(4) + (random.nextInt(-300, 300) & (run % 4 == 0 ? -1 : -8));
+            long pc = CODE + (long) functionBytes * random.nextInt(100);
+            for (BareProcess process : List.of(expected, actual)) {
+                process.memory.protect(DATA + 2 * 4096, 4096, run % 50 < 25 ? Memory.READ : Memory.WRITE);
+                process.hart.set(SP, base);
+                process.hart.set(A0, base * 0x9e37_79b9_7f4a_7c15L);
+                process.hart.setPc(pc);
+            }
+            compareRun(expected, actual, translating, 100);
+            if (run % 10 == 0) {
+                assertThat(actual.memory.snapshot(actual)).isEqualTo(expected.memory.snapshot(expected));
+                expected.storedPages.forEach((page, content) ->
+                        assertThat(actual.storedPages.get(page)).isEqualTo(content));
+            }
+        }
+        assertThat(translating.translations()).isEqualTo(100);
+    }
+
+    private static void randomAccess(Assembler asm, Random random) {
+        int width = random.nextInt(4);
+        int offset = random.nextInt(-100, 100) & (random.nextInt(20) == 0 ? -1 : -(1 << width));
+        int register = random.nextInt(30) == 0 ? SP : A0 + random.nextInt(3);
+        switch (random.nextInt(5)) {
+            case 0 -> asm.addi(register, register, 8);
+            case 1, 2 -> asm.s(0x23, width, register, SP, offset);
+            default -> asm.i(0x03, width < 3 && random.nextBoolean() ? width + 4 : width, register, SP, offset);
+        }
+    }
+
     @Test
     void deepRecursionNeedsNoDeepJavaStack() {
         Assembler asm = new Assembler()

@@ -67,7 +67,7 @@ public final class BareProcess implements PageSource, PageSink {
 
     @Override
     public void put(long address, byte[] page) {
-        storedPages.put(address, page.clone());
+        storedPages.put(address, page);
     }
 
     @Override
