@@ -32,11 +32,12 @@ abstract class GuestClientCommand implements Callable<Integer> {
     /** Performs the command, and returns its exit code. */
     abstract int run(GuestClient guests, PrintWriter out) throws Exception;
 
-    /** Runs before the connection to the cluster is opened. */
-    void prepare() {}
-
     ClientIdentity identity() {
         return identity;
+    }
+
+    PrintWriter out() {
+        return spec.commandLine().getOut();
     }
 
     PrintWriter err() {
@@ -52,9 +53,8 @@ abstract class GuestClientCommand implements Callable<Integer> {
     }
 
     @Override
-    public final Integer call() throws Exception {
-        prepare();
-        PrintWriter out = spec.commandLine().getOut();
+    public Integer call() throws Exception {
+        PrintWriter out = out();
         ClientConfig config = identity.config().withCloseTimeout(CLOSE_TIMEOUT);
         String activate = "pbft upgrade activate --dir " + identity.folder().path();
         if (!config.cluster().administrators().exist()) {

@@ -46,32 +46,39 @@ final class GuestForwardCommand extends GuestClientCommand {
     private String listen;
 
     @Override
-    void prepare() {
+    public Integer call() throws Exception {
         NativeProvider.register();
-    }
-
-    @Override
-    int run(GuestClient guests, PrintWriter out) throws Exception {
         CliException.checkRange("PORT", port, 1, 0xFFFF);
         InetSocketAddress asked = HostPort.parse("--listen", listen, port);
         InetSocketAddress address = new InetSocketAddress(asked.getHostString(), asked.getPort());
         if (address.isUnresolved()) {
             throw CliException.usage("--listen: cannot resolve the host " + asked.getHostString());
         }
+        // The client that checks the guest is closed first, because replicas send each reply to all of a client's
+        // connections.
+        super.call();
+        return forward(asked.getHostString(), address);
+    }
+
+    @Override
+    int run(GuestClient guests, PrintWriter out) throws Exception {
         List<Integer> ports = guests.status(checked(name)).ports();
         if (!ports.contains(port)) {
             err().println("pbft: " + name + " does not listen on port " + port + " at the moment. Its ports are "
                     + ports);
         }
+        return Exit.OK;
+    }
+
+    private int forward(String host, InetSocketAddress address) throws Exception {
         CompletableFuture<Integer> end = new CompletableFuture<>();
         return EndSignal.during(
                 () -> {
                     try (Forwarder forwarder = start(address)) {
-                        out.println("forwarding "
-                                + Addresses.format(
-                                        asked.getHostString(),
-                                        forwarder.address().getPort()) + " to port " + port + " of " + name);
-                        out.flush();
+                        out().println("forwarding "
+                                + Addresses.format(host, forwarder.address().getPort()) + " to port " + port + " of "
+                                + name);
+                        out().flush();
                         var unused = forwarder
                                 .ended()
                                 .whenComplete((done, why) -> end.complete(why == null ? Exit.OK : Exit.DOES_NOT_HOLD));
