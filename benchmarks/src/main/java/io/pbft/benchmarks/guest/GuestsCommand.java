@@ -136,14 +136,16 @@ public final class GuestsCommand implements Callable<Integer> {
         long direct = RateTrial.nativeServer(scratch, seconds);
         long alone = RateTrial.measure("unreplicated guest", serveLocally(Server.VALKEY), warmUp / 3, seconds);
         stopServers();
+        // A running guest would slow down the key-value service, so the service is measured first.
+        long keyValue = RateTrial.keyValue(cluster().directory(), warmUp / 2, seconds);
         long rate = RateTrial.measure("replicated guest", serve(Server.VALKEY), warmUp, seconds);
         System.out.printf(
                 Locale.ROOT,
                 "rate: the replicated guest takes %.1f times as long as the unreplicated guest, and %.1f times as long"
-                        + " as the native server%n",
+                        + " as the native server. It reaches %.2f of the key-value rate%n",
                 (double) alone / rate,
-                (double) direct / rate);
-        RateTrial.keyValue(cluster().directory(), warmUp / 3, seconds);
+                (double) direct / rate,
+                (double) rate / keyValue);
         cluster().checkUndisturbed();
         FaultsTrial.failover(cluster());
     }

@@ -57,7 +57,7 @@ final class RateTrial {
     }
 
     /** Measures the cluster's own key-value service with as many outstanding writes of the same size. */
-    static void keyValue(Path directory, int warmUp, int seconds) throws IOException, InterruptedException {
+    static long keyValue(Path directory, int warmUp, int seconds) throws IOException, InterruptedException {
         String report = Shell.pbft(
                 "bench",
                 "--dir",
@@ -75,6 +75,7 @@ final class RateTrial {
                 "--json");
         long rate = Long.parseLong(Shell.find("\"operationsPerSecond\" ?: ?(\\d+)", report));
         System.out.printf(Locale.ROOT, "rate: %-22s %,7d PUT/s%n", "key-value service", rate);
+        return rate;
     }
 
     /** Runs the same Debian release of Valkey on this machine's CPU, with that release's libraries. */
