@@ -162,7 +162,8 @@ final class Leases {
 
     /** Revokes expired leases while the budget lasts, and returns the earliest deadline that remains. */
     long expire(State state) {
-        Cursor deadlines = new Cursor(view, Keys.DEADLINES, Keys.DEADLINES, CHUNK);
+        // No deadline is earlier. A scan from the start would read all deadlines deleted since the last checkpoint.
+        Cursor deadlines = new Cursor(view, Keys.DEADLINES, Keys.deadline(meta.expiryMillis, 0), CHUNK);
         for (StateView.Entry next = deadlines.next(); next != null; next = deadlines.next()) {
             long deadlineMillis = Keys.number(next.key(), 0);
             if (deadlineMillis > meta.clock.millis() || budget.isExhausted() || meta.debt > Execution.DEBT_MAX) {

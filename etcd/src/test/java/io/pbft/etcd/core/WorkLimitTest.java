@@ -27,6 +27,7 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
+import java.util.TreeSet;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -181,6 +182,20 @@ class WorkLimitTest {
     }
 
     @Test
+    void expiryDoesNotScanTheDeadlinesThatItHasDeleted() {
+        for (int id = 1; id <= 2_000; id++) {
+            cluster.state.apply(new EtcdMachine(), Operation.of(command(1, new Call.Grant(id, 5 + id % 10))));
+        }
+        Counter counter = new Counter();
+        for (long millis = 0; millis < 20_000; millis += 100) {
+            Operation beat = Operation.of(command(1, new Call.Beat(9, millis)));
+            new EtcdMachine().apply(beat.withSeq(1_000_000 + millis).withTimeMillis(1_000_000 + millis), counter);
+        }
+        assertThat(cluster.state.scan(utf8("d"), Bytes.EMPTY, 1)).isEmpty();
+        assertThat(counter.deletedEntriesScanned).isLessThan(2_000);
+    }
+
+    @Test
     void writesShareOneCommandWhileTheFirstIsInFlight() {
         cluster.held = command -> true;
         for (int i = 0; i < 10; i++) {
@@ -212,6 +227,11 @@ class WorkLimitTest {
         long bytes;
         int scans;
 
+        /** The durable store visits a deleted entry until its checkpoint is on disk. */
+        long deletedEntriesScanned;
+
+        private final TreeSet<Bytes> deleted = new TreeSet<>();
+
         private void count(Bytes key, Bytes value) {
             entries++;
             bytes += key.size() + value.size();
@@ -227,6 +247,9 @@ class WorkLimitTest {
         @Override
         public List<Entry> scan(Bytes prefix, Bytes from, int limit) {
             scans++;
+            deletedEntriesScanned += deleted.tailSet(from).stream()
+                    .takeWhile(key -> key.startsWith(prefix))
+                    .count();
             List<Entry> found = cluster.state.scan(prefix, from, limit);
             found.forEach(entry -> count(entry.key(), entry.value()));
             return found;
@@ -241,6 +264,7 @@ class WorkLimitTest {
         @Override
         public boolean delete(Bytes key) {
             count(key, Bytes.EMPTY);
+            deleted.add(key);
             return cluster.state.delete(key);
         }
     }
