@@ -34,9 +34,8 @@ final class FlowGraph {
 
     private void addBlock(Memory memory, long start, TreeSet<Long> successors) {
         long pc = start;
-        while (bytecode < BYTECODE_MAX && memory.isConstantCode(pc)) {
-            if (instructions.containsKey(pc)) {
-                blocks.add(pc);
+        while (!instructions.containsKey(pc)) {
+            if (bytecode >= BYTECODE_MAX || !memory.isConstantCode(pc)) {
                 return;
             }
             Instruction instruction = Decoder.decode(memory.fetch(pc));
@@ -55,6 +54,8 @@ final class FlowGraph {
             }
             pc = next;
         }
+        // This block continues in an earlier one, whose code must not be generated twice.
+        blocks.add(pc);
     }
 
     static boolean isCall(Instruction instruction) {

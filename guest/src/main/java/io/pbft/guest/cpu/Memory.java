@@ -148,7 +148,10 @@ public final class Memory {
      */
     public boolean move(long start, long length, long target) {
         List<Mapping> parts = beginChange(start, length);
-        if (!beginChange(target, length).isEmpty() || !covers(parts, length) || isFull(2) || pages.isTooScattered()) {
+        if (!beginChange(target, length).isEmpty()
+                || !covers(parts, length)
+                || isFull(2)
+                || !pages.hasTablesFor(length)) {
             return false;
         }
         long shift = target - start;
@@ -254,7 +257,7 @@ public final class Memory {
     }
 
     /**
-     * Returns and resets the budget units that the use of pages and changes of mappings have cost. The caller subtracts them
+     * Returns and resets the budget units that pages, changes of mappings and floating point have cost. The caller subtracts them
      * from the guest's budget, so that a guest cannot cause much host work with few instructions.
      */
     public long takeCharge() {
@@ -404,7 +407,7 @@ public final class Memory {
     }
 
     // Translated code calls the next three methods. Each is deliberately longer than the 75 bytes that a replica's JIT
-    // compiler inlines, because inlining every access triples the time that it takes to compile a server.
+    // compiler inlines, because inlining every access doubles the time that it takes to compile a server.
 
     /** Returns a value in the lowest {@code size} bytes. The other bytes are undefined. */
     long load(long address, int size, long site) {

@@ -7,6 +7,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.TreeMap;
 import java.util.function.Consumer;
 
@@ -19,6 +20,8 @@ final class Pages {
     static final int DELETES_PER_SNAPSHOT = 4096;
     /** The limit on page tables that are in use. It bounds the heap that a guest can occupy with scattered pages. */
     static final int TABLES_MAX = 16_384;
+
+    private static final int TABLES_PER_VERIFICATION = 64;
 
     private final PageSource source;
     private final TreeMap<Long, PageTable> tables = new TreeMap<>();
@@ -67,11 +70,12 @@ final class Pages {
 
     /** Returns whether making this page private would require more than {@link #TABLES_MAX} tables. */
     boolean lacksTable(long page) {
-        return isTooScattered() && !table(page).isInUse();
+        return tablesInUse >= TABLES_MAX && !table(page).isInUse();
     }
 
-    boolean isTooScattered() {
-        return tablesInUse >= TABLES_MAX;
+    /** Returns whether {@link #TABLES_MAX} allows a further range of private pages, wherever it lies. */
+    boolean hasTablesFor(long length) {
+        return tablesInUse + length / PageTable.BYTES + 2 <= TABLES_MAX;
     }
 
     /** Returns whether the content of a page comes from the page source. */
@@ -166,24 +170,27 @@ final class Pages {
         }
     }
 
-    /**
-     * Compares one loaded clean page with its source, unless the next table has none left. Returns false if the page
-     * differed and was repaired.
-     */
+    /** Compares the next loaded clean page with its source. Returns false if it differed and was repaired. */
     boolean verifyNext(Mappings mappings) {
-        Map.Entry<Long, PageTable> entry = tables.ceilingEntry(nextToVerify & -PageTable.BYTES);
-        if (entry == null) {
-            nextToVerify = 0;
-            return true;
+        for (int i = 0; i < TABLES_PER_VERIFICATION && cleanCount > 0; i++) {
+            Map.Entry<Long, PageTable> entry = tables.ceilingEntry(nextToVerify & -PageTable.BYTES);
+            if (entry == null) {
+                nextToVerify = 0;
+                continue;
+            }
+            PageTable table = entry.getValue();
+            long left = table.clean() & table.within(nextToVerify, Memory.SIZE);
+            if (left != 0) {
+                long page = table.first(left);
+                nextToVerify = page + Memory.PAGE_SIZE;
+                return verify(table, page, Objects.requireNonNull(mappings.at(page)));
+            }
+            nextToVerify = table.start + PageTable.BYTES;
         }
-        PageTable table = entry.getValue();
-        long left = table.clean() & table.within(nextToVerify, Memory.SIZE);
-        long page = table.first(left);
-        nextToVerify = left == 0 ? table.start + PageTable.BYTES : page + Memory.PAGE_SIZE;
-        Mapping mapping = mappings.at(page);
-        if (left == 0 || mapping == null) {
-            return true;
-        }
+        return true;
+    }
+
+    private boolean verify(PageTable table, long page, Mapping mapping) {
         long[] expected = load(page, mapping);
         boolean intact = Arrays.equals(expected, table.content(page));
         System.arraycopy(expected, 0, table.content(page), 0, expected.length);

@@ -64,7 +64,7 @@ public final class Processor {
 
     /**
      * Runs a hart until it traps or has used its budget of instructions. A run can exceed the budget by one page of
-     * instructions. It also ends when the {@linkplain Memory#takeCharge charge} for the pages that it used reaches
+     * instructions. It also ends when the {@linkplain Memory#takeCharge charge} for pages and floating point reaches
      * the budget. Each run starts without a load reservation.
      *
      * @param nanos the guest's clock, which counter registers report plus 1 for each instruction of this run
@@ -120,7 +120,7 @@ public final class Processor {
      * single receiver there.
      */
     Region callee(long target, Memory memory, int depth) {
-        return depth > DEPTH_MAX ? UNWINDING : regions.find(target, memory);
+        return depth >= DEPTH_MAX ? UNWINDING : regions.find(target, memory);
     }
 
     /** Continues a call whose first region has returned {@code pc}. Returns false if the guest stopped. */

@@ -260,6 +260,18 @@ class MemoryTest {
     }
 
     @Test
+    void verificationSkipsTablesWithoutLoadedPages() {
+        memory.map(0, 4 * PageTable.BYTES, WRITE, 0, 0);
+        for (int i = 1; i < 4; i++) {
+            memory.writeLong(i * PageTable.BYTES, 1);
+        }
+        for (int round = 0; round < 2; round++) {
+            memory.flipBit(5);
+            assertThat(memory.verifyCleanPage()).isFalse();
+        }
+    }
+
+    @Test
     void evictionAndRestoreChangeNoResultOrCharge() {
         BareProcess otherStore = store();
         Memory expected = new Memory(store, 6 * PAGE);

@@ -163,6 +163,20 @@ class TranslatorTest {
         }
     }
 
+    /** The branch enters the middle of an instruction, and that path rejoins the main path when the region is full. */
+    @Test
+    void generatedMethodStaysSmallEnoughToBeCompiled() {
+        for (int count = 370; count < 390; count++) {
+            Assembler asm = new Assembler().word(0x0000_0363); // beq zero, zero, +6
+            for (int i = 0; i < count; i++) {
+                asm.add(A0, 2, 16);
+            }
+            BareProcess process = new BareProcess(asm.ret().assemble(), 1 << 16);
+            assertThat(Translator.generate(new FlowGraph(process.memory, CODE, block -> true)))
+                    .hasSizeLessThan(8_000);
+        }
+    }
+
     @Test
     void deepRecursionNeedsNoDeepJavaStack() {
         Assembler asm = new Assembler()
