@@ -204,6 +204,8 @@ public final class Replica implements Core {
             onReceived(received.message(), out);
         } else if (input instanceof Input.Tick tick) {
             onTick(tick, out);
+        } else if (input instanceof Input.Clock clock) {
+            state.wallMillis = clock.wallMillis();
         } else if (input instanceof Input.Executed executed) {
             execution.onExecuted(executed, out);
         } else if (input instanceof Input.SnapshotTaken taken) {

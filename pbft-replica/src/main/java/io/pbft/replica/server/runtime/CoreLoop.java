@@ -50,6 +50,7 @@ final class CoreLoop {
     private final Set<NodeId> held = new HashSet<>();
     private long tickDue;
     private long reportDue;
+    private long wallMillis;
     private volatile ReplicaReport report;
     private volatile Optional<TransferReport> transfer = Optional.empty();
 
@@ -80,6 +81,7 @@ final class CoreLoop {
         this.tickNanos = TimeUnit.MILLISECONDS.toNanos(tickMillis);
         this.tickDue = nanoClock.getAsLong() + tickNanos;
         this.reportDue = nanoClock.getAsLong() + REPORT_NANOS;
+        this.wallMillis = wallClock.getAsLong();
         this.report = driver.report();
     }
 
@@ -116,6 +118,7 @@ final class CoreLoop {
                 Verified<?> message = arrival.message();
                 if (message != null) {
                     guard.accept(message.message());
+                    updateClock();
                     driver.handle(new Input.Received(message));
                     holdBack(arrival.from());
                 }
@@ -132,7 +135,8 @@ final class CoreLoop {
             held.removeIf(this::goesOn);
         }
         if (now - tickDue >= 0) {
-            driver.handle(new Input.Tick(wallClock.getAsLong()));
+            wallMillis = wallClock.getAsLong();
+            driver.handle(new Input.Tick(wallMillis));
             admission.letIn(now);
             tickDue = now + tickNanos;
         }
@@ -141,6 +145,15 @@ final class CoreLoop {
             report = driver.report();
             transfer = driver.transfer();
             reportDue = now + REPORT_NANOS;
+        }
+    }
+
+    /** Without this, operations that a client sends a few milliseconds apart could get the same agreed time. */
+    private void updateClock() {
+        long current = wallClock.getAsLong();
+        if (current != wallMillis) {
+            wallMillis = current;
+            driver.handle(new Input.Clock(current));
         }
     }
 

@@ -53,6 +53,18 @@ class ClocksTest {
     }
 
     @Test
+    void agreedTimeAdvancesBetweenTicks() {
+        CoreWorld world = new CoreWorld(4);
+        for (int millis = 1; millis <= 3; millis++) {
+            world.step(0, new Input.Clock(world.wallMillis + millis));
+            world.submit(0, millis, "op" + millis, world.all());
+            world.deliver();
+            assertServed(world, "op" + millis);
+            assertThat(lastTimeMillis(world, 3)).isEqualTo(world.wallMillis + millis);
+        }
+    }
+
+    @Test
     void agreedTimePausesAndServiceContinuesAfterClocksAreSetBack() {
         CoreWorld world = new CoreWorld(4);
         world.submit(0, 1, "before", world.all());

@@ -84,9 +84,15 @@ class CoreLoopTest {
     void queuedMessagesPrecedeTheTick() {
         arrive(1);
         pass(TICK_MILLIS);
-        assertThat(bench.core.inputs).hasSize(2);
-        assertThat(bench.core.inputs.get(0)).isInstanceOf(Input.Received.class);
-        assertThat(bench.core.inputs.get(1)).isInstanceOf(Input.Tick.class);
+        assertThat(bench.core.inputs)
+                .hasExactlyElementsOfTypes(Input.Clock.class, Input.Received.class, Input.Tick.class);
+    }
+
+    @Test
+    void coreLearnsTheCurrentTimeOnceBeforeMessagesBetweenTicks() {
+        arrive(2);
+        pass(3);
+        assertThat(bench.core.inputs).hasSize(3).startsWith(new Input.Clock(7_003));
     }
 
     /** Further requests would cost a verification and then wait too. */
