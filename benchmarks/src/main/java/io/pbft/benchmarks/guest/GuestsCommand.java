@@ -105,7 +105,10 @@ public final class GuestsCommand implements Callable<Integer> {
     private void run(Trial trial) throws IOException, InterruptedException {
         switch (trial) {
             case MEMCACHED -> memcached();
-            case NGINX -> NginxTrial.run(serve(Server.NGINX), scratch, seconds);
+            case NGINX -> {
+                NginxTrial.run(serve(Server.NGINX), scratch, seconds);
+                remove(Server.NGINX);
+            }
             case RATE -> rate();
             case VALKEY -> new ValkeySuite().run(serve(Server.VALKEY), scratch, units, Duration.ofSeconds(unitSeconds));
             case FAULTS -> FaultsTrial.run(cluster());
@@ -123,6 +126,14 @@ public final class GuestsCommand implements Callable<Integer> {
         Shell.find("(All tests passed)", report);
         long passed = report.lines().filter(line -> line.contains("[pass]")).count();
         System.out.println("memcached: all " + passed + " tests of memccapable passed");
+        remove(Server.MEMCACHED);
+    }
+
+    /** Keeps an idle guest's timers from slowing down later trials. */
+    private void remove(Server server) throws IOException, InterruptedException {
+        if (cluster != null) {
+            cluster.remove(server);
+        }
     }
 
     /** Measures the baselines first, so that they have the machine to themselves and later trials get a warm cluster. */
