@@ -16,7 +16,6 @@ import io.pbft.guest.cpu.PageSink;
 import io.pbft.guest.cpu.PageSource;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
-import java.util.Arrays;
 import java.util.Objects;
 
 /** Implements the memory calls, copies arguments and results of system calls, and stores pages in snapshots. */
@@ -287,7 +286,7 @@ final class AddressSpace implements PageSource {
         coder.bytes(memory.snapshot(new PageSink() {
             @Override
             public void put(long address, byte[] page) {
-                store.put(key(address), Arrays.copyOf(page, PAGE_SIZE));
+                store.put(key(address), page);
             }
 
             @Override

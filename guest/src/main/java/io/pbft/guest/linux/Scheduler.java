@@ -59,7 +59,9 @@ final class Scheduler {
             if (task == null) {
                 break;
             }
-            step(task, Math.min(sliceLeft, budget - used));
+            // A slice ends at a system call if possible, because translated code cannot resume at an arbitrary
+            // instruction.
+            step(task, Math.min(TIME_SLICE, budget - used));
             earliest = Math.min(earliest, task.deadline);
             long cost = kernel.settle();
             used += cost;
