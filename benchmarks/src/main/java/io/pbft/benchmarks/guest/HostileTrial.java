@@ -16,6 +16,7 @@ import io.pbft.guest.wire.Launch;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.service.Service;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -85,7 +86,11 @@ final class HostileTrial {
 
         cluster.replica(RESTARTED).kill();
         cluster.startReplica(RESTARTED);
-        floodFor(seconds);
+        Shell.await("the restarted replica has loaded the guests", () -> {
+            floodFor(1);
+            String log = Files.readString(cluster.log(RESTARTED));
+            return NAMES.stream().allMatch(name -> log.contains(name + ": loaded the snapshot"));
+        });
         report("a replica restarts");
 
         putDuring(CompletableFuture.runAsync(() -> NAMES.forEach(guests::remove)));
