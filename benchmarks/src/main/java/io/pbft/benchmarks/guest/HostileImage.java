@@ -25,7 +25,7 @@ final class HostileImage {
     static final String FILL = "/fill";
 
     /** The memory that {@link #FILL} changes again and again, once it has exhausted all other resources. */
-    static final long FILL_BYTES = 32 << 20;
+    static final long FILL_BYTES = 16 << 20;
 
     private static final String DIRECTORY = ("/" + "d".repeat(250)).repeat(4);
     private static final int FILES = 19_990;
@@ -74,14 +74,13 @@ final class HostileImage {
         for (int page = 0; page < Memory.EXECUTABLE_BYTES_MAX / Memory.PAGE_SIZE - 4; page++) {
             code.la(T0, "page" + page).jalr(ZERO, T0, 0).align(Memory.PAGE_SIZE).label("page" + page);
         }
-        // Writes one page and reads a page of the other half, so that dirty and recently read pages both accumulate.
-        code.li(S1, DATA + FILL_BYTES).li(S2, FILL_BYTES / 2).li(T0, Memory.PAGE_SIZE);
-        code.label("again")
-                .mv(A0, S0)
-                .label("touch")
-                .sd(A0, A0, 0)
-                .xor(A1, A0, S2)
-                .ld(A1, A1, 0);
+        // Reads two distant pages for each page that it writes, so that dirty and recently read pages both accumulate.
+        code.li(S1, DATA + FILL_BYTES)
+                .li(S2, FILL_BYTES / 2)
+                .li(A2, FILL_BYTES / 4)
+                .li(T0, Memory.PAGE_SIZE);
+        code.label("again").mv(A0, S0).label("touch").sd(A0, A0, 0);
+        code.xor(A1, A0, S2).ld(A3, A1, 0).xor(A1, A1, A2).ld(A3, A1, 0);
         return code.add(A0, A0, T0).bne(A0, S1, "touch").j("again");
     }
 

@@ -218,15 +218,20 @@ public final class Guest {
         return kernel.space.memory.dirtyBytes() + kernel.files.dirtyBytes();
     }
 
-    /** Writes all changes to the store. */
-    public void snapshot() {
+    /** Writes all changes to the store. Returns the size of the kernel's own state, which excludes pages and file blocks. */
+    public long snapshot() {
         int[] parts = {0};
-        Coder coder = Coder.encoder(part -> store.put(partKey(parts[0]++), part));
+        long[] bytes = {0};
+        Coder coder = Coder.encoder(part -> {
+            store.put(partKey(parts[0]++), part);
+            bytes[0] += part.length;
+        });
         kernel.code(coder);
         coder.flush();
         for (int index = parts[0]; store.get(partKey(index)) != null; index++) {
             store.delete(partKey(index));
         }
+        return bytes[0];
     }
 
     /** Returns the memory of the process, for scrubbing and fault injection. */

@@ -26,6 +26,12 @@ final class CachedGuest {
     /** A deletion reads the old value and changes the state's tree, so it counts like writing this many bytes. */
     private static final int DELETION_BYTES = 1_024;
 
+    /**
+     * Unlike pages, the kernel's state stays on the heap after a snapshot. It counts this many times, so that a guest
+     * cannot have both a large kernel and many snapshots that wait for a checkpoint.
+     */
+    private static final int KERNEL_WEIGHT = 3;
+
     private final String name;
     private final GuestListener listener;
     private @Nullable Guest guest;
@@ -140,13 +146,13 @@ final class CachedGuest {
                 new StepResult(true, effect.truncated(), 0, effect.outputs()).encode());
     }
 
-    /** Replaces the log by a snapshot, and returns the number of bytes that the replica has to process for it. */
+    /** Replaces the log by a snapshot, and returns the bytes that count towards the snapshot rate. */
     long snapshot(Head head) {
         listener.began();
         digest = null;
         written.clear();
         writtenBytes = 0;
-        guest().snapshot();
+        long kernelBytes = guest().snapshot();
         for (int i = 0; i < head.logEntries; i++) {
             state().delete(Keys.log(space, i));
         }
@@ -156,7 +162,7 @@ final class CachedGuest {
         head.logInstructions = 0;
         head.snapshots++;
         listener.snapshotTaken(name, writtenBytes);
-        return writtenBytes;
+        return writtenBytes + (KERNEL_WEIGHT - 1) * kernelBytes;
     }
 
     /** Stores {@code head}, which must describe the guest as it is now. */

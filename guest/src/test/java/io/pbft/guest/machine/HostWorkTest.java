@@ -9,6 +9,7 @@ import io.pbft.checkpoint.State;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.guest.cpu.assembler.Assembler;
+import io.pbft.guest.cpu.assembler.ElfWriter;
 import io.pbft.guest.linux.TestGuests;
 import io.pbft.guest.wire.GuestLimits;
 import io.pbft.guest.wire.GuestRequest;
@@ -108,6 +109,20 @@ class HostWorkTest {
             eager.idle(NAME);
         }
         assertThat(eager.status(NAME).steps()).isGreaterThan(30);
+    }
+
+    @Test
+    void fullSocketBuffersCountSeveralTimesTowardsTheSnapshotRate() {
+        // Fills a socket pair with 256 KiB.
+        Assembler code = new Assembler().syscall(199, 1, 0x801, 0, ElfWriter.DATA);
+        code.syscall(64, 3, ElfWriter.DATA, 1 << 20).label("loop").j("loop");
+        TestReplica eager = new TestReplica(TestReplica.EAGER);
+        eager.start(NAME, TestGuests.executable(code));
+        while (eager.snapshots < 2) {
+            eager.idle(NAME);
+        }
+        long batches = eager.transact(false, state -> Head.of(state, NAME).snapshotBatches);
+        assertThat(batches * TestReplica.EAGER.bytesPerBatch()).isGreaterThan(2 * (256 << 10));
     }
 
     /** Executes a request in a new batch, and returns how much of the main budget it has used. */
