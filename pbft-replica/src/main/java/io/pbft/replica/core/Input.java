@@ -26,7 +26,7 @@ public sealed interface Input {
     record Tick(long wallMillis) implements Input {}
 
     /** The wall clock has changed since the last tick. This makes proposed timestamps more precise, and drives no timer. */
-    record Clock(long wallMillis) implements Input {}
+    record WallTime(long wallMillis) implements Input {}
 
     /** The connection to a peer opened or closed. This is only a hint, which may shorten a timer. */
     record Connection(int replica, boolean up) implements Input {}

@@ -204,7 +204,7 @@ public final class Replica implements Core {
             onReceived(received.message(), out);
         } else if (input instanceof Input.Tick tick) {
             onTick(tick, out);
-        } else if (input instanceof Input.Clock clock) {
+        } else if (input instanceof Input.WallTime clock) {
             state.wallMillis = clock.wallMillis();
         } else if (input instanceof Input.Executed executed) {
             execution.onExecuted(executed, out);

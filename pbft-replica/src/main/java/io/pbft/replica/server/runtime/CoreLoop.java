@@ -153,7 +153,7 @@ final class CoreLoop {
         long current = wallClock.getAsLong();
         if (current != wallMillis) {
             wallMillis = current;
-            driver.handle(new Input.Clock(current));
+            driver.handle(new Input.WallTime(current));
         }
     }
 

@@ -56,7 +56,7 @@ class ClocksTest {
     void agreedTimeAdvancesBetweenTicks() {
         CoreWorld world = new CoreWorld(4);
         for (int millis = 1; millis <= 3; millis++) {
-            world.step(0, new Input.Clock(world.wallMillis + millis));
+            world.step(0, new Input.WallTime(world.wallMillis + millis));
             world.submit(0, millis, "op" + millis, world.all());
             world.deliver();
             assertServed(world, "op" + millis);

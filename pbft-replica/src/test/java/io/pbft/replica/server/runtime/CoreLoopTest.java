@@ -85,14 +85,14 @@ class CoreLoopTest {
         arrive(1);
         pass(TICK_MILLIS);
         assertThat(bench.core.inputs)
-                .hasExactlyElementsOfTypes(Input.Clock.class, Input.Received.class, Input.Tick.class);
+                .hasExactlyElementsOfTypes(Input.WallTime.class, Input.Received.class, Input.Tick.class);
     }
 
     @Test
     void coreLearnsTheCurrentTimeOnceBeforeMessagesBetweenTicks() {
         arrive(2);
         pass(3);
-        assertThat(bench.core.inputs).hasSize(3).startsWith(new Input.Clock(7_003));
+        assertThat(bench.core.inputs).hasSize(3).startsWith(new Input.WallTime(7_003));
     }
 
     /** Further requests would cost a verification and then wait too. */
