@@ -298,10 +298,13 @@ final class Driver {
         } finally {
             // The error that caused the stop, such as a full heap, may have occurred again.
             ready.completeExceptionally(new EtcdException(EtcdError.STOPPED));
-            if (hasLeader) {
-                loseLeader();
+            try {
+                if (hasLeader) {
+                    loseLeader();
+                }
+            } finally {
+                runInputs(Integer.MAX_VALUE);
             }
-            runInputs(Integer.MAX_VALUE);
         }
     }
 

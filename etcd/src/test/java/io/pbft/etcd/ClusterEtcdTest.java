@@ -132,6 +132,9 @@ class ClusterEtcdTest {
                 }
             };
             await(etcd.ready());
+            etcd.onLeaderLost(() -> {
+                throw new OutOfMemoryError("thrown by a leader action");
+            });
             etcd.watch(failing).send(Watch.WatchCreateRequest.of(utf8("k"), Bytes.EMPTY, 0));
             await(etcd.crash());
             // The loop runs this task after the round that failed.

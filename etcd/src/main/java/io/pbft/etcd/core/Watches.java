@@ -92,8 +92,7 @@ final class Watches {
         notified = enabled;
         if (enabled && !streams.isEmpty()) {
             // A revision may have been committed since the last poll, or since the read for a watcher that is still
-            // being
-            // created.
+            // being created.
             poll();
         }
     }
@@ -132,7 +131,20 @@ final class Watches {
         }
     }
 
+    /** Fails every stream even if listeners throw, and then rethrows the first exception. */
     void failAll(EtcdException error) {
-        List.copyOf(streams).forEach(stream -> stream.fail(error));
+        Throwable first = null;
+        for (WatchStream stream : List.copyOf(streams)) {
+            try {
+                stream.fail(error);
+            } catch (RuntimeException | Error e) {
+                first = first == null ? e : first;
+            }
+        }
+        if (first instanceof RuntimeException e) {
+            throw e;
+        } else if (first instanceof Error e) {
+            throw e;
+        }
     }
 }

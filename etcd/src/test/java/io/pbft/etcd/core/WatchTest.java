@@ -72,19 +72,24 @@ class WatchTest {
     }
 
     @Test
-    void stopFailsPendingCallsEvenIfAListenerThrows() {
+    void stopFailsOtherStreamsAndPendingCallsEvenIfAListenerThrows() {
         IllegalStateException thrown = new IllegalStateException("thrown by a test");
-        cluster.core.watch(new Watch.Listener() {
+        List<EtcdError> errors = new ArrayList<>();
+        Watch.Listener failing = new Watch.Listener() {
             @Override
             public void onResponse(WatchResponse response) {}
 
             @Override
             public void onError(EtcdException error) {
+                errors.add(error.error());
                 throw thrown;
             }
-        });
+        };
+        cluster.core.watch(failing);
+        cluster.core.watch(failing);
         List<Object> outcome = cluster.start(cluster.core::status);
         assertThatThrownBy(cluster.core::stop).isSameAs(thrown);
+        assertThat(errors).containsExactly(EtcdError.STOPPED, EtcdError.STOPPED);
         assertThat(outcome).containsExactly(EtcdError.STOPPED);
     }
 
