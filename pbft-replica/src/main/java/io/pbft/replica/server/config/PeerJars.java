@@ -21,14 +21,11 @@ import org.slf4j.LoggerFactory;
  *
  * <p>On an empty state, the earliest version in a jar becomes the active one, so jars that start at different versions
  * also conflict until the replica has a checkpoint. The replica then drops only the messages that would make it execute,
- * so that a replica that has lost its state can still request a checkpoint and fetch it. Any peer can relay
- * decisions, so a replica without a checkpoint drops them from all peers unless more than f start at its versions and
- * at most f conflict.
+ * so that it can still request a checkpoint and fetch it. Any peer can relay decisions, so a new replica drops them
+ * from all peers unless more than f start at its versions and at most f conflict.
  *
- * <p>Greetings describe only the current jars. If these lack version 1, the cluster may have started at a version that
- * all of them have since dropped, so a replica that has lost its state always waits for a checkpoint. That costs no
- * liveness, because it needs a checkpoint to rejoin anyway, and an idle primary creates one for it. A new replica cannot
- * wait, because a new cluster would never start.
+ * <p>Greetings do not show which jars the cluster started with, so a replica with jars that has lost its state always
+ * waits for a checkpoint. It needs one to rejoin anyway, and an idle primary creates one for it.
  *
  * <p>Thread-safe.
  */
@@ -72,10 +69,7 @@ public final class PeerJars {
     /** The absence of conflicts is not enough, because a faulty peer can connect before the correct ones. */
     private boolean isStartInDoubt() {
         int agreeing = greeted.size() - conflicts.size();
-        return conflicts.size() > faulty
-                || (!own.isEmpty() && agreeing <= faulty)
-                || (lostState
-                        && own.stream().anyMatch(build -> !build.versions().contains(1)));
+        return conflicts.size() > faulty || (!own.isEmpty() && (lostState || agreeing <= faulty));
     }
 
     /**

@@ -101,13 +101,13 @@ class PeerJarsTest {
         assertThat(peers.drops(3, frame(MessageType.DECISION))).isFalse();
     }
 
-    /** The cluster may have started at version 1, although no jar contains that version now. */
+    /** Even matching jars with version 1 prove nothing, because the service may have been added later. */
     @Test
-    void replicaThatLostItsStateDoesNotReplayTheLogWithoutVersion1() {
+    void replicaThatLostItsStateDoesNotReplayTheLog() {
         AtomicBoolean emptyState = new AtomicBoolean(true);
-        PeerJars peers = new PeerJars(0, 1, 0, WITHOUT_FIRST, emptyState::get, true);
+        PeerJars peers = new PeerJars(0, 1, 0, OWN, emptyState::get, true);
         for (int peer = 1; peer <= 3; peer++) {
-            assertThat(peers.heard(peer, greeting("jars=bank SAME 2"))).isEmpty();
+            assertThat(peers.heard(peer, greeting("jars=bank SAME 1 2"))).isEmpty();
         }
 
         assertThat(MessageType.values())
@@ -115,6 +115,12 @@ class PeerJarsTest {
                 .containsExactly(MessageType.COMMIT, MessageType.DECISION);
         emptyState.set(false);
         assertThat(peers.drops(3, frame(MessageType.DECISION))).isFalse();
+    }
+
+    @Test
+    void replicaWithoutJarsReplaysTheLogAfterItLostItsState() {
+        PeerJars peers = new PeerJars(0, 1, 0, List.of(), () -> true, true);
+        assertThat(MessageType.values()).noneMatch(type -> peers.drops(3, frame(type)));
     }
 
     @Test
@@ -127,8 +133,8 @@ class PeerJarsTest {
     }
 
     @Test
-    void faultyPeerCannotBlockAReplicaThatStartsAtTheSameVersion() {
-        PeerJars peers = new PeerJars(0, 1, 0, OWN, () -> true, true);
+    void faultyPeerCannotBlockANewReplicaThatStartsAtTheSameVersion() {
+        PeerJars peers = new PeerJars(0, 1, 0, OWN, () -> true, false);
         assertThat(peers.heard(3, greeting("jars=bank OTHER 2 3"))).isEmpty();
         assertThat(peers.heard(1, greeting("jars=bank SAME 1 2"))).isEmpty();
         assertThat(peers.heard(2, greeting("jars=bank SAME 1 2"))).isEmpty();
