@@ -19,6 +19,7 @@ import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Objects;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -107,7 +108,7 @@ final class FileSystem {
 
     /**
      * Switches to an image while no file is open or mapped, and creates the directories that writable files need in it.
-     * Returns false if they exceed the limit on names.
+     * Returns false, and creates none of them, if they exceed the limit on names.
      */
     boolean mount(Image next, long limit) {
         limitBytes = limit;
@@ -117,25 +118,35 @@ final class FileSystem {
             image = next;
             indexImage();
         }
+        TreeSet<String> missing = new TreeSet<>();
+        long growth = 0;
+        for (String path : upper.keySet()) {
+            if (find(path) == null) {
+                continue;
+            }
+            for (String above = parent(path); !isDirectory(above) && missing.add(above); above = parent(above)) {
+                if (!fitsMetadata(growth + above.length())) {
+                    return false;
+                }
+                growth += ENTRY_BYTES + above.length();
+            }
+        }
+        missing.forEach(path -> bind(path, newNode(FileType.DIRECTORY, 0755, "")));
+        return true;
+    }
+
+    private boolean isDirectory(String path) {
+        Node node = find(path);
+        return node != null && node.type == FileType.DIRECTORY;
+    }
+
+    /** Drops the whiteouts that hide nothing in the current image. */
+    void dropUnusedWhiteouts() {
         for (String path : new ArrayList<>(upper.keySet())) {
             if (find(path) == null && !lower.containsKey(path)) {
-                // The whiteout no longer hides anything.
                 bind(path, null);
             }
         }
-        for (String path : new ArrayList<>(upper.keySet())) {
-            for (String child = path; find(child) != null && !child.equals("/"); child = parent(child)) {
-                Node directory = find(parent(child));
-                if (directory != null && directory.type == FileType.DIRECTORY) {
-                    break;
-                }
-                if (!fitsMetadata(parent(child).length())) {
-                    return false;
-                }
-                bind(parent(child), newNode(FileType.DIRECTORY, 0755, ""));
-            }
-        }
-        return true;
     }
 
     long takeCharge() {

@@ -69,6 +69,8 @@ final class Kernel {
             }
             descriptors.openStandardStreams();
             scheduler.startMain(new Loader(this).load(program));
+            // A start with the wrong image must not undo the guest's deletions.
+            files.dropUnusedWhiteouts();
         } catch (Loader.Failure e) {
             terminate(127, e.reason);
             appendLog((e.reason + "\n").getBytes(StandardCharsets.UTF_8));

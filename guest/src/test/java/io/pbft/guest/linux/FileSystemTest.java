@@ -38,6 +38,19 @@ class FileSystemTest {
     }
 
     @Test
+    void failedRestartKeepsDeletions() {
+        process.call(Call.UNLINK, CWD, "/etc/app.conf", 0);
+        Image right = process.image;
+        process.image = TestGuests.image(Map.of());
+        process.restart();
+        assertThat(process.guest.exit()).isNotNull();
+        process.snapshotAndRestore();
+        process.image = right;
+        process.restart();
+        assertThat(process.readFile("/etc/app.conf")).isNull();
+    }
+
+    @Test
     void directoryListsBothLayersInOrder() {
         process.call(Call.MKDIR, CWD, "/data/a", 0755);
         for (String name : List.of("a/inner", "a.b", "z", "seed")) {
@@ -165,6 +178,8 @@ class FileSystemTest {
         large.restart();
         assertThat(large.guest.exit()).isNull();
         assertThat(files.keySet()).allMatch(path -> "saved".equals(large.readFile(path)));
+        // The failed start has not used up the names.
+        assertThat(large.call(Call.SYMLINK, "t".repeat(4000), CWD, "/link")).isZero();
     }
 
     @Test
