@@ -64,7 +64,8 @@ final class Connection {
     SocketInput next(int port, int max) {
         Bytes data = unaccepted.view(0, Math.min(unaccepted.size(), Math.min(capacity, max)));
         SocketInput.End end = SocketInput.End.NONE;
-        if (gone && (data.size() == unaccepted.size() || data.size() == capacity)) {
+        if (gone && (unaccepted.isEmpty() || capacity == 0)) {
+            // A close carries no data, because the guest might accept only a part of it.
             end = SocketInput.End.CLOSE;
         } else if (inputEnded && !shutdownDelivered && data.size() == unaccepted.size()) {
             end = SocketInput.End.SHUTDOWN;

@@ -96,6 +96,26 @@ class ForwarderCoreTest {
     }
 
     @Test
+    void unacceptedInputIsSentAgainBeforeTheClose() {
+        core.received(1, Bytes.utf8("abc"));
+        core.disconnected(1);
+        assertThat(next().inputs()).containsExactly(input("abc", SocketInput.End.NONE));
+        complete(accepted(1, 1, 10));
+        assertThat(next().inputs()).containsExactly(input("bc", SocketInput.End.NONE));
+        complete(accepted(1, 2, 10));
+        assertThat(next().inputs()).containsExactly(input("", SocketInput.End.CLOSE));
+    }
+
+    @Test
+    void closeDoesNotWaitForAGuestThatHasStoppedReading() {
+        core.received(1, Bytes.utf8("abc"));
+        core.disconnected(1);
+        next();
+        complete(accepted(1, 1, 0));
+        assertThat(next().inputs()).containsExactly(input("", SocketInput.End.CLOSE));
+    }
+
+    @Test
     void stepWithoutAResultIsRepeatedUnchanged() {
         core.received(1, Bytes.utf8("a"));
         GuestRequest.Step first = next();
