@@ -27,6 +27,7 @@ final class HeapQuota {
     private final Map<String, Long> dirtyBytes = new TreeMap<>();
     private long snapshotSeq;
     private long snapshotBatches;
+    private long launchSeq;
     private long launchBatches;
 
     HeapQuota(State state, long seq, SnapshotPolicy policy) {
@@ -38,28 +39,28 @@ final class HeapQuota {
 
     /** Returns whether the last snapshot has been paid for. */
     boolean allowsSnapshot() {
-        return havePassed(snapshotBatches);
+        return havePassed(snapshotSeq, snapshotBatches);
     }
 
     /** Returns whether a client may start or restart a guest, which writes a snapshot. */
     boolean allowsLaunch() {
-        return havePassed(launchBatches);
+        return allowsSnapshot() && havePassed(launchSeq, launchBatches);
     }
 
     /** A restored backup may restart the count of batches. */
-    private boolean havePassed(long batches) {
-        return seq < snapshotSeq || seq - snapshotSeq >= batches;
+    private boolean havePassed(long since, long batches) {
+        return seq < since || seq - since >= batches;
     }
 
     void recordSnapshot(long bytes) {
         snapshotSeq = seq;
         snapshotBatches = Math.max(1, policy.batchesAfter(bytes, 1));
-        launchBatches = snapshotBatches;
         save();
     }
 
     /** Delays the next launch for twice as long as the next snapshot, so that launches cannot starve running guests. */
     void recordLaunch() {
+        launchSeq = seq;
         launchBatches = 2 * snapshotBatches;
         save();
     }
@@ -85,6 +86,7 @@ final class HeapQuota {
         state.put(Keys.QUOTA, Fields.encode(out -> {
             out.i64(snapshotSeq);
             out.i64(snapshotBatches);
+            out.i64(launchSeq);
             out.i64(launchBatches);
             Fields.putList(out, List.copyOf(dirtyBytes.entrySet()), guest -> {
                 Fields.putText(out, guest.getKey());
@@ -96,6 +98,7 @@ final class HeapQuota {
     private void read(WireReader in) {
         snapshotSeq = in.i64("seq");
         snapshotBatches = in.i64("batches");
+        launchSeq = in.i64("seq");
         launchBatches = in.i64("batches");
         for (int left = Fields.number(in, "guests"); left > 0; left--) {
             dirtyBytes.put(Fields.text(in, "guest"), in.i64("dirty"));

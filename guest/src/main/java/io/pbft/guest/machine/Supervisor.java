@@ -212,8 +212,9 @@ final class Supervisor {
     }
 
     private void snapshot() {
-        // The log has occupied the heap in the same way as the snapshot will.
-        long bytes = head.logBytes + cache.snapshot(head);
+        // The log occupies the heap too, but it reuses its keys, so an unwritten checkpoint holds at most one log per
+        // guest. Charging the sum would count large writes twice, as input and as changed pages.
+        long bytes = Math.max(head.logBytes, cache.snapshot(head));
         quota.recordSnapshot(bytes);
         budget.chargeMain(bytes / LogEntry.BYTES_PER_INSTRUCTION);
         head.snapshotSeq = operation.seq();

@@ -112,6 +112,37 @@ class HostWorkTest {
     }
 
     @Test
+    void snapshotDoesNotShortenTheDelayAfterALaunch() {
+        SnapshotPolicy policy = SnapshotPolicy.DEFAULT;
+        replica.transact(false, state -> {
+            HeapQuota launch = new HeapQuota(state, 100, policy);
+            launch.recordSnapshot(10 * policy.bytesPerBatch());
+            launch.recordLaunch();
+            new HeapQuota(state, 110, policy).recordSnapshot(1);
+            assertThat(new HeapQuota(state, 119, policy).allowsLaunch()).isFalse();
+            assertThat(new HeapQuota(state, 120, policy).allowsLaunch()).isTrue();
+            new HeapQuota(state, 120, policy).recordSnapshot(1);
+            assertThat(new HeapQuota(state, 120, policy).allowsLaunch()).isFalse();
+            return true;
+        });
+    }
+
+    @Test
+    void snapshotIsChargedForTheLargerOfItselfAndItsLog() {
+        // With one byte per batch, the delay equals the charge.
+        TestReplica exact = new TestReplica(new SnapshotPolicy(16 << 20, 100_000_000, 4 << 20, 1_024, 1));
+        exact.start(NAME, TestGuests.counterServer());
+        exact.connect(NAME);
+        SocketInput refused = new SocketInput(1, 1, Bytes.wrap(new byte[200_000]), SocketInput.End.NONE);
+        exact.step(NAME, 1, 2, refused);
+        long logBytes = exact.transact(false, state -> Head.of(state, NAME).logBytes);
+        exact.seq += 10_000_000;
+        exact.call(new GuestRequest.Restart(NAME, Launch.UNCHANGED));
+        long charge = exact.transact(false, state -> Head.of(state, NAME).snapshotBatches);
+        assertThat(charge).isEqualTo(logBytes);
+    }
+
+    @Test
     void fullSocketBuffersCountSeveralTimesTowardsTheSnapshotRate() {
         // Fills a socket pair with 256 KiB.
         Assembler code = new Assembler().syscall(199, 1, 0x801, 0, ElfWriter.DATA);
