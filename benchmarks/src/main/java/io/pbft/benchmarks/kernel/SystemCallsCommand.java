@@ -1,5 +1,6 @@
 package io.pbft.benchmarks.kernel;
 
+import io.pbft.benchmarks.programs.Programs;
 import io.pbft.crypto.Bytes;
 import io.pbft.guest.image.RootFileSystem;
 import io.pbft.guest.linux.Guest;
@@ -25,11 +26,12 @@ import picocli.CommandLine.Option;
         name = "guest-calls",
         description = {
             "Compare the guest kernel with Linux on random sequences of system calls.",
-            "Requires qemu-riscv64 and riscv64-linux-gnu-gcc (Debian: qemu-user, gcc-riscv64-linux-gnu and"
-                    + " libc6-dev-riscv64-cross)."
+            "Downloads QEMU. Requires " + SystemCallsCommand.COMPILER_PACKAGES + "."
         },
         mixinStandardHelpOptions = true)
 public final class SystemCallsCommand implements Callable<Integer> {
+    static final String COMPILER_PACKAGES = "the Debian packages gcc-riscv64-linux-gnu and libc6-dev-riscv64-cross";
+
     private static final int STEPS_MAX = 10_000;
     private static final int RESTORE_INTERVAL = 5;
 
@@ -57,7 +59,14 @@ public final class SystemCallsCommand implements Callable<Integer> {
         try (InputStream source = Objects.requireNonNull(getClass().getResourceAsStream("calls.c"))) {
             Files.copy(source, directory.resolve("calls.c"));
         }
-        run(directory, "riscv64-linux-gnu-gcc", "-O1", "-w", "-static", "-pthread", "-o", "calls", "calls.c");
+        try {
+            run(directory, "riscv64-linux-gnu-gcc", "-O1", "-w", "-static", "-pthread", "-o", "calls", "calls.c");
+        } catch (IOException e) {
+            System.err.println("Cannot compile calls.c. Install " + COMPILER_PACKAGES + ". " + e.getMessage());
+            return 2;
+        }
+        Path emulator = Programs.debian("trixie", Programs.debianArchitecture(), "qemu-user")
+                .resolve("usr/bin/qemu-riscv64");
         Image image = new RootFileSystem()
                 .addFile("/calls", 0755, Bytes.copyOf(Files.readAllBytes(directory.resolve("calls"))))
                 .toImage();
@@ -65,7 +74,7 @@ public final class SystemCallsCommand implements Callable<Integer> {
         long lines = 0;
         // Seed 0 selects the fixed scenarios.
         for (int seed = 0; seed <= seeds; seed++) {
-            run(directory, "qemu-riscv64", "./calls", "" + seed, "" + calls);
+            run(directory, emulator.toString(), "./calls", "" + seed, "" + calls);
             List<String> expected = Files.readAllLines(directory.resolve(seed + ".out"));
             List<String> actual = runGuest(image, seed);
             lines += expected.size();
