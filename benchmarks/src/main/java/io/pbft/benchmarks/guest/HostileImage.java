@@ -24,7 +24,7 @@ final class HostileImage {
     static final String MALFORMED = "/malformed";
     static final String FILL = "/fill";
 
-    /** The memory that {@link #FILL} changes again and again, once it has exhausted all other resources. */
+    /** The memory that {@link #FILL} changes repeatedly, once it has exhausted all other resources. */
     static final long FILL_BYTES = 16 << 20;
 
     private static final String DIRECTORY = ("/" + "d".repeat(250)).repeat(4);

@@ -59,8 +59,7 @@ final class Scheduler {
             if (task == null) {
                 break;
             }
-            // A slice ends at a system call if possible, because translated code cannot resume at an arbitrary
-            // instruction.
+            // Prefer to end a slice at a system call, because a preempted thread resumes in the interpreter.
             step(task, Math.min(TIME_SLICE, budget - used));
             earliest = Math.min(earliest, task.deadline);
             long cost = kernel.settle();

@@ -14,7 +14,9 @@ import java.util.stream.Stream;
  *
  * @param space contains the guest's snapshot and log
  */
-record Definition(long imageSpace, int imageChunks, int owner, long space, Launch launch) {
+record Definition(int owner, long space, long imageSpace, int imageChunks, Launch launch) {
+    private static final int IMAGE_SPACE_OFFSET = Integer.BYTES + Long.BYTES;
+
     static Definition of(StateView state, String name) {
         return state.get(Keys.definition(name)).map(Definition::decode).orElseThrow(() -> missing(name));
     }
@@ -33,7 +35,9 @@ record Definition(long imageSpace, int imageChunks, int owner, long space, Launc
 
     /** Does not decode the definitions, which can be long, because a request that fails afterwards is not charged. */
     static List<Long> imageSpaces(StateView state) {
-        return entries(state).map(entry -> entry.value().getLong(0)).toList();
+        return entries(state)
+                .map(entry -> entry.value().getLong(IMAGE_SPACE_OFFSET))
+                .toList();
     }
 
     private static Stream<StateView.Entry> entries(StateView state) {
@@ -46,10 +50,10 @@ record Definition(long imageSpace, int imageChunks, int owner, long space, Launc
 
     Bytes encode() {
         return Fields.encode(out -> {
-            out.i64(imageSpace);
-            out.u32(imageChunks);
             out.u32(owner);
             out.i64(space);
+            out.i64(imageSpace);
+            out.u32(imageChunks);
             launch.put(out);
         });
     }
@@ -58,10 +62,10 @@ record Definition(long imageSpace, int imageChunks, int owner, long space, Launc
         return Fields.decode(
                 bytes,
                 in -> new Definition(
-                        in.i64("image"),
-                        Fields.number(in, "chunks"),
                         Fields.number(in, "owner"),
                         in.i64("space"),
+                        in.i64("image"),
+                        Fields.number(in, "chunks"),
                         Launch.read(in)));
     }
 }

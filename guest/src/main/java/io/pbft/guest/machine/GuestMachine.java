@@ -184,7 +184,7 @@ public final class GuestMachine implements StateMachine {
 
     private static Definition define(Operation operation, long space, Launch launch, Images images) {
         Images.Stored image = images.complete(launch.image());
-        return new Definition(image.space(), image.chunks(), operation.client(), space, launch);
+        return new Definition(operation.client(), space, image.space(), image.chunks(), launch);
     }
 
     /** Works without loading the guest, so that it can always be removed. */

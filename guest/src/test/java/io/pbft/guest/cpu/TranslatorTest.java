@@ -117,7 +117,7 @@ class TranslatorTest {
         assertThat(translating.translations()).isGreaterThan(100);
     }
 
-    /** The bases lie near the borders between writable, read-only and unmapped pages, and are sometimes misaligned. */
+    /** The bases lie near the boundaries between writable, read-only and unmapped pages, and are sometimes misaligned. */
     @ParameterizedTest
     @ValueSource(ints = {1, 2, 3})
     void accessesWithACommonBaseHaveTheSameEffectsAndCharges(int seed) {
