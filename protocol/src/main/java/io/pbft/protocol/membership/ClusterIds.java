@@ -13,8 +13,8 @@ import java.security.SecureRandom;
  * it. An ID consists of 24 random bytes, a seven-byte marker and the generation.
  */
 public final class ClusterIds {
-    /** The generation of release 0.3.0, which added the etcd and guest services. */
-    static final int GENERATION = 1;
+    /** The generation of release 0.4.0. Generation 1 is release 0.3.0, which added the etcd and guest services. */
+    static final int GENERATION = 2;
 
     private static final Bytes MARKER = Bytes.utf8("pbftgen");
     private static final int RANDOM_BYTES = Digest.SIZE - MARKER.size() - 1;
