@@ -34,7 +34,8 @@ import java.util.spi.ToolProvider;
  * class path may replace either jar.
  */
 final class RollingUpgrade {
-    private static final Map<String, String> COMMITS = new TreeMap<>(Map.of("0.1.0", "6cda222", "0.2.0", "cf2f71c7"));
+    private static final Map<String, String> COMMITS =
+            new TreeMap<>(Map.of("0.1.0", "6cda222", "0.2.0", "cf2f71c7", "0.3.0", "76724ddf"));
 
     /** This release has no status protocol and no administrators. */
     private static final String FIRST_RELEASE = "0.1.0";
@@ -219,7 +220,10 @@ final class RollingUpgrade {
     }
 
     private List<String> builds(String version) throws Exception {
-        return BUILD.matcher(upgradeStatus(version)).results().map(found -> found.group(1)).toList();
+        return BUILD.matcher(upgradeStatus(version))
+                .results()
+                .map(found -> found.group(1).replace("-SNAPSHOT", ""))
+                .toList();
     }
 
     private String upgradeStatus(String version) throws Exception {

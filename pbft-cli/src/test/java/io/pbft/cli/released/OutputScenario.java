@@ -1,9 +1,9 @@
 package io.pbft.cli.released;
 
 import io.pbft.cli.CommandRun;
+import io.pbft.cli.run.BuiltInServices;
 import io.pbft.crypto.Ed25519;
 import io.pbft.protocol.ClusterConfig;
-import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.server.ServerOptions;
 import io.pbft.replica.server.net.FreePorts;
@@ -112,7 +112,7 @@ final class OutputScenario implements AutoCloseable {
         ClusterConfig cluster = ClusterConfig.read(dir.resolve("cluster.json"), new Ed25519());
         for (int id = 0; id < REPLICAS; id++) {
             servers.add(ReplicaServer.start(
-                    cluster, id, dir.resolve("replica-" + id), new KvStateMachine(), ServerOptions.DEFAULT));
+                    cluster, id, dir.resolve("replica-" + id), BuiltInServices.of(cluster), ServerOptions.DEFAULT));
         }
     }
 

@@ -9,6 +9,10 @@ import io.pbft.cli.support.Json;
 import io.pbft.client.ClientConfig;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Ed25519;
+import io.pbft.etcd.ClusterEtcd;
+import io.pbft.etcd.api.Etcd;
+import io.pbft.etcd.api.KeyValue;
+import io.pbft.etcd.api.Kv.RangeRequest;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.server.ServerOptions;
@@ -32,6 +36,9 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.TreeMap;
+import java.util.concurrent.Executors;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.function.Consumer;
 import java.util.zip.ZipEntry;
 import java.util.zip.ZipInputStream;
 import org.junit.jupiter.api.AfterEach;
@@ -39,17 +46,31 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.Parameter;
+import org.junit.jupiter.params.ParameterizedClass;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /**
- * Opens data written by release 0.2.0. {@code version-2.zip} contains a cluster that was killed at sequence number 452, after
- * replica 4 had replaced replica 3. It also contains a backup taken before the last write, and a receipt from each era. Never
- * regenerate the archive. Its private keys protect nothing else.
+ * Opens data written by releases 0.2.0 and 0.3.0. Each archive contains a cluster that was killed after replica 4 had replaced
+ * replica 3. It also contains a backup taken before the last write, and a receipt from each era. Never regenerate an archive.
+ * Its private keys protect nothing else.
  */
 @Timeout(180)
+@ParameterizedClass
+@CsvSource({"2, 28100, alpha", "3, 28300, beta"})
 class ReleasedDataTest {
-    private static final int FIRST_PORT = 28_100;
     private static final int GET_DATA = 4;
     private static final int GET_CHILDREN = 8;
+
+    @Parameter(0)
+    private int formatVersion;
+
+    @Parameter(1)
+    private int firstPort;
+
+    /** The word that distinguishes the values of the archives. */
+    @Parameter(2)
+    private String word;
 
     @TempDir
     private Path temp;
@@ -63,7 +84,8 @@ class ReleasedDataTest {
 
     @BeforeEach
     void unpack() throws IOException {
-        InputStream archive = Objects.requireNonNull(getClass().getResourceAsStream("/version-2.zip"));
+        InputStream archive =
+                Objects.requireNonNull(getClass().getResourceAsStream("/version-" + formatVersion + ".zip"));
         try (ZipInputStream in = new ZipInputStream(archive)) {
             for (ZipEntry entry = in.getNextEntry(); entry != null; entry = in.getNextEntry()) {
                 Path file = temp.resolve(entry.getName());
@@ -86,13 +108,20 @@ class ReleasedDataTest {
         Path dir = temp.resolve("c");
         // Clients that start in era 0 would adopt the original ports from the signed reconfiguration.
         Files.copy(secondEra, firstEra, StandardCopyOption.REPLACE_EXISTING);
-        OutputScenario.movePorts(dir, FIRST_PORT, FreePorts.on("127.0.0.1", 5));
+        OutputScenario.movePorts(dir, firstPort, FreePorts.on("127.0.0.1", 5));
         start(dir, 0, 1, 2, 4);
 
         Map<String, String> expected = entriesInBackup();
-        expected.put("last-before-kill", "alpha");
+        expected.put("last-before-kill", word);
         assertThat(entries(run("export", "--dir", dir))).isEqualTo(expected);
         assertZookeeperTree(dir);
+        if (formatVersion >= 3) {
+            withEtcd(dir, etcd -> {
+                assertEtcdEntries(etcd);
+                RangeRequest atRevision2 = RangeRequest.of(Bytes.utf8("app"), Bytes.EMPTY, 0, 2);
+                assertThat(read(etcd, atRevision2).value().toUtf8()).isEqualTo("first-beta");
+            });
+        }
 
         assertThat(run("get", "--dir", dir, "--client", 1, "bill/1")).isEqualTo("paid");
         assertThat(CommandRun.of("get", "--dir", dir, "--client", 1, "greeting").exit())
@@ -122,6 +151,9 @@ class ReleasedDataTest {
         start(dir, 0, 1, 2, 3);
         assertThat(entries(run("export", "--dir", dir))).isEqualTo(entriesInBackup());
         assertZookeeperTree(dir);
+        if (formatVersion >= 3) {
+            withEtcd(dir, ReleasedDataTest::assertEtcdEntries);
+        }
     }
 
     @Test
@@ -137,16 +169,22 @@ class ReleasedDataTest {
                 .isEqualTo(Exit.DOES_NOT_HOLD);
     }
 
-    private static Map<String, String> entriesInBackup() {
+    private Map<String, String> entriesInBackup() {
         Map<String, String> entries = new TreeMap<>(Map.of(
-                "greeting", "hello-alpha",
-                "visits", "41",
-                "größe/ключ 鍵", "wert é alpha",
-                "big", "x".repeat(120_000),
-                "bill/1", "paid",
-                "after-replace", "yes"));
+                "greeting",
+                "hello-" + word,
+                "visits",
+                "41",
+                "größe/ключ 鍵",
+                "wert é " + word,
+                "big",
+                "x".repeat(120_000),
+                "bill/1",
+                "paid",
+                "after-replace",
+                "yes"));
         for (int i = 0; i < 3_000; i++) {
-            entries.put("user/" + String.valueOf(10_000 + i).substring(1), "alpha-" + i);
+            entries.put("user/" + String.valueOf(10_000 + i).substring(1), word + "-" + i);
         }
         entries.remove("user/0007");
         return entries;
@@ -163,14 +201,35 @@ class ReleasedDataTest {
         return entries;
     }
 
-    private static void assertZookeeperTree(Path dir) throws IOException {
+    private static void withEtcd(Path dir, Consumer<Etcd> check) {
+        ScheduledExecutorService loop = Executors.newSingleThreadScheduledExecutor();
+        try (ClusterEtcd etcd =
+                ClusterEtcd.start(ClientConfig.fromDirectory(dir, 0), loop, ClusterEtcd.Options.DEFAULT)) {
+            check.accept(etcd);
+        } finally {
+            loop.shutdownNow();
+        }
+    }
+
+    private static void assertEtcdEntries(Etcd etcd) {
+        KeyValue app = read(etcd, RangeRequest.of(Bytes.utf8("app")));
+        assertThat(app.value().toUtf8()).isEqualTo("second-beta");
+        assertThat(app.modRevision()).isEqualTo(3);
+        assertThat(read(etcd, RangeRequest.of(Bytes.utf8("leased"))).lease()).isEqualTo(7);
+    }
+
+    private static KeyValue read(Etcd etcd, RangeRequest request) {
+        return etcd.range(request).join().kvs().get(0);
+    }
+
+    private void assertZookeeperTree(Path dir) throws IOException {
         try (ZookeeperFrontEnd frontEnd = ZookeeperFrontEnd.start(
                         ClientConfig.fromDirectory(dir, 0), new InetSocketAddress("127.0.0.1", 0));
                 Socket socket = new Socket("127.0.0.1", frontEnd.address().getPort())) {
             exchange(
                     socket,
                     new JuteWriter().i32(0).i64(0).i32(40_000).i64(0).buffer(Optional.of(Bytes.wrap(new byte[16]))));
-            assertThat(readApp(socket, GET_DATA).buffer()).contains(Bytes.utf8("config-alpha"));
+            assertThat(readApp(socket, GET_DATA).buffer()).contains(Bytes.utf8("config-" + word));
             JuteReader children = readApp(socket, GET_CHILDREN);
             assertThat(children.i32()).isEqualTo(2);
             assertThat(List.of(
