@@ -77,6 +77,8 @@
     <jazzer.version>0.30.0</jazzer.version>
     <japicmp.version>0.27.0</japicmp.version>
     <asm.version>9.7.1</asm.version>
+    <commons.compress.version>1.28.0</commons.compress.version>
+    <commons.io.version>2.20.0</commons.io.version>
     <surefire.version>3.6.1</surefire.version>
     <jspecify.version>1.0.0</jspecify.version>
     <palantir.version>2.103.0</palantir.version>
@@ -191,6 +193,8 @@
       <dependency><groupId>com.code-intelligence</groupId><artifactId>jazzer-junit</artifactId><version>${jazzer.version}</version></dependency>
       <dependency><groupId>com.github.siom79.japicmp</groupId><artifactId>japicmp</artifactId><version>${japicmp.version}</version></dependency>
       <dependency><groupId>org.ow2.asm</groupId><artifactId>asm</artifactId><version>${asm.version}</version></dependency>
+      <dependency><groupId>org.apache.commons</groupId><artifactId>commons-compress</artifactId><version>${commons.compress.version}</version></dependency>
+      <dependency><groupId>commons-io</groupId><artifactId>commons-io</artifactId><version>${commons.io.version}</version></dependency>
       <!-- Only benchmarks/ uses the systems that pbft is compared with. -->
       <dependency><groupId>org.apache.ratis</groupId><artifactId>ratis-server</artifactId><version>${ratis.version}</version></dependency>
       <dependency><groupId>org.apache.ratis</groupId><artifactId>ratis-client</artifactId><version>${ratis.version}</version></dependency>

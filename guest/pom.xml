@@ -12,11 +12,16 @@
 
   <properties>
     <module.name>io.pbft.guest</module.name>
+    <!-- The futures of Netty's writes and closes can be ignored: a failed write closes the channel, which is handled. -->
+    <errorprone.module.checks>-Xep:FutureReturnValueIgnored:OFF</errorprone.module.checks>
   </properties>
 
   <dependencies>
     <dependency><groupId>io.pbft</groupId><artifactId>pbft-replica</artifactId></dependency>
     <dependency><groupId>io.pbft</groupId><artifactId>pbft-client</artifactId></dependency>
+    <dependency><groupId>io.netty</groupId><artifactId>netty-transport</artifactId></dependency>
+    <dependency><groupId>org.apache.commons</groupId><artifactId>commons-compress</artifactId></dependency>
+    <dependency><groupId>commons-io</groupId><artifactId>commons-io</artifactId></dependency>
     <dependency><groupId>org.ow2.asm</groupId><artifactId>asm</artifactId></dependency>
     <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-api</artifactId></dependency>
     <dependency><groupId>io.pbft</groupId><artifactId>pbft-testing</artifactId><scope>test</scope></dependency>

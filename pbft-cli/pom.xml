@@ -96,6 +96,22 @@
                     <exclude>META-INF/versions/*/OSGI-INF/**</exclude>
                   </excludes>
                 </filter>
+                <!-- Only the tar reader of Commons Compress is used. It takes its character sets from the zip package. -->
+                <filter>
+                  <artifact>org.apache.commons:commons-compress</artifact>
+                  <includes>
+                    <include>META-INF/NOTICE*</include>
+                    <include>org/apache/commons/compress/*</include>
+                    <include>org/apache/commons/compress/archivers/*</include>
+                    <include>org/apache/commons/compress/archivers/tar/**</include>
+                    <include>org/apache/commons/compress/archivers/zip/*ZipEncoding*</include>
+                    <include>org/apache/commons/compress/utils/**</include>
+                  </includes>
+                </filter>
+                <filter>
+                  <artifact>commons-codec:commons-codec</artifact>
+                  <excludes><exclude>**</exclude></excludes>
+                </filter>
               </filters>
               <transformers>
                 <transformer implementation="org.apache.maven.plugins.shade.resource.ServicesResourceTransformer"/>

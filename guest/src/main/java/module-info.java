@@ -2,6 +2,11 @@
 module io.pbft.guest {
     requires transitive io.pbft.client;
     requires transitive io.pbft.replica;
+    requires io.netty.buffer;
+    requires io.netty.common;
+    requires io.netty.transport;
+    requires org.apache.commons.compress;
+    requires org.apache.commons.io;
     requires org.objectweb.asm;
     requires org.slf4j;
     requires static com.google.errorprone.annotations;

@@ -1,15 +1,14 @@
 package io.pbft.guest.front;
 
-import java.io.IOException;
-import java.net.StandardSocketOptions;
+import io.netty.buffer.Unpooled;
+import io.netty.channel.ChannelProgressiveFuture;
+import io.netty.channel.ChannelProgressiveFutureListener;
+import io.netty.channel.WriteBufferWaterMark;
+import io.netty.channel.socket.SocketChannel;
 import java.nio.ByteBuffer;
-import java.nio.channels.SelectionKey;
-import java.nio.channels.Selector;
-import java.nio.channels.SocketChannel;
-import java.util.ArrayDeque;
-import java.util.Deque;
+import java.util.function.LongSupplier;
 
-/** A client's socket and its unwritten output. Not thread-safe. */
+/** A client's socket, with its backpressure and graceful close. Confined to the channel's event loop. */
 final class ClientSocket {
     /** The unwritten output above which no more is fetched from the guest. */
     private static final int BLOCKED_BYTES = 256 << 10;
@@ -19,84 +18,92 @@ final class ClientSocket {
 
     final int number;
     private final SocketChannel channel;
-    private final SelectionKey key;
-    private final Deque<ByteBuffer> output = new ArrayDeque<>();
-    private long outputBytes;
+    private final LongSupplier clockMillis;
+    private final Runnable onOutputEnded;
     private boolean outputEnds;
     private boolean outputEnded;
     private boolean inputEnded;
     private boolean closing;
     private long progressMillis;
 
-    ClientSocket(int number, SocketChannel channel, Selector selector) throws IOException {
+    private final ChannelProgressiveFutureListener progress = new ChannelProgressiveFutureListener() {
+        @Override
+        public void operationProgressed(ChannelProgressiveFuture write, long written, long total) {
+            progressMillis = clockMillis.getAsLong();
+        }
+
+        @Override
+        public void operationComplete(ChannelProgressiveFuture write) {
+            if (!write.isSuccess()) {
+                // Later output must not follow a gap.
+                close();
+            }
+        }
+    };
+
+    ClientSocket(int number, SocketChannel channel, LongSupplier clockMillis, Runnable onOutputEnded) {
         this.number = number;
         this.channel = channel;
-        channel.configureBlocking(false);
-        channel.setOption(StandardSocketOptions.TCP_NODELAY, true);
-        this.key = channel.register(selector, SelectionKey.OP_READ);
+        this.clockMillis = clockMillis;
+        this.onOutputEnded = onOutputEnded;
+        channel.config()
+                .setTcpNoDelay(true)
+                .setAllowHalfClosure(true)
+                .setWriteBufferWaterMark(new WriteBufferWaterMark(BLOCKED_BYTES, BLOCKED_BYTES));
     }
 
-    void attach() {
-        key.attach(this);
+    void inputEnded() {
+        inputEnded = true;
     }
 
-    /** Returns the number of bytes read, or -1 at the end of the input. */
-    int read(ByteBuffer buffer) throws IOException {
-        int count = channel.read(buffer.clear());
-        inputEnded = count < 0;
-        return count;
+    void setReading(boolean wantsInput) {
+        channel.config().setAutoRead(!inputEnded && (wantsInput || closing));
     }
 
     void send(ByteBuffer data) {
-        output.add(data);
-        outputBytes += data.remaining();
+        channel.write(
+                Unpooled.wrappedBuffer(data), channel.newProgressivePromise().addListener(progress));
     }
 
+    void flush() {
+        channel.flush();
+    }
+
+    /** Ends the output after all data is written. An immediate shutdown would discard the unwritten data. */
     void endOutput() {
-        outputEnds = true;
+        if (!outputEnds) {
+            outputEnds = true;
+            channel.write(Unpooled.EMPTY_BUFFER).addListener(written -> {
+                if (written.isSuccess()) {
+                    outputEnded = true;
+                    channel.shutdownOutput();
+                    onOutputEnded.run();
+                }
+            });
+        }
     }
 
     /** Starts a graceful close. Input is discarded until its end, because unread input would cause a reset. */
-    void beginClose(long nowMillis) {
-        outputEnds = true;
+    void beginClose() {
+        endOutput();
         closing = true;
-        progressMillis = nowMillis;
+        progressMillis = clockMillis.getAsLong();
     }
 
     boolean isBlocked() {
-        return outputBytes >= BLOCKED_BYTES;
+        return !outputEnded && !channel.isWritable();
     }
 
     /** Returns whether a graceful close has completed or timed out. */
-    boolean isFinished(long nowMillis) {
-        return closing && ((outputEnded && inputEnded) || nowMillis - progressMillis > LINGER_MILLIS);
-    }
-
-    /** Writes as much as the socket accepts, and selects the events to wait for. */
-    void flush(boolean wantsInput, long nowMillis) throws IOException {
-        for (ByteBuffer next = output.peek(); next != null; next = output.peek()) {
-            int count = channel.write(next);
-            outputBytes -= count;
-            progressMillis = count > 0 ? nowMillis : progressMillis;
-            if (next.hasRemaining()) {
-                break;
-            }
-            output.remove();
-        }
-        if (outputEnds && !outputEnded && output.isEmpty()) {
-            outputEnded = true;
-            channel.shutdownOutput();
-        }
-        boolean reads = !inputEnded && (wantsInput || closing);
-        key.interestOps((reads ? SelectionKey.OP_READ : 0) | (output.isEmpty() ? 0 : SelectionKey.OP_WRITE));
+    boolean isFinished() {
+        return closing && ((outputEnded && inputEnded) || clockMillis.getAsLong() - progressMillis > LINGER_MILLIS);
     }
 
     /** Closes the socket, with a reset unless the client has been sent the complete output. */
-    void close() throws IOException {
-        try (SocketChannel open = channel) {
-            if (!outputEnded) {
-                open.setOption(StandardSocketOptions.SO_LINGER, 0);
-            }
+    void close() {
+        if (!outputEnded && channel.isOpen()) {
+            channel.config().setSoLinger(0);
         }
+        channel.close();
     }
 }

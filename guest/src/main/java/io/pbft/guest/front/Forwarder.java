@@ -1,5 +1,21 @@
 package io.pbft.guest.front;
 
+import io.netty.bootstrap.ServerBootstrap;
+import io.netty.buffer.ByteBuf;
+import io.netty.buffer.ByteBufUtil;
+import io.netty.channel.Channel;
+import io.netty.channel.ChannelFuture;
+import io.netty.channel.ChannelHandlerContext;
+import io.netty.channel.ChannelInboundHandlerAdapter;
+import io.netty.channel.ChannelInitializer;
+import io.netty.channel.ChannelOption;
+import io.netty.channel.EventLoop;
+import io.netty.channel.EventLoopGroup;
+import io.netty.channel.SimpleChannelInboundHandler;
+import io.netty.channel.socket.ChannelInputShutdownEvent;
+import io.netty.channel.socket.SocketChannel;
+import io.netty.channel.socket.nio.NioServerSocketChannel;
+import io.netty.util.concurrent.DefaultThreadFactory;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.EventsEndedException;
 import io.pbft.client.Follower;
@@ -16,25 +32,19 @@ import io.pbft.guest.wire.GuestRequest;
 import io.pbft.guest.wire.StepResult;
 import io.pbft.protocol.Emitted;
 import io.pbft.protocol.Place;
-import java.io.Closeable;
 import java.io.IOException;
 import java.net.InetSocketAddress;
-import java.net.StandardSocketOptions;
-import java.nio.ByteBuffer;
-import java.nio.channels.SelectionKey;
-import java.nio.channels.Selector;
-import java.nio.channels.ServerSocketChannel;
-import java.nio.channels.SocketChannel;
 import java.security.SecureRandom;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.Future;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -50,40 +60,62 @@ public final class Forwarder implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(Forwarder.class);
     private static final long HOUSEKEEPING_MILLIS = 500;
     private static final Duration CLOSE_TIMEOUT = Duration.ofSeconds(1);
-    private static final int READ_BYTES = 128 << 10;
 
-    private final Selector selector;
-    private final ServerSocketChannel listener;
-    private final SelectionKey acceptKey;
+    private final EventLoopGroup group = newGroup();
+    private final EventLoop loop = group.next();
+    private final Channel listener;
     private final InetSocketAddress address;
     private final PbftClient client;
     private final ForwarderCore core;
-    private final Queue<Runnable> tasks = new ConcurrentLinkedQueue<>();
     private final Map<Integer, ClientSocket> sockets = new HashMap<>();
 
-    /** The sockets to flush at the end of this loop iteration. */
+    /** The sockets to flush in the next {@link #poll}. */
     private final Set<ClientSocket> touched = new LinkedHashSet<>();
 
-    private final ByteBuffer buffer = ByteBuffer.allocateDirect(READ_BYTES);
     private final CompletableFuture<Void> ended = new CompletableFuture<>();
+    private @Nullable Future<?> timer;
     private int lastNumber;
-    private long stopMillis = Long.MAX_VALUE;
+    private boolean pollQueued;
+    private boolean finished;
 
     private Forwarder(ClientConfig config, String guest, int port, InetSocketAddress listen) throws IOException {
-        core = new ForwarderCore(guest, port, new CoreEffects());
-        selector = Selector.open();
-        listener = ServerSocketChannel.open();
         try {
-            listener.setOption(StandardSocketOptions.SO_REUSEADDR, true);
-            listener.bind(listen, GuestLimits.CONNECTIONS_MAX).configureBlocking(false);
-            acceptKey = listener.register(selector, SelectionKey.OP_ACCEPT);
-            address = (InetSocketAddress) listener.getLocalAddress();
+            core = new ForwarderCore(guest, port, new CoreEffects());
+            listener = bind(listen);
+            address = (InetSocketAddress) listener.localAddress();
             client = PbftClient.connect(config.withCallbacks(Runnable::run));
         } catch (IOException | RuntimeException e) {
-            listener.close();
-            selector.close();
+            group.shutdownGracefully(0, 0, TimeUnit.SECONDS).awaitUninterruptibly();
             throw e;
         }
+    }
+
+    @SuppressWarnings("deprecation") // The replacement does not exist in Netty 4.1, which an application may select.
+    private static EventLoopGroup newGroup() {
+        return new io.netty.channel.nio.NioEventLoopGroup(1, new DefaultThreadFactory("pbft-guest-forwarder", true));
+    }
+
+    /** Returns a listener that accepts no connections before the first {@link #housekeeping}. */
+    private Channel bind(InetSocketAddress listen) throws IOException {
+        ChannelFuture bound = new ServerBootstrap()
+                .group(group)
+                .channel(NioServerSocketChannel.class)
+                .option(ChannelOption.SO_REUSEADDR, true)
+                .option(ChannelOption.SO_BACKLOG, GuestLimits.CONNECTIONS_MAX)
+                .option(ChannelOption.AUTO_READ, false)
+                .handler(new AcceptFailureHandler())
+                .childHandler(new ChannelInitializer<SocketChannel>() {
+                    @Override
+                    protected void initChannel(SocketChannel channel) {
+                        register(channel);
+                    }
+                })
+                .bind(listen)
+                .awaitUninterruptibly();
+        if (!bound.isSuccess()) {
+            throw bound.cause() instanceof IOException cause ? cause : new IOException(bound.cause());
+        }
+        return bound.channel();
     }
 
     /**
@@ -99,9 +131,8 @@ public final class Forwarder implements AutoCloseable {
             throw new IllegalArgumentException("The guest's port must be between 1 and 65535, but is " + port);
         }
         Forwarder forwarder = new Forwarder(config, guest, port, listen);
-        Thread thread = new Thread(forwarder::run, "pbft-guest-forwarder");
-        thread.setDaemon(true);
-        thread.start();
+        forwarder.loop.scheduleWithFixedDelay(
+                () -> forwarder.run(forwarder::housekeeping), 0, HOUSEKEEPING_MILLIS, TimeUnit.MILLISECONDS);
         forwarder.subscribe();
         return forwarder;
     }
@@ -139,138 +170,110 @@ public final class Forwarder implements AutoCloseable {
     }
 
     private void enqueue(Runnable task) {
-        tasks.add(task);
-        selector.wakeup();
+        try {
+            loop.execute(() -> {
+                run(task);
+                requestPoll();
+            });
+        } catch (RejectedExecutionException e) {
+            LOG.debug("Dropped an event because the forwarder has stopped");
+        }
+    }
+
+    /** Runs a task on the event loop. Netty would only log an exception, and the core would continue in an unknown state. */
+    private void run(Runnable task) {
+        try {
+            if (!finished) {
+                task.run();
+            }
+        } catch (RuntimeException | Error e) {
+            finish(e);
+        }
     }
 
     private static long now() {
         return System.nanoTime() / 1_000_000;
     }
 
-    private void run() {
-        Throwable failure = null;
-        try {
-            loop();
-        } catch (IOException | RuntimeException | Error e) {
-            failure = e;
-            LOG.error("The forwarder stopped: {}", e.getMessage(), e);
-        }
-        sockets.values().forEach(socket -> closeQuietly(socket::close));
-        closeQuietly(listener);
-        closeQuietly(selector);
-        if (failure == null) {
-            ended.complete(null);
-        } else {
-            ended.completeExceptionally(failure);
+    /** Polls after the event loop has read all ready sockets, so that their input shares one step. */
+    private void requestPoll() {
+        if (!pollQueued && !finished) {
+            pollQueued = true;
+            loop.execute(() -> run(this::poll));
         }
     }
 
-    private void loop() throws IOException {
-        long housekeepingMillis = now();
-        while (!core.isStopped() && now() < stopMillis) {
-            long dueMillis = Math.min(core.poll(now()), housekeepingMillis);
-            selector.select(this::selected, Math.max(1, dueMillis - now()));
-            for (Runnable task = tasks.poll(); task != null; task = tasks.poll()) {
-                task.run();
-            }
-            if (now() >= housekeepingMillis) {
-                housekeepingMillis = now() + HOUSEKEEPING_MILLIS;
-                acceptKey.interestOps(SelectionKey.OP_ACCEPT);
-                sockets.values().stream()
-                        .filter(socket -> socket.isFinished(now()))
-                        .forEach(touched::add);
-            }
-            List.copyOf(touched).forEach(this::flush);
-            touched.clear();
-        }
-    }
-
-    private void selected(SelectionKey key) {
-        if (key.attachment() instanceof ClientSocket socket) {
-            touched.add(socket);
-            if (key.isValid() && key.isReadable()) {
-                read(socket);
-            }
+    private void poll() {
+        pollQueued = false;
+        List<ClientSocket> changed = List.copyOf(touched);
+        touched.clear();
+        changed.forEach(this::flush);
+        if (core.isStopped()) {
+            finish(null);
             return;
         }
-        try {
-            for (int i = 0; i < GuestLimits.STEP_CONNECTIONS_MAX; i++) {
-                SocketChannel channel = listener.accept();
-                if (channel == null) {
-                    return;
-                }
-                register(channel);
-            }
-        } catch (IOException e) {
-            // The listener stays ready while file descriptors are exhausted, so pause it until the next housekeeping.
-            acceptKey.interestOps(0);
-            LOG.warn("Cannot accept a connection: {}. Raise the open file limit (ulimit -n).", e.getMessage());
+        if (timer != null) {
+            timer.cancel(false);
         }
+        long dueMillis = core.poll(now());
+        timer = dueMillis == Long.MAX_VALUE
+                ? null
+                : loop.schedule(this::requestPoll, Math.max(1, dueMillis - now()), TimeUnit.MILLISECONDS);
+    }
+
+    private void housekeeping() {
+        listener.config().setAutoRead(true);
+        sockets.values().stream().filter(socket -> socket.isFinished()).forEach(touched::add);
+        requestPoll();
+    }
+
+    private void finish(@Nullable Throwable failure) {
+        if (finished) {
+            return;
+        }
+        finished = true;
+        if (failure != null) {
+            LOG.error("The forwarder stopped: {}", failure.getMessage(), failure);
+        }
+        List.copyOf(sockets.values()).forEach(this::drop);
+        group.shutdownGracefully(0, 0, TimeUnit.SECONDS).addListener(terminated -> {
+            if (failure == null) {
+                ended.complete(null);
+            } else {
+                ended.completeExceptionally(failure);
+            }
+        });
     }
 
     private void register(SocketChannel channel) {
         do {
             lastNumber = (lastNumber + 1) & Integer.MAX_VALUE;
         } while (sockets.containsKey(lastNumber) || !core.isFree(lastNumber));
-        try {
-            ClientSocket socket = new ClientSocket(lastNumber, channel, selector);
-            if (core.connected(socket.number)) {
-                socket.attach();
-                sockets.put(socket.number, socket);
-                return;
-            }
+        int number = lastNumber;
+        ClientSocket socket = new ClientSocket(number, channel, Forwarder::now, () -> touch(number));
+        if (!core.connected(number)) {
             LOG.warn("Rejected a connection because the limit of {} is reached.", GuestLimits.CONNECTIONS_MAX);
-        } catch (IOException e) {
-            LOG.debug("Failed to set up a connection: {}", e.getMessage());
+            channel.close();
+            return;
         }
-        closeQuietly(channel);
-    }
-
-    private void read(ClientSocket socket) {
-        try {
-            int count = socket.read(buffer);
-            if (count < 0) {
-                core.inputEnded(socket.number);
-            } else if (count > 0) {
-                byte[] data = new byte[count];
-                buffer.flip().get(data);
-                core.received(socket.number, Bytes.wrap(data));
-            }
-        } catch (IOException e) {
-            fail(socket, e);
-        }
+        sockets.put(number, socket);
+        channel.pipeline().addLast(new SocketHandler(socket));
+        requestPoll();
     }
 
     private void flush(ClientSocket socket) {
-        try {
-            socket.flush(core.wantsInput(socket.number), now());
-            core.setBlocked(socket.number, socket.isBlocked());
-            if (socket.isFinished(now())) {
-                drop(socket);
-            }
-        } catch (IOException e) {
-            fail(socket, e);
+        socket.flush();
+        core.setBlocked(socket.number, socket.isBlocked());
+        socket.setReading(core.wantsInput(socket.number));
+        if (socket.isFinished()) {
+            drop(socket);
         }
-    }
-
-    private void fail(ClientSocket socket, IOException cause) {
-        LOG.debug("Closing connection {}: {}", socket.number, cause.getMessage());
-        drop(socket);
-        core.disconnected(socket.number);
     }
 
     private void drop(ClientSocket socket) {
         sockets.remove(socket.number);
         touched.remove(socket);
-        closeQuietly(socket::close);
-    }
-
-    private static void closeQuietly(Closeable open) {
-        try {
-            open.close();
-        } catch (IOException e) {
-            LOG.debug("Failed to close a channel", e);
-        }
+        socket.close();
     }
 
     /** @param overdue whether the step's deadline has already passed */
@@ -283,7 +286,7 @@ public final class Forwarder implements AutoCloseable {
             StepResult result = StepResult.decode(reply.result());
             core.completed(result, now());
             // The guest has accepted input, so these sockets may be read again.
-            result.outputs().forEach(output -> touch(output.connection(), socket -> {}));
+            result.outputs().forEach(output -> touch(output.connection()));
         } else if (failure instanceof OperationFailedException rejected) {
             core.rejected(String.valueOf(rejected.getMessage()), now());
         } else if (failure instanceof OutcomeUnknownException unknown && !overdue) {
@@ -295,11 +298,17 @@ public final class Forwarder implements AutoCloseable {
         }
     }
 
+    private void touch(int connection) {
+        touch(connection, socket -> {});
+    }
+
+    /** Applies an action to a socket unless it was dropped, and schedules its flush. */
     private void touch(int connection, Consumer<ClientSocket> action) {
         ClientSocket socket = sockets.get(connection);
         if (socket != null) {
             touched.add(socket);
             action.accept(socket);
+            requestPoll();
         }
     }
 
@@ -308,10 +317,73 @@ public final class Forwarder implements AutoCloseable {
     public void close() {
         enqueue(() -> {
             core.stop();
-            stopMillis = Math.min(stopMillis, now() + CLOSE_TIMEOUT.toMillis());
+            loop.schedule(() -> finish(null), CLOSE_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
         });
         ended.exceptionally(reported -> null).join();
         client.close(Duration.ZERO);
+    }
+
+    private static final class AcceptFailureHandler extends ChannelInboundHandlerAdapter {
+        @Override
+        public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
+            // The listener stays ready while file descriptors are exhausted, so pause it until the next housekeeping.
+            context.channel().config().setAutoRead(false);
+            LOG.warn("Cannot accept a connection: {}. Raise the open file limit (ulimit -n).", cause.getMessage());
+        }
+    }
+
+    /** Reports a socket's events. A write can trigger only {@link #channelWritabilityChanged}, which avoids the core. */
+    private final class SocketHandler extends SimpleChannelInboundHandler<ByteBuf> {
+        private final ClientSocket socket;
+
+        SocketHandler(ClientSocket socket) {
+            this.socket = socket;
+        }
+
+        @Override
+        protected void channelRead0(ChannelHandlerContext context, ByteBuf data) {
+            touch(socket.number, same -> {
+                core.received(socket.number, Bytes.wrap(ByteBufUtil.getBytes(data)));
+                socket.setReading(core.wantsInput(socket.number));
+            });
+        }
+
+        @Override
+        public void userEventTriggered(ChannelHandlerContext context, Object event) {
+            if (event instanceof ChannelInputShutdownEvent) {
+                touch(socket.number, same -> {
+                    socket.inputEnded();
+                    core.inputEnded(socket.number);
+                });
+            }
+        }
+
+        @Override
+        public void channelWritabilityChanged(ChannelHandlerContext context) {
+            touch(socket.number);
+        }
+
+        @Override
+        public void channelInactive(ChannelHandlerContext context) {
+            disconnect();
+        }
+
+        @Override
+        public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
+            if (cause instanceof IOException) {
+                LOG.debug("Closing connection {}: {}", socket.number, cause.getMessage());
+                disconnect();
+            } else {
+                finish(cause);
+            }
+        }
+
+        private void disconnect() {
+            touch(socket.number, same -> {
+                drop(socket);
+                core.disconnected(socket.number);
+            });
+        }
     }
 
     private final class CoreEffects implements Effects {
@@ -334,7 +406,7 @@ public final class Forwarder implements AutoCloseable {
 
         @Override
         public void close(int connection) {
-            touch(connection, socket -> socket.beginClose(now()));
+            touch(connection, ClientSocket::beginClose);
         }
 
         @Override

@@ -1,34 +1,30 @@
 package io.pbft.guest.image;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import io.pbft.crypto.Bytes;
 import java.io.BufferedInputStream;
 import java.io.EOFException;
 import java.io.IOException;
 import java.io.InputStream;
-import java.nio.charset.StandardCharsets;
-import java.util.Arrays;
-import java.util.Map;
-import java.util.TreeMap;
 import java.util.zip.GZIPInputStream;
+import org.apache.commons.compress.archivers.tar.TarArchiveEntry;
+import org.apache.commons.compress.archivers.tar.TarArchiveInputStream;
+import org.apache.commons.compress.archivers.tar.TarConstants;
+import org.apache.commons.compress.archivers.zip.ZipEncodingHelper;
+import org.apache.commons.io.input.TaggedInputStream;
+import org.jspecify.annotations.Nullable;
 
-/** Reads a tar file in the ustar, GNU or pax format, optionally compressed with gzip. Devices and FIFOs are skipped. */
+/**
+ * Reads a tar file, optionally compressed with gzip, with Commons Compress. Devices and FIFOs are skipped. Only clients
+ * read tar files, so the library has no influence on replicated results.
+ */
 public final class TarReader {
-    private static final int BLOCK = 512;
-    private static final int CHECKSUM = 148;
-    private static final int CHECKSUM_BYTES = 8;
-    private static final int EXTENSION_BYTES_MAX = 1 << 20;
-    private static final String PATH = "path";
-    private static final String LINK = "linkpath";
+    private static final String TRUNCATED = "it is truncated, or is not a tar file";
+    private static final String CORRUPT = "it is not a tar file, or is corrupt. Only gzip compression is supported";
 
-    private final InputStream in;
-    private final RootFileSystem files = new RootFileSystem();
-
-    /** The attributes that GNU and pax extension entries define for the next entry. */
-    private final Map<String, String> extended = new TreeMap<>();
-
-    private TarReader(InputStream in) {
-        this.in = in;
-    }
+    private TarReader() {}
 
     /** @throws IllegalArgumentException if the input is not a usable tar file; the message states the reason */
     public static RootFileSystem read(InputStream source) throws IOException {
@@ -37,114 +33,104 @@ public final class TarReader {
         boolean gzip = in.read() == 0x1F && in.read() == 0x8B;
         in.reset();
         try {
-            TarReader reader = new TarReader(gzip ? new GZIPInputStream(in, 1 << 16) : in);
-            for (byte[] header = reader.take(BLOCK); !Arrays.equals(header, new byte[BLOCK]); ) {
-                reader.entry(header);
-                header = reader.take(BLOCK);
-            }
-            return reader.files;
+            return readUncompressed(new TaggedInputStream(gzip ? new GZIPInputStream(in, 1 << 16) : in));
         } catch (EOFException e) {
-            throw new IllegalArgumentException("it is truncated, or is not a tar file", e);
+            throw new IllegalArgumentException(TRUNCATED, e);
         }
     }
 
-    private void entry(byte[] header) throws IOException {
-        verify(header);
-        long size = octal(header, 124, 12);
-        byte type = header[156];
-        if (type == 'L' || type == 'K' || type == 'x' || type == 'g') {
-            extension(type, size);
-            return;
+    private static RootFileSystem readUncompressed(TaggedInputStream in) throws IOException {
+        RootFileSystem files = new RootFileSystem();
+        StrictStream tar = new StrictStream(in);
+        try {
+            for (TarArchiveEntry entry = tar.next(); entry != null; entry = tar.next()) {
+                add(entry, tar, files);
+            }
+            return files;
+        } catch (IOException e) {
+            in.throwIfCauseOf(e);
+            throw new IllegalArgumentException(tar.inContent ? TRUNCATED : CORRUPT, e);
         }
-        String prefix = text(header, 257, 6).equals("ustar") ? text(header, 345, 155) : "";
-        String path = extended.getOrDefault(PATH, prefix + "/" + text(header, 0, 100));
-        String link = extended.getOrDefault(LINK, text(header, 157, 100));
-        if (type == 'S' || extended.keySet().stream().anyMatch(key -> key.startsWith("GNU.sparse"))) {
+    }
+
+    private static void add(TarArchiveEntry entry, StrictStream tar, RootFileSystem files) throws IOException {
+        String path = tar.toBytes(entry.getName(), tar.header.getName());
+        String link = tar.toBytes(entry.getLinkName(), tar.header.getLinkName());
+        if (entry.isSparse()) {
             throw new IllegalArgumentException(path + " is a sparse file. Create the tar file without --sparse");
         }
-        extended.clear();
-        int mode = (int) octal(header, 100, 8) & 07777;
-        files.requireSpace(size);
-        byte[] content = content(size);
-        switch (type) {
-            case 0, '0', '7' -> files.addFile(path, mode, Bytes.wrap(content));
-            case '1' -> files.addHardLink(path, link);
-            case '2' -> files.addSymlink(path, link);
-            case '5' -> files.addDirectory(path, mode);
+        int mode = entry.getMode() & 07777;
+        files.requireSpace(entry.getSize());
+        byte[] content = tar.readAllBytes();
+        switch (entry.getLinkFlag()) {
+            case TarConstants.LF_OLDNORM, TarConstants.LF_NORMAL, TarConstants.LF_CONTIG ->
+                files.addFile(path, mode, Bytes.wrap(content));
+            case TarConstants.LF_LINK -> files.addHardLink(path, link);
+            case TarConstants.LF_SYMLINK -> files.addSymlink(path, link);
+            case TarConstants.LF_DIR -> files.addDirectory(path, mode);
             default -> {
                 // The guest's kernel provides its own devices.
             }
         }
     }
 
-    private void extension(byte type, long size) throws IOException {
-        if (size > EXTENSION_BYTES_MAX) {
-            throw corrupt();
-        }
-        byte[] content = content(size);
-        if (type == 'L' || type == 'K') {
-            extended.put(type == 'L' ? PATH : LINK, text(content, 0, content.length));
-        } else if (type == 'x') {
-            paxRecords(new String(content, StandardCharsets.ISO_8859_1));
-        }
-    }
+    /** Rejects what the library tolerates: a missing end marker, a wrong checksum and unbounded extension headers. */
+    private static final class StrictStream extends TarArchiveInputStream {
+        private static final int EXTENSION_BYTES_MAX = 1 << 20;
+        private static final int HEADERS_PER_ENTRY_MAX = 16;
 
-    /** Each record has the form "LENGTH KEY=VALUE\n", where the length covers the whole record. */
-    private void paxRecords(String records) {
-        try {
-            for (int start = 0; start < records.length(); ) {
-                int space = records.indexOf(' ', start);
-                int equals = records.indexOf('=', space);
-                int end = start + Integer.parseInt(records.substring(start, space));
-                extended.put(records.substring(space + 1, equals), records.substring(equals + 1, end - 1));
-                start = end;
+        /** The current entry's own header, without its extensions. */
+        TarArchiveEntry header = new TarArchiveEntry("");
+
+        boolean inContent;
+        private int headers;
+        private boolean pax;
+
+        StrictStream(InputStream in) {
+            super(in, TarConstants.DEFAULT_RCDSIZE, TarConstants.DEFAULT_RCDSIZE, ISO_8859_1.name(), true);
+        }
+
+        @Nullable
+        TarArchiveEntry next() throws IOException {
+            headers = 0;
+            pax = false;
+            inContent = false;
+            TarArchiveEntry entry = getNextEntry();
+            inContent = true;
+            return entry;
+        }
+
+        @Override
+        protected byte @Nullable [] readRecord() throws IOException {
+            byte[] record = super.readRecord();
+            if (record == null && !isAtEOF()) {
+                throw new IllegalArgumentException(TRUNCATED);
             }
-        } catch (IndexOutOfBoundsException | NumberFormatException e) {
-            throw corrupt();
+            if (!isAtEOF() && !isEOFRecord(record)) {
+                header = new TarArchiveEntry(record, ZipEncodingHelper.getZipEncoding(ISO_8859_1.name()), true);
+                pax |= header.isPaxHeader();
+                boolean extension = header.isPaxHeader()
+                        || header.isGlobalPaxHeader()
+                        || header.isGNULongNameEntry()
+                        || header.isGNULongLinkEntry();
+                if (!header.isCheckSumOK()
+                        || ++headers > HEADERS_PER_ENTRY_MAX
+                        || (extension && header.getSize() > EXTENSION_BYTES_MAX)) {
+                    throw new IllegalArgumentException(CORRUPT);
+                }
+            }
+            return record;
         }
-    }
 
-    private static void verify(byte[] header) {
-        long sum = 0;
-        for (int i = 0; i < BLOCK; i++) {
-            sum += i >= CHECKSUM && i < CHECKSUM + CHECKSUM_BYTES ? ' ' : header[i] & 0xFF;
+        /** Returns a name with one character per byte. The library decodes the names of pax headers as UTF-8. */
+        String toBytes(String name, String nameInHeader) {
+            if (!pax || name.equals(nameInHeader)) {
+                return name;
+            }
+            if (name.indexOf('\uFFFD') >= 0) {
+                throw new IllegalArgumentException(name + " is not UTF-8. Create the tar file with --format=gnu");
+            }
+            return new String(name.getBytes(UTF_8), ISO_8859_1);
         }
-        if (sum != octal(header, CHECKSUM, CHECKSUM_BYTES)) {
-            throw corrupt();
-        }
-    }
-
-    private static IllegalArgumentException corrupt() {
-        return new IllegalArgumentException("it is not a tar file, or is corrupt. Only gzip compression is supported");
-    }
-
-    private static long octal(byte[] header, int offset, int length) {
-        String digits = text(header, offset, length).strip();
-        if (!digits.matches("[0-7]*")) {
-            throw corrupt();
-        }
-        return digits.isEmpty() ? 0 : Long.parseLong(digits, 8);
-    }
-
-    private static String text(byte[] bytes, int offset, int max) {
-        int length = 0;
-        while (length < max && bytes[offset + length] != 0) {
-            length++;
-        }
-        return new String(bytes, offset, length, StandardCharsets.ISO_8859_1);
-    }
-
-    private byte[] content(long size) throws IOException {
-        byte[] content = take((int) size);
-        take(Math.floorMod(-size, BLOCK));
-        return content;
-    }
-
-    private byte[] take(int count) throws IOException {
-        byte[] bytes = in.readNBytes(count);
-        if (bytes.length < count) {
-            throw new EOFException();
-        }
-        return bytes;
     }
 }

@@ -57,6 +57,33 @@ class TarReaderTest {
     }
 
     @Test
+    void namesRetainTheirBytesInEveryFormat() throws IOException {
+        entry("plain-é", '0', "", "");
+        entry("././@LongLink", 'L', "", "gnu-é\0");
+        entry("truncated", '0', "", "");
+        entry("header", 'x', "", "15 path=pax-é\n15 linkpath=é\n");
+        entry("truncated", '2', "truncated", "");
+        entry("header", 'x', "", "11 mtime=1\n");
+        entry("timed-é", '0', "", "");
+
+        Image image = read(finish()).toImage();
+
+        assertThat(image.entries().keySet()).containsExactly("/gnu-Ã©", "/pax-Ã©", "/plain-Ã©", "/timed-Ã©");
+        assertThat(image.entries().get("/pax-Ã©").target()).isEqualTo("Ã©");
+    }
+
+    @Test
+    void unboundedExtensionsAreRejected() {
+        header("header", 'x', "", 2 << 20);
+        assertThatThrownBy(() -> read(finish())).hasMessageContaining("corrupt");
+        tar.reset();
+        for (int i = 0; i < 10_000; i++) {
+            entry("././@LongLink", 'L', "", "name");
+        }
+        assertThatThrownBy(() -> read(finish())).hasMessageContaining("corrupt");
+    }
+
+    @Test
     void gzipIsDetected() throws IOException {
         entry("file", '0', "", "text");
         ByteArrayOutputStream compressed = new ByteArrayOutputStream();
@@ -71,6 +98,8 @@ class TarReaderTest {
         entry("file", '0', "", "x".repeat(2_000));
         byte[] whole = finish();
         assertThatThrownBy(() -> read(Arrays.copyOf(whole, 1_500))).hasMessageContaining("truncated");
+        assertThatThrownBy(() -> read(Arrays.copyOf(whole, whole.length - 1_024)))
+                .hasMessageContaining("truncated");
         whole[3] ^= 1;
         assertThatThrownBy(() -> read(whole)).hasMessageContaining("not a tar file");
     }
@@ -133,9 +162,10 @@ class TarReaderTest {
     }
 
     private void entry(String path, char type, String link, String content) {
-        header(path, type, link, content.length());
-        tar.writeBytes(content.getBytes(StandardCharsets.UTF_8));
-        tar.writeBytes(new byte[Math.floorMod(-content.length(), 512)]);
+        byte[] bytes = content.getBytes(StandardCharsets.UTF_8);
+        header(path, type, link, bytes.length);
+        tar.writeBytes(bytes);
+        tar.writeBytes(new byte[Math.floorMod(-bytes.length, 512)]);
     }
 
     private void header(String path, char type, String link, long size) {
@@ -147,7 +177,7 @@ class TarReaderTest {
         Bytes.utf8("ustar").copyTo(header, 257);
         int sum = 0;
         for (byte value : header) {
-            sum += value;
+            sum += value & 0xFF;
         }
         Bytes.utf8(String.format(Locale.ROOT, "%06o\0", sum)).copyTo(header, 148);
         tar.writeBytes(header);

@@ -131,8 +131,8 @@ final class Tidy {
                     "\\bObject(In|Out)putStream\\b"),
             outside(
                     "netty",
-                    "only the transport and the etcd server use Netty",
-                    List.of("io.pbft.transport", "io.pbft.etcd.server"),
+                    "only the transport and the front ends use Netty",
+                    List.of("io.pbft.transport", "io.pbft.etcd.server", "io.pbft.guest.front"),
                     "\\bio\\.netty\\b[\\w.]*"),
             outside(
                     "lmdb",
