@@ -63,6 +63,9 @@ final class StateSource {
     /** The number of consecutive late or empty responses. */
     int misses;
 
+    /** The tick at which a request last ended without a node, or -1 if the source has supplied a node since. */
+    long failedTick = -1;
+
     /** Whether the last response was late. */
     boolean answersLate;
 

@@ -45,6 +45,10 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Bans and timeouts are reported with the ID of the source.
  *
+ * <p><b>Rotation</b> (rule: failed sources go last). If few nodes are missing, such as only the root, just one source is
+ * queried at a time. A source whose request ends without a node is therefore ordered behind all other sources. Otherwise,
+ * two faulty sources could alternate forever, each denying the node just before its request times out.
+ *
  * <p><b>Probes</b> (rule: stalled transfers probe). After a long outage, every correct source is in a long backoff.
  * While no node arrives, the replica therefore requests one node per {@link #PATIENCE_MILLIS} from such
  * sources in rotation. A probe counts as a request that has already timed out. It reserves no node and leaves the backoff
@@ -292,6 +296,9 @@ public final class StateSync {
         if (!answer.nodes().isEmpty()) {
             judge(source, request);
         }
+        if (!answer.available() || answer.nodes().isEmpty()) {
+            source.failedTick = tick;
+        }
         if (!answer.available()) {
             source.gives &= answer.seq() != current.seq();
             if (answer.seq() == current.seq()) {
@@ -341,6 +348,7 @@ public final class StateSync {
             missed.arrived(node.path());
             source.gave = current.seq();
             source.gives = true;
+            source.failedTick = -1;
             stillDue = tick + stillTicks;
             probeDue = tick + patienceTicks;
             nodesReceived++;
@@ -461,6 +469,7 @@ public final class StateSync {
     }
 
     private void late(StateSource source, StateInstall current, long patience) {
+        source.failedTick = tick;
         source.asked.forEach(source::addLate);
         release(source);
         if (source.answersLate && source.misses <= 1) {
@@ -563,8 +572,10 @@ public final class StateSync {
                 free.add(source);
             }
         }
-        // Sources with recent misses come last and get one request at a time until they recover.
-        free.sort(Comparator.<StateSource>comparingInt(source -> source.misses).thenComparingInt(s -> s.asked.size()));
+        // Sources that failed recently come last. After a timeout, they get one request at a time until they recover.
+        free.sort(Comparator.<StateSource>comparingLong(source -> source.failedTick)
+                .thenComparingInt(source -> source.misses)
+                .thenComparingInt(source -> source.asked.size()));
         int room = Math.min(free.size(), REQUESTS_MAX - requests);
         List<Bytes> wanted = new ArrayList<>(current.missing(missed.except(underWay), Math.max(0, room) * perRequest));
         int share = Math.min(

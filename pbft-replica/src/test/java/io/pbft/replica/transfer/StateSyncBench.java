@@ -45,6 +45,9 @@ abstract class StateSyncBench {
     /** The pending writes of replica 3 while {@link #slowDisk} is set. */
     final Deque<Runnable> writes = new ArrayDeque<>();
 
+    /** The cluster size of each replica that is started afterwards. A test plays the additional replicas itself. */
+    int members = REPLICAS;
+
     boolean slowDisk;
     int requestsAtOnce = Integer.MAX_VALUE;
 
@@ -106,7 +109,7 @@ abstract class StateSyncBench {
         };
         StateSync sync = new StateSync(
                 id,
-                Members.first(REPLICAS),
+                Members.first(members),
                 TICK_MILLIS,
                 seen.apply(store),
                 outbox,

@@ -16,6 +16,7 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Deque;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -190,6 +191,33 @@ class StateSyncTest extends StateSyncBench {
         isInstalled(SEQ);
         assertThat(notes).isNotEmpty().allMatch(note -> note.startsWith(CoreEvent.STATE_SOURCE_SLOW + " replica 2 "));
         assertThat(held).isNotEmpty();
+    }
+
+    /** Replicas 4 and 5 are queried first. Each reports that it lacks the state just before its request would time out. */
+    @Test
+    void twoSlowSourcesCannotKeepTheRootFromTheOthers() {
+        members = 7;
+        start(3, stores.get(3));
+        int delay = StateSync.PATIENCE_MILLIS / TICK_MILLIS - 1;
+        Map<Integer, Integer> deniesAt = new HashMap<>();
+        fetch(SEQ);
+        for (int now = 0; now < 10 * delay && installed.isEmpty(); now++) {
+            Integer denier = deniesAt.remove(now);
+            if (denier != null) {
+                syncs.get(3).onNodes(denier, new StateNodes(SEQ, false, List.of()));
+            }
+            while (!letters.isEmpty()) {
+                Letter letter = letters.remove();
+                if (letter.to() < REPLICAS) {
+                    deliver(letter);
+                } else {
+                    deniesAt.put(now + delay, letter.to());
+                }
+            }
+            syncs.forEach(StateSync::tick);
+            servers.forEach(StateServer::tick);
+        }
+        isInstalled(SEQ);
     }
 
     /** Runs until replica 3 has the state, with a one-way delay of {@code ticks} to and from {@code far}. */
