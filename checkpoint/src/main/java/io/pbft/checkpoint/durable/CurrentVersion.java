@@ -12,6 +12,7 @@ import java.util.Optional;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.BiPredicate;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.lmdbjava.LmdbException;
 import org.lmdbjava.Txn;
@@ -37,6 +38,9 @@ final class CurrentVersion implements Overlay.Durable {
     /** Guarded by the lock, as is every use of its transaction. Null only during replacement and while closed. */
     private @Nullable View current;
 
+    /** Guarded by the lock. */
+    private long lookups;
+
     CurrentVersion(StateTables.Databases databases) {
         this.env = databases.env();
         this.tables = new StateTables(databases);
@@ -58,19 +62,29 @@ final class CurrentVersion implements Overlay.Durable {
 
     @Override
     public Optional<Bytes> get(Bytes key) {
-        return read(view -> Optional.ofNullable(view.tree().get(view.root(), key)));
+        return read(view -> Optional.ofNullable(lookUp(view, key)));
+    }
+
+    private @Nullable Bytes lookUp(View view, Bytes key) {
+        lookups++;
+        return view.tree().get(view.root(), key);
+    }
+
+    /** Returns the number of index records and tree entries that reads have visited. */
+    long recordsRead() {
+        return read(view -> lookups + tables.keys().recordsScanned());
     }
 
     @Override
-    public void scan(Bytes prefix, Bytes first, BiPredicate<Bytes, Bytes> sink) {
+    public void scan(Bytes prefix, Bytes first, BiPredicate<Bytes, Supplier<Bytes>> sink) {
         read(view -> {
-            tables.keys().scan(view.txn(), first, key -> key.startsWith(prefix) && sink.test(key, indexed(view, key)));
+            tables.keys().scan(view.txn(), prefix, first, key -> sink.test(key, () -> indexed(view, key)));
             return view;
         });
     }
 
     private Bytes indexed(View view, Bytes key) {
-        Bytes value = view.tree().get(view.root(), key);
+        Bytes value = lookUp(view, key);
         if (value == null) {
             throw env.damaged("key " + key + " of the key index", "the state tree does not contain it");
         }

@@ -6,7 +6,8 @@ import io.pbft.checkpoint.lmdb.LongKeys;
 import io.pbft.checkpoint.nodelog.KeyChanges;
 import io.pbft.crypto.Bytes;
 import java.nio.ByteBuffer;
-import java.util.TreeSet;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.function.BiConsumer;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -18,13 +19,22 @@ import org.lmdbjava.Txn;
 
 /**
  * The keys of the current checkpoint in ascending order. The tree orders entries by hash, so scans need this index. It
- * changes only if a key is added or removed. Each value is a {@linkplain CheckedRecords checked record} that is empty, or
- * contains the full key if the key is {@linkplain LongKeys long}. Not thread-safe.
+ * changes only if a key is added or removed. {@link IndexKeys} describes the LMDB keys. Each value is a {@linkplain
+ * CheckedRecords checked record} that is empty, except that the last part of a long key contains the whole key. Not
+ * thread-safe.
  */
 final class KeyIndex {
+    /** The number of keys that a conversion holds in memory. */
+    private static final int CONVERSION_STEP = 256;
+
     private final LmdbEnvironment env;
     private final Dbi<ByteBuffer> table;
     private final LmdbEnvironment.KeyBuffer buffer = new LmdbEnvironment.KeyBuffer();
+
+    /** Whether this instance has written a long key, whose nested groups sort after all keys that follow. */
+    private boolean nested;
+
+    private long recordsScanned;
 
     KeyIndex(LmdbEnvironment env, Dbi<ByteBuffer> table) {
         this.env = env;
@@ -36,53 +46,95 @@ final class KeyIndex {
         return new KeyChanges() {
             @Override
             public void added(Bytes key) {
-                sink.accept(LongKeys.lmdbKey(key), record(key));
+                sink.accept(key, record(key));
             }
 
             @Override
             public void removed(Bytes key) {
-                sink.accept(LongKeys.lmdbKey(key), null);
+                sink.accept(key, null);
             }
         };
     }
 
     private static Bytes record(Bytes key) {
-        return CheckedRecords.encode(LongKeys.lmdbKey(key), LongKeys.isLong(key) ? key : Bytes.EMPTY);
+        return CheckedRecords.encode(IndexKeys.last(key), LongKeys.isLong(key) ? key : Bytes.EMPTY);
     }
 
-    /** Returns the key that a record stands for, or null if the record is corrupt. */
+    /** Returns the key that a record stands for, an empty key for a link, or null if the record is corrupt. */
     static @Nullable Bytes keyOf(ByteBuffer lmdbKey, ByteBuffer record) {
-        Bytes stored = LmdbEnvironment.copy(lmdbKey);
+        return keyOf(LmdbEnvironment.copy(lmdbKey), record);
+    }
+
+    private static @Nullable Bytes keyOf(Bytes stored, ByteBuffer record) {
         Bytes content = CheckedRecords.decode(stored, LmdbEnvironment.copy(record));
         if (content == null) {
             return null;
         }
-        Bytes key = LongKeys.isLong(stored) ? content : stored;
-        return LongKeys.lmdbKey(key).equals(stored) ? key : null;
+        if (IndexKeys.isLink(stored)) {
+            return Bytes.EMPTY;
+        }
+        Bytes key = content.isEmpty() ? stored : content;
+        return stored.equals(IndexKeys.isHashed(stored) ? LongKeys.lmdbKey(key) : IndexKeys.last(key)) ? key : null;
+    }
+
+    private Bytes checkedKey(Bytes stored, ByteBuffer record) {
+        Bytes key = keyOf(stored, record);
+        if (key == null) {
+            throw env.damaged("key " + stored + " of the key index", "its checksum is wrong");
+        }
+        return key;
     }
 
     /**
-     * Stores a record, or deletes it if {@code record} is null.
+     * Stores the record of a key, or deletes the key if {@code record} is null. Both are idempotent.
      *
-     * @param append whether the key sorts after all existing keys, which lets LMDB fill pages completely
+     * @param append whether the index contains only smaller keys, all written by this instance, which lets LMDB fill
+     *     pages completely
      */
-    void write(Txn<ByteBuffer> txn, Bytes lmdbKey, @Nullable Bytes record, boolean append) {
+    void write(Txn<ByteBuffer> txn, Bytes key, @Nullable Bytes record, boolean append) {
+        List<Bytes> path = IndexKeys.path(key);
+        int last = path.size() - 1;
         if (record == null) {
-            table.delete(txn, buffer.of(lmdbKey));
-        } else if (append) {
-            table.reserve(txn, buffer.of(lmdbKey), record.size(), PutFlags.MDB_APPEND)
-                    .put(record.asReadOnlyBuffer());
+            table.delete(txn, buffer.of(path.get(last)));
+            for (int i = last - 1; i >= 0 && isEmpty(txn, IndexKeys.target(path.get(i))); i--) {
+                table.delete(txn, buffer.of(path.get(i)));
+            }
+            return;
+        }
+        nested |= last > 0;
+        for (Bytes link : path.subList(0, last)) {
+            if (!exists(txn, link)) {
+                put(txn, link, CheckedRecords.encode(link, Bytes.EMPTY));
+            }
+        }
+        if (append && !nested) {
+            put(txn, key, record, PutFlags.MDB_APPEND);
         } else {
-            table.reserve(txn, buffer.of(lmdbKey), record.size()).put(record.asReadOnlyBuffer());
+            put(txn, path.get(last), record);
         }
     }
 
+    private void put(Txn<ByteBuffer> txn, Bytes lmdbKey, Bytes record, PutFlags... flags) {
+        table.reserve(txn, buffer.of(lmdbKey), record.size(), flags).put(record.asReadOnlyBuffer());
+    }
+
     void add(Txn<ByteBuffer> txn, Bytes key) {
-        write(txn, LongKeys.lmdbKey(key), record(key), false);
+        write(txn, key, record(key), false);
     }
 
     boolean contains(Txn<ByteBuffer> txn, Bytes key) {
-        return table.get(txn, buffer.of(LongKeys.lmdbKey(key))) != null;
+        return IndexKeys.path(key).stream().allMatch(lmdbKey -> exists(txn, lmdbKey));
+    }
+
+    private boolean exists(Txn<ByteBuffer> txn, Bytes lmdbKey) {
+        return table.get(txn, buffer.of(lmdbKey)) != null;
+    }
+
+    private boolean isEmpty(Txn<ByteBuffer> txn, Bytes group) {
+        try (Cursor<ByteBuffer> cursor = table.openCursor(txn)) {
+            return !cursor.get(buffer.of(group), GetOp.MDB_SET_RANGE)
+                    || !LmdbEnvironment.copy(cursor.key()).startsWith(group);
+        }
     }
 
     boolean isEmpty(Txn<ByteBuffer> txn) {
@@ -93,40 +145,68 @@ final class KeyIndex {
         table.drop(txn, false);
     }
 
-    /** Passes keys to the sink in ascending order, starting at {@code first}, until the sink returns false. */
-    void scan(Txn<ByteBuffer> txn, Bytes first, Predicate<Bytes> sink) {
-        // Long keys with the same prefix are stored in hash order, so each such group is sorted in memory.
-        TreeSet<Bytes> group = new TreeSet<>();
-        Bytes groupPrefix = Bytes.EMPTY;
-        try (Cursor<ByteBuffer> cursor = table.openCursor(txn)) {
-            Bytes start = LongKeys.isLong(first) ? first.view(0, LongKeys.PREFIX_BYTES) : first;
-            for (boolean found = cursor.get(buffer.of(start), GetOp.MDB_SET_RANGE); found; found = cursor.next()) {
-                Bytes key = keyOf(cursor.key(), cursor.val());
-                if (key == null) {
-                    throw env.damaged(
-                            "key " + LmdbEnvironment.copy(cursor.key()) + " of the key index", "its checksum is wrong");
-                }
-                boolean inGroup = LongKeys.isLong(key) && key.startsWith(groupPrefix);
-                if (!inGroup && !drain(group, first, sink)) {
-                    return;
-                }
-                if (LongKeys.isLong(key)) {
-                    groupPrefix = key.view(0, LongKeys.PREFIX_BYTES);
-                    group.add(key);
-                } else if (key.compareTo(first) >= 0 && !sink.test(key)) {
-                    return;
-                }
-            }
+    /**
+     * Passes the keys with a prefix to the sink in ascending order, until the sink returns false.
+     *
+     * @param first the inclusive lower bound, which is not less than the prefix
+     */
+    void scan(Txn<ByteBuffer> txn, Bytes prefix, Bytes first, Predicate<Bytes> sink) {
+        if (first.startsWith(prefix)) {
+            scan(txn, IndexKeys.TOP, prefix, first, sink);
         }
-        drain(group, first, sink);
     }
 
-    private static boolean drain(TreeSet<Bytes> group, Bytes first, Predicate<Bytes> sink) {
-        for (Bytes key; (key = group.pollFirst()) != null; ) {
-            if (key.compareTo(first) >= 0 && !sink.test(key)) {
-                return false;
+    /** Scans one group, and returns whether the sink accepts more. The bounds omit the parts that lead to the group. */
+    private boolean scan(Txn<ByteBuffer> txn, Bytes group, Bytes prefix, Bytes first, Predicate<Bytes> sink) {
+        Bytes wanted = IndexKeys.first(group, prefix);
+        Bytes start = IndexKeys.first(group, first);
+        try (Cursor<ByteBuffer> cursor = table.openCursor(txn)) {
+            for (boolean found = cursor.get(buffer.of(start), GetOp.MDB_SET_RANGE); found; found = cursor.next()) {
+                recordsScanned++;
+                Bytes stored = LmdbEnvironment.copy(cursor.key());
+                // Check even the record that ends the scan, because a corrupt key could end it too early.
+                Bytes key = checkedKey(stored, cursor.val());
+                if (!stored.startsWith(wanted)) {
+                    break;
+                }
+                Bytes rest = stored.equals(start) ? IndexKeys.rest(first) : Bytes.EMPTY;
+                boolean more = IndexKeys.isLink(stored)
+                        ? scan(txn, IndexKeys.target(stored), IndexKeys.rest(prefix), rest, sink)
+                        : sink.test(key);
+                if (!more) {
+                    return false;
+                }
             }
         }
         return true;
+    }
+
+    long recordsScanned() {
+        return recordsScanned;
+    }
+
+    /**
+     * Moves the long keys that release 0.3.0 indexed by their hash into the trie. Each key moves within one transaction,
+     * so the index stays complete, and an interrupted conversion continues at the next start.
+     */
+    void convertHashedKeys(LmdbEnvironment.Parts parts) {
+        for (Bytes next = Bytes.wrap(new byte[1]); next != null; ) {
+            List<Bytes> hashed = new ArrayList<>();
+            try (Cursor<ByteBuffer> cursor = table.openCursor(parts.txn())) {
+                boolean found = cursor.get(buffer.of(next), GetOp.MDB_SET_RANGE);
+                for (; found && hashed.size() < CONVERSION_STEP; found = cursor.next()) {
+                    Bytes stored = LmdbEnvironment.copy(cursor.key());
+                    if (IndexKeys.isHashed(stored)) {
+                        hashed.add(checkedKey(stored, cursor.val()));
+                    }
+                }
+                next = found ? LmdbEnvironment.copy(cursor.key()) : null;
+            }
+            for (Bytes key : hashed) {
+                table.delete(parts.txn(), buffer.of(LongKeys.lmdbKey(key)));
+                add(parts.txn(), key);
+                parts.wrote(1 + IndexKeys.path(key).size(), key.size());
+            }
+        }
     }
 }

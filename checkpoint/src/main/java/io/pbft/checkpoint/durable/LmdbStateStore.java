@@ -232,6 +232,10 @@ public final class LmdbStateStore implements StateStore {
         return damaged.repairs();
     }
 
+    long recordsRead() {
+        return current.recordsRead();
+    }
+
     long fileBytes() throws IOException {
         return Files.size(env.data());
     }
@@ -302,7 +306,8 @@ public final class LmdbStateStore implements StateStore {
     public List<StateView.Entry> systemEntries() {
         List<StateView.Entry> entries = new ArrayList<>();
         Bytes prefix = StateTree.key(StateTree.SYSTEM, Bytes.EMPTY);
-        current.scan(prefix, prefix, (key, value) -> entries.add(new StateView.Entry(StateTree.bare(key), value)));
+        current.scan(
+                prefix, prefix, (key, value) -> entries.add(new StateView.Entry(StateTree.bare(key), value.get())));
         return entries;
     }
 

@@ -28,6 +28,12 @@ public final class StateCheck implements LmdbPages.Values {
     /** The hashes of the keys in the index, minus those of the keys in the tree. */
     private long keyBalance;
 
+    /** The hashes of the index's nested groups, minus those of the groups that its links lead to. */
+    private long groupBalance;
+
+    private Bytes lastGroup = IndexKeys.TOP;
+    private boolean hashedKeys;
+
     /** Returns the sequence number of the current checkpoint, or -1 if it is not known yet. */
     long seq() {
         return current == null ? format1.seq() : current.seq();
@@ -55,7 +61,7 @@ public final class StateCheck implements LmdbPages.Values {
                 throw new LmdbPages.Damage(
                         "key " + LmdbEnvironment.copy(key) + " of the key index: its checksum is wrong");
             }
-            keyBalance += hashes.of(indexed);
+            count(LmdbEnvironment.copy(key), indexed);
         } else if (table.equals(StateTables.META)) {
             Bytes name = LmdbEnvironment.copy(key);
             Bytes content = CheckedRecords.decode(name, LmdbEnvironment.copy(record));
@@ -68,6 +74,25 @@ public final class StateCheck implements LmdbPages.Values {
                 current = Versions.decode(content).current();
             }
         }
+    }
+
+    private void count(Bytes lmdbKey, Bytes key) {
+        Bytes group = IndexKeys.group(lmdbKey);
+        if (!group.equals(lastGroup)) {
+            lastGroup = group;
+            groupBalance += hashes.of(group);
+        }
+        if (IndexKeys.isLink(lmdbKey)) {
+            groupBalance -= hashes.of(IndexKeys.target(lmdbKey));
+        } else {
+            keyBalance += hashes.of(key);
+            hashedKeys |= IndexKeys.isHashed(lmdbKey);
+        }
+    }
+
+    /** Returns whether the index needs {@link KeyIndex#convertHashedKeys}. */
+    boolean hasHashedKeys() {
+        return hashedKeys;
     }
 
     @Override
@@ -86,7 +111,7 @@ public final class StateCheck implements LmdbPages.Values {
                     })
                     .run(version.root(), Bytes.EMPTY, Long.MAX_VALUE);
         }
-        if (keyBalance != 0 && !switching) {
+        if (groupBalance != 0 || (keyBalance != 0 && !switching)) {
             throw env.damaged("its key index", "it does not match the state tree");
         }
     }

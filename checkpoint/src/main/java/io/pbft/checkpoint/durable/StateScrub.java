@@ -142,7 +142,7 @@ final class StateScrub {
         private void checkKey(ByteBuffer lmdbKey, ByteBuffer record) throws LmdbPages.Damage {
             Bytes key = KeyIndex.keyOf(lmdbKey, record);
             try {
-                if (key == null || tree.pathOf(root, key) == null) {
+                if (key == null || (!key.isEmpty() && tree.pathOf(root, key) == null)) {
                     throw new LmdbPages.Damage("key " + LmdbEnvironment.copy(lmdbKey)
                             + " of the key index: it is corrupt or not in the state tree");
                 }

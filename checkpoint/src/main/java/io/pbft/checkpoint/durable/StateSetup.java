@@ -52,6 +52,10 @@ final class StateSetup {
             setup.convert();
         } else {
             check.verifyTree(databases);
+            if (check.hasHashedKeys()) {
+                LOG.info("{}: converting the index of long keys", env.data());
+                env.writeInParts(part, setup.tables.keys()::convertHashedKeys, Runnable::run);
+            }
             setup.installs.finish();
         }
         return databases;

@@ -13,7 +13,10 @@ import java.util.Optional;
 import java.util.Random;
 import java.util.TreeMap;
 import java.util.function.BiPredicate;
+import java.util.function.Supplier;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests the overlay's memory use. {@link io.pbft.checkpoint.store.StateStoreContract} covers its reads. */
 class OverlayTest {
@@ -28,9 +31,9 @@ class OverlayTest {
         }
 
         @Override
-        public void scan(Bytes prefix, Bytes first, BiPredicate<Bytes, Bytes> sink) {
+        public void scan(Bytes prefix, Bytes first, BiPredicate<Bytes, Supplier<Bytes>> sink) {
             for (Map.Entry<Bytes, Bytes> entry : durable.tailMap(first).entrySet()) {
-                if (!entry.getKey().startsWith(prefix) || !sink.test(entry.getKey(), entry.getValue())) {
+                if (!entry.getKey().startsWith(prefix) || !sink.test(entry.getKey(), entry::getValue)) {
                     return;
                 }
             }
@@ -62,6 +65,22 @@ class OverlayTest {
         assertThat(state.take().changes()).isEmpty();
     }
 
+    @Test
+    void rolledBackWritesDoNotAccumulateEmptyRanges() {
+        for (int i = 0; i < 10; i++) {
+            state.put(BulkLoad.key(1_000 * i), VALUE);
+            state.delete(BulkLoad.key(1_000 * i));
+        }
+        assertThat(state.scan(Bytes.EMPTY, Bytes.EMPTY, 1)).isEmpty();
+        assertThat(state.emptyRanges()).isOne();
+        for (int i = 0; i < 1_000; i++) {
+            state.mark();
+            state.put(BulkLoad.key(i), VALUE);
+            state.undo();
+            assertThat(state.emptyRanges()).isLessThanOrEqualTo(20);
+        }
+    }
+
     /** The log releases a batch once it is executed, but a checkpoint can take much longer. */
     @Test
     void aValueKeepsNothingElseOfItsBatchInMemory() {
@@ -84,8 +103,9 @@ class OverlayTest {
     }
 
     /** Covers several checkpoints in flight, tables that grow during an operation, and undo after such growth. */
-    @Test
-    void randomOperationsMatchASortedMap() {
+    @ParameterizedTest
+    @ValueSource(ints = {30, 70, 90})
+    void randomOperationsMatchASortedMap(int deletePercent) {
         Random random = new Random(1);
         TreeMap<Bytes, Bytes> model = new TreeMap<>();
         ArrayDeque<WriteSet> inFlight = new ArrayDeque<>();
@@ -94,13 +114,15 @@ class OverlayTest {
             state.mark();
             for (int i = random.nextInt(20); i > 0; i--) {
                 Bytes key = randomKey(random);
-                if (random.nextInt(3) == 0) {
+                if (random.nextInt(100) < deletePercent) {
                     assertThat(state.delete(key)).isEqualTo(model.remove(key) != null);
                 } else {
                     model.put(key, BulkLoad.value(random, random.nextInt(3)));
                     state.put(key, model.get(key));
                 }
             }
+            // A scan inside the operation records empty ranges that the undo must correct.
+            state.scan(Bytes.EMPTY, randomKey(random), 5);
             if (random.nextInt(4) == 0) {
                 state.undo();
                 model = before;

@@ -103,7 +103,7 @@ class StateScrubTest {
 
         CurrentVersion current = new CurrentVersion(databases);
         current.renew();
-        assertThatThrownBy(() -> current.scan(Bytes.EMPTY, key(0), (key, value) -> true))
+        assertThatThrownBy(() -> current.scan(Bytes.EMPTY, key(0), (key, value) -> value.get() != null))
                 .isInstanceOf(StorageFailure.class)
                 .hasMessageContaining("key index");
         current.close();

@@ -1,0 +1,82 @@
+package io.pbft.checkpoint.durable;
+
+import io.pbft.checkpoint.lmdb.LongKeys;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * The LMDB keys of the {@link KeyIndex}. LMDB limits keys to 511 bytes, so state keys are split into parts of 480 bytes
+ * that form a trie. A <i>group</i> contains the next part of all keys that share the preceding parts, in key order.
+ *
+ * <pre>
+ * group | part        the last part of a key
+ * group | part | 00   a link to the group of the keys that continue after this part
+ * </pre>
+ *
+ * <p>The name of the top group is empty, so a short key is its own LMDB key. Any other name is the byte 02, which is not
+ * a keyspace, 8 bytes of the hash of the top link, and 20 bytes of the hash of the group's own link. The first hash
+ * places the records of one key close together.
+ */
+final class IndexKeys {
+    static final Bytes TOP = Bytes.EMPTY;
+
+    private static final int PART_BYTES = LongKeys.PREFIX_BYTES;
+    private static final Bytes NESTED = Bytes.wrap(new byte[] {2});
+    private static final Bytes LINK = Bytes.wrap(new byte[1]);
+    private static final int LOCALITY_BYTES = 8;
+    private static final int HASH_BYTES = 20;
+    private static final int NAME_BYTES = 1 + LOCALITY_BYTES + HASH_BYTES;
+
+    private IndexKeys() {}
+
+    /** Returns the links that lead to a key, followed by the LMDB key of its last part. */
+    static List<Bytes> path(Bytes key) {
+        if (!LongKeys.isLong(key)) {
+            return List.of(key);
+        }
+        List<Bytes> path = new ArrayList<>();
+        path.add(first(TOP, key));
+        for (Bytes rest = rest(key); !rest.isEmpty(); rest = rest(rest)) {
+            path.add(first(target(path.get(path.size() - 1)), rest));
+        }
+        return path;
+    }
+
+    static Bytes last(Bytes key) {
+        List<Bytes> path = path(key);
+        return path.get(path.size() - 1);
+    }
+
+    /** Returns the LMDB key for the first part of {@code parts} in a group. */
+    static Bytes first(Bytes group, Bytes parts) {
+        return group.concat(LongKeys.isLong(parts) ? parts.view(0, PART_BYTES).concat(LINK) : parts);
+    }
+
+    /** Returns the bytes after the first part. */
+    static Bytes rest(Bytes parts) {
+        return LongKeys.isLong(parts) ? parts.view(PART_BYTES, parts.size()) : Bytes.EMPTY;
+    }
+
+    static Bytes group(Bytes lmdbKey) {
+        return lmdbKey.size() > NAME_BYTES && lmdbKey.startsWith(NESTED) ? lmdbKey.view(0, NAME_BYTES) : TOP;
+    }
+
+    static boolean isLink(Bytes lmdbKey) {
+        return lmdbKey.size() == group(lmdbKey).size() + PART_BYTES + LINK.size();
+    }
+
+    /** Returns the group that a link leads to. */
+    static Bytes target(Bytes link) {
+        Bytes hash = Digest.of(link).toBytes();
+        Bytes start =
+                group(link).isEmpty() ? NESTED.concat(hash.view(0, LOCALITY_BYTES)) : link.view(0, 1 + LOCALITY_BYTES);
+        return start.concat(hash.view(LOCALITY_BYTES, LOCALITY_BYTES + HASH_BYTES));
+    }
+
+    /** Returns whether this is a long key as release 0.3.0 indexed it; see {@link LongKeys}. */
+    static boolean isHashed(Bytes lmdbKey) {
+        return LongKeys.isLong(lmdbKey) && group(lmdbKey).isEmpty() && !isLink(lmdbKey);
+    }
+}
