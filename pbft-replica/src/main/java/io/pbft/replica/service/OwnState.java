@@ -5,6 +5,7 @@ import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.service.Service;
 import io.pbft.replica.VersionedService;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
@@ -16,6 +17,9 @@ import org.jspecify.annotations.Nullable;
 final class OwnState implements State {
     /** The key prefix reserved for named services and layers. */
     private static final Bytes NAMED = Bytes.wrap(new byte[] {Service.NAMED});
+
+    private static final Bytes ZERO = Bytes.wrap(new byte[1]);
+    private static final int FIRST_PAGE_ENTRIES = 4;
 
     private final StateView state;
     private final @Nullable State writable;
@@ -58,11 +62,34 @@ final class OwnState implements State {
 
     @Override
     public List<Entry> scan(Bytes keyPrefix, Bytes from, int limit) {
-        return state.scan(prefix.concat(keyPrefix), prefix.concat(from), limit).stream()
+        boolean reachesNamed =
+                prefix.isEmpty() && foreign.equals(NAMED) && (keyPrefix.isEmpty() || keyPrefix.startsWith(NAMED));
+        List<Entry> entries = reachesNamed
+                ? scanUpToNamed(keyPrefix, from, limit)
+                : state.scan(prefix.concat(keyPrefix), prefix.concat(from), limit);
+        return entries.stream()
                 .filter(entry -> !isForeign(entry.key()))
                 .map(entry ->
                         new Entry(entry.key().slice(prefix.size(), entry.key().size()), entry.value()))
                 .toList();
+    }
+
+    /** Scans in pages of doubling size, so that a generous limit does not read the entries of all named services. */
+    private List<Entry> scanUpToNamed(Bytes keyPrefix, Bytes from, int limit) {
+        List<Entry> entries = new ArrayList<>();
+        Bytes next = from;
+        while (true) {
+            int wanted = Math.min(limit - entries.size(), Math.max(FIRST_PAGE_ENTRIES, entries.size()));
+            List<Entry> page = state.scan(keyPrefix, next, wanted);
+            entries.addAll(page);
+            if (page.size() < wanted || entries.size() == limit) {
+                return entries;
+            }
+            next = page.get(wanted - 1).key().concat(ZERO);
+            if (next.compareTo(VersionedService.ACTIVE_VERSION_KEY) > 0) {
+                return entries;
+            }
+        }
     }
 
     @Override

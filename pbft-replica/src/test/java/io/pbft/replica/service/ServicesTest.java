@@ -54,6 +54,37 @@ class ServicesTest {
     }
 
     @Test
+    void scanOfTheUnnamedServiceStopsAtTheNamedServices() {
+        for (int i = 0; i < 200; i++) {
+            apply("a", "named" + i);
+        }
+        int[] read = new int[1];
+        StateView counting = new StateView() {
+            @Override
+            public Optional<Bytes> get(Bytes key) {
+                return state.get(key);
+            }
+
+            @Override
+            public List<Entry> scan(Bytes prefix, Bytes from, int limit) {
+                List<Entry> entries = state.scan(prefix, from, limit);
+                read[0] += entries.size();
+                return entries;
+            }
+        };
+        StateView unnamed = OwnState.ofService(counting, Bytes.EMPTY, false);
+        for (int own = 0; own < 40; own++) {
+            for (int limit : new int[] {0, 1, 4, 5, 16, Integer.MAX_VALUE}) {
+                read[0] = 0;
+                assertThat(unnamed.scan(Bytes.EMPTY, Bytes.EMPTY, limit))
+                        .isEqualTo(state.scan(Bytes.utf8("own"), Bytes.EMPTY, limit));
+                assertThat(read[0]).isLessThanOrEqualTo(2 * own + 4);
+            }
+            apply("", "own" + own);
+        }
+    }
+
+    @Test
     void eventKeysArePrefixedWithTheServiceName() {
         List<Bytes> emitted = new ArrayList<>();
         State listening = new State() {
