@@ -175,7 +175,8 @@ class ScrubTest {
                         .next();
             }
         }
-        assertThat(seen).hasSize(ENTRIES + ENTRIES / 100);
+        // The long keys share one link.
+        assertThat(seen).hasSize(ENTRIES + ENTRIES / 100 + 1);
         assertThat(seen.values()).allMatch(times -> times == 1);
     }
 
