@@ -54,9 +54,13 @@ final class Feed {
         return head;
     }
 
-    /** Returns the buffered revisions from {@code revision} to the head, or none if that revision is not buffered. */
+    boolean isBuffered(long revision) {
+        return buffer.containsKey(revision);
+    }
+
+    /** Returns the revisions from a {@linkplain #isBuffered buffered} revision to the head. */
     Collection<Map.Entry<Long, List<Event>>> since(long revision) {
-        return buffer.containsKey(revision) ? buffer.tailMap(revision).entrySet() : List.of();
+        return buffer.tailMap(revision).entrySet();
     }
 
     /** Starts delivering to a watcher that needs no event up to the head. */
@@ -89,11 +93,11 @@ final class Feed {
         } else if (dispatcher.nowMillis() >= retryMillis) {
             reading = true;
             Call.Log log = new Call.Log(KeyRange.ALL, Position.after(head), headers.latest(), true);
-            LogReader.read(dispatcher, log, memory.claim(bufferBytesMax), new Read());
+            LogReader.read(dispatcher, log, key -> true, memory.claim(bufferBytesMax), new Read());
         }
     }
 
-    /** Moves the head without reading. The watchers then read the skipped revisions themselves, with their filters. */
+    /** Moves the head without reading. {@link CatchUp} then reads only the watched keys of those revisions. */
     private void skipTo(long revision) {
         List<Watcher> synced = new ArrayList<>(rangeWatchers);
         keyWatchers.values().forEach(synced::addAll);

@@ -1,5 +1,6 @@
 package io.pbft.etcd.core;
 
+import io.pbft.crypto.Bytes;
 import io.pbft.etcd.api.EtcdException;
 import io.pbft.etcd.api.Watch.Event;
 import io.pbft.etcd.api.Watch.EventType;
@@ -9,6 +10,7 @@ import io.pbft.etcd.codec.Position;
 import io.pbft.etcd.codec.Result;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.Predicate;
 
 /** Reads the events of at least one complete revision from the cluster's history. Not thread-safe. */
 final class LogReader {
@@ -28,23 +30,31 @@ final class LogReader {
 
     private final Dispatcher dispatcher;
     private final Call.Log first;
+    private final Predicate<Bytes> wanted;
     private final Memory.Claim claim;
     private final Listener listener;
     private final LargeValues values = new LargeValues();
     private final List<Result.Change> changes = new ArrayList<>();
     private long next;
 
-    private LogReader(Dispatcher dispatcher, Call.Log first, Memory.Claim claim, Listener listener) {
+    private LogReader(
+            Dispatcher dispatcher, Call.Log first, Predicate<Bytes> wanted, Memory.Claim claim, Listener listener) {
         this.dispatcher = dispatcher;
         this.first = first;
+        this.wanted = wanted;
         this.claim = claim;
         this.listener = listener;
         this.next = first.from();
     }
 
-    /** Starts a read. {@code log} must start at the first position of a revision. */
-    static void read(Dispatcher dispatcher, Call.Log log, Memory.Claim claim, Listener listener) {
-        new LogReader(dispatcher, log, claim, listener).proceed();
+    /**
+     * Starts a read. {@code log} must start at the first position of a revision.
+     *
+     * @param wanted selects keys within the range of {@code log}. Changes of other keys are discarded on arrival
+     */
+    static void read(
+            Dispatcher dispatcher, Call.Log log, Predicate<Bytes> wanted, Memory.Claim claim, Listener listener) {
+        new LogReader(dispatcher, log, wanted, claim, listener).proceed();
     }
 
     private void proceed() {
@@ -85,7 +95,7 @@ final class LogReader {
         long lastRevision = Math.max(Position.revision(first.from()), Position.revision(next) - 1);
         for (Result.Change change : page.changes()) {
             long revision = change.item().revision();
-            if (revision <= lastRevision) {
+            if (revision <= lastRevision && wanted.test(change.item().key())) {
                 require(change.item(), revision);
                 if (change.previous() != null) {
                     require(change.previous(), revision - 1);

@@ -9,7 +9,6 @@ import io.pbft.etcd.api.Watch.WatchCreateRequest;
 import io.pbft.etcd.api.Watch.WatchRequest;
 import io.pbft.etcd.codec.Call;
 import io.pbft.etcd.codec.KeyRange;
-import io.pbft.etcd.codec.Position;
 import io.pbft.etcd.codec.Result;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -20,7 +19,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * One watch stream. Each watcher receives its events exactly once and in order, from the {@link Feed} while it is
- * synced, and from the feed's buffer or the cluster's history while it is behind. A watcher falls behind if the client
+ * synced, and from the feed's buffer or {@link CatchUp} while it is behind. A watcher falls behind if the client
  * stops acknowledging responses, so no events are ever queued for a slow client.
  *
  * <p>Progress at a revision is sent only if every watcher has been sent all its events up to that revision and none
@@ -71,9 +70,8 @@ final class WatchStream implements Watch.Stream {
 
     private long requestBytes;
     private int openWatchers;
+    private int readingWatchers;
     private long nextId;
-    private boolean reading;
-    private long retryMillis = Long.MIN_VALUE;
     private long progressRequests;
 
     /** Progress is reported only at or after this revision. */
@@ -142,7 +140,7 @@ final class WatchStream implements Watch.Stream {
         if (openWatchers == 0) {
             progressRequests = 0;
         }
-        boolean synced = behind.isEmpty() && !reading && feed.head() >= progressRevision;
+        boolean synced = behind.isEmpty() && readingWatchers == 0 && feed.head() >= progressRevision;
         if (synced && progressRequests > 0 && watchers.values().stream().anyMatch(w -> w.startsBeyond(feed.head()))) {
             // The client would resume that watcher before its start revision.
             progressRequests = 0;
@@ -191,8 +189,7 @@ final class WatchStream implements Watch.Stream {
         openWatchers++;
         progressRevision = Math.max(progressRevision, store.revision());
         if (request.startRevision() != 0 && request.startRevision() < store.compactRevision()) {
-            closeWatcher(watcher);
-            output.compacted(id, store.compactRevision());
+            cancelCompacted(watcher, store.compactRevision());
         } else {
             schedule(watcher);
         }
@@ -224,6 +221,9 @@ final class WatchStream implements Watch.Stream {
     }
 
     private void closeWatcher(Watcher watcher) {
+        if (watcher.state == Watcher.State.READING) {
+            readingWatchers--;
+        }
         if (watcher.state != Watcher.State.CLOSED) {
             watcher.state = Watcher.State.CLOSED;
             feed.remove(watcher);
@@ -246,7 +246,7 @@ final class WatchStream implements Watch.Stream {
         }
     }
 
-    /** Makes a synced watcher read its own events, starting at {@code revision}. */
+    /** Makes a synced watcher catch up, starting at {@code revision}. */
     void fallBehind(Watcher watcher, long revision) {
         feed.remove(watcher);
         watcher.state = Watcher.State.BEHIND;
@@ -265,24 +265,47 @@ final class WatchStream implements Watch.Stream {
         }
     }
 
+    /** Returns whether the client has to acknowledge responses before it receives further events. */
+    boolean isFull() {
+        return output.isFull();
+    }
+
+    /** Receives a watcher back from {@link CatchUp}. */
+    void takeBack(Watcher watcher) {
+        readingWatchers--;
+        watcher.state = Watcher.State.BEHIND;
+        schedule(watcher);
+    }
+
+    void cancelCompacted(Watcher watcher, long compactRevision) {
+        closeWatcher(watcher);
+        output.compacted(watcher.id, compactRevision);
+    }
+
+    void cancelTooLarge(Watcher watcher) {
+        closeWatcher(watcher);
+        output.canceled(watcher.id, "pbft: the events of revision " + watcher.next + " are too large to send");
+    }
+
     private void catchUp() {
-        while (!behind.isEmpty() && !reading && !output.isFull() && watches.dispatcher.nowMillis() >= retryMillis) {
+        while (!behind.isEmpty() && !output.isFull()) {
             Watcher watcher = behind.remove();
             if (watcher.state == Watcher.State.CLOSED) {
                 continue;
             }
-            if (watcher.next > feed.head() || sendBuffered(watcher)) {
+            if (watcher.next > feed.head()) {
+                schedule(watcher);
+            } else if (feed.isBuffered(watcher.next) && watches.roundEvents > 0) {
+                sendBuffered(watcher);
                 schedule(watcher);
             } else {
-                reading = true;
-                Call.Log log = new Call.Log(watcher.range, Position.of(watcher.next, 0), feed.head(), watcher.previous);
-                LogReader.read(watches.dispatcher, log, watches.memory.claim(), new Read(watcher));
+                readingWatchers++;
+                watches.catchUp.add(watcher);
             }
         }
     }
 
-    /** Sends events from the feed's buffer, and returns whether the buffer contains the watcher's next revision. */
-    private boolean sendBuffered(Watcher watcher) {
+    private void sendBuffered(Watcher watcher) {
         List<Event> selected = new ArrayList<>();
         long space = output.space();
         long last = 0;
@@ -290,18 +313,17 @@ final class WatchStream implements Watch.Stream {
             int before = selected.size();
             watcher.select(revision.getValue(), selected);
             space -= Watcher.size(selected.subList(before, selected.size()));
+            watches.roundEvents -= revision.getValue().size();
             last = revision.getKey();
             if (space <= 0) {
                 break;
             }
         }
-        if (last > 0) {
-            sendUpTo(watcher, last, selected);
-        }
-        return last > 0;
+        sendUpTo(watcher, last, selected);
     }
 
-    private void sendUpTo(Watcher watcher, long lastRevision, List<Event> selected) {
+    /** Sends all events that a watcher needs up to and including a revision. */
+    void sendUpTo(Watcher watcher, long lastRevision, List<Event> selected) {
         if (!selected.isEmpty()) {
             output.events(watcher, lastRevision, selected);
         }
@@ -322,50 +344,6 @@ final class WatchStream implements Watch.Stream {
                 output.progress(watcher.id, feed.head());
             }
             watcher.quiet = true;
-        }
-    }
-
-    /** The read of one watcher's events from the cluster. */
-    private final class Read implements LogReader.Listener {
-        private final Watcher watcher;
-
-        Read(Watcher watcher) {
-            this.watcher = watcher;
-        }
-
-        /** Ends the read, and returns whether the watcher is still open. */
-        private boolean end() {
-            reading = false;
-            return watcher.state != Watcher.State.CLOSED;
-        }
-
-        @Override
-        public void read(List<LogReader.Events> revisions, long lastRevision) {
-            if (end()) {
-                List<Event> selected = new ArrayList<>();
-                revisions.forEach(revision -> watcher.select(revision.events(), selected));
-                sendUpTo(watcher, lastRevision, selected);
-                schedule(watcher);
-            }
-        }
-
-        @Override
-        public void compacted(long compactRevision) {
-            if (end()) {
-                closeWatcher(watcher);
-                output.compacted(watcher.id, compactRevision);
-            }
-        }
-
-        @Override
-        public void failed(EtcdException error) {
-            if (end() && error.error() == EtcdError.RESPONSE_TOO_LARGE) {
-                closeWatcher(watcher);
-                output.canceled(watcher.id, "pbft: the events of revision " + watcher.next + " are too large to send");
-            } else {
-                retryMillis = watches.dispatcher.nowMillis() + Feed.RETRY_MILLIS;
-                schedule(watcher);
-            }
         }
     }
 }

@@ -15,8 +15,10 @@ final class Watcher {
     enum State {
         /** The watcher has been sent all its events up to the head of the {@link Feed}, which delivers new ones. */
         SYNCED,
-        /** The watcher's stream reads its events, starting at {@link Watcher#next}. */
+        /** The watcher needs the events from {@link Watcher#next} on, and waits in its stream's queue. */
         BEHIND,
+        /** The watcher is behind, and {@link CatchUp} reads its events from the cluster. */
+        READING,
         /** The watcher receives no more events. */
         CLOSED
     }
@@ -46,6 +48,9 @@ final class Watcher {
 
     /** The watcher needs no event before this revision. */
     long next;
+
+    /** The number of reads that {@link CatchUp} had started when it last served or received this watcher. */
+    long waitingSince;
 
     /** Whether no event has been sent since the last periodic progress check. */
     boolean quiet = true;

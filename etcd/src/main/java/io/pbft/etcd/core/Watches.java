@@ -11,6 +11,9 @@ import java.util.TreeSet;
 
 /** Holds the watch streams of a front end and the parts that they share. Not thread-safe. */
 final class Watches {
+    /** The buffered events that watchers may scan one by one in a round. Further watchers share a read instead. */
+    static final int ROUND_EVENTS_MAX = 200_000;
+
     /** Watchers may occupy this fraction of the memory for responses, in addition to it. */
     private static final int WATCHER_MEMORY_DIVISOR = 4;
 
@@ -24,8 +27,8 @@ final class Watches {
 
     final Dispatcher dispatcher;
     final Headers headers;
-    final Memory memory;
     final Feed feed;
+    final CatchUp catchUp;
     final FrontEnd.Settings settings;
 
     private final Set<WatchStream> streams = new TreeSet<>(BY_NUMBER);
@@ -35,6 +38,9 @@ final class Watches {
      * that can send.
      */
     private final Set<WatchStream> busy = new TreeSet<>(BY_NUMBER);
+
+    /** The part of {@link #ROUND_EVENTS_MAX} that is left in this round. */
+    long roundEvents;
 
     private long lastNumber;
     private int watchers;
@@ -47,9 +53,9 @@ final class Watches {
     Watches(Dispatcher dispatcher, Headers headers, Memory memory, FrontEnd.Settings settings) {
         this.dispatcher = dispatcher;
         this.headers = headers;
-        this.memory = memory;
         this.settings = settings;
         this.feed = new Feed(dispatcher, headers, memory, settings.bufferBytes());
+        this.catchUp = new CatchUp(dispatcher, memory, feed);
     }
 
     WatchStream open(Watch.Listener listener) {
@@ -119,8 +125,9 @@ final class Watches {
         headers.observe(((Result.Store) result).revision());
     }
 
-    /** Lets the feed and the busy streams make progress. */
+    /** Lets the feed, the busy streams and the watchers that are behind make progress. */
     void flush() {
+        roundEvents = ROUND_EVENTS_MAX;
         feed.advance(watchers > 0);
         if (!busy.isEmpty()) {
             for (WatchStream stream : List.copyOf(busy)) {
@@ -129,6 +136,7 @@ final class Watches {
                 }
             }
         }
+        catchUp.advance();
     }
 
     /** Fails every stream even if listeners throw, and then rethrows the first exception. */

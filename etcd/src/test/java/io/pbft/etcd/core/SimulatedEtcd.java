@@ -48,7 +48,8 @@ final class SimulatedEtcd implements Application {
 
     SimulatedEtcd(SimOptions options) {
         Random random = new Random(options.seed());
-        RandomRequests requests = new RandomRequests(random, 10, SimulatedFrontEnd.LEASES);
+        // The additional lease is never granted, so some puts fail with every seed.
+        RandomRequests requests = new RandomRequests(random, 10, SimulatedFrontEnd.LEASES + 1);
         for (int i = 0; i < options.clients(); i++) {
             frontEnds.add(new SimulatedFrontEnd(i, history, random, requests));
         }
