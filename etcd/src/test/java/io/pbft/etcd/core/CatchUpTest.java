@@ -116,8 +116,9 @@ class CatchUpTest {
     void watcherIsNotStarvedByOlderAndNewerArrivals() {
         long last = fillHistory();
         LocalCluster.Client client = cluster.watch();
-        client.send(WatchCreateRequest.of(utf8("m50"), utf8("m51"), 42));
         LocalCluster.Client others = cluster.watch();
+        others.send(key("a", 2));
+        client.send(key("m50", 42));
         for (int i = 0; i < 2 * PAGES; i++) {
             others.send(key(idle(2 * i), 2));
             others.send(key(idle(2 * i + 1), last));

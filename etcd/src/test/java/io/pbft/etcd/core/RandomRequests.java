@@ -99,8 +99,9 @@ final class RandomRequests {
         return new Compare(pick(CompareResult.values()), target, key(), number, value, oneIn(3) ? end() : Bytes.EMPTY);
     }
 
+    /** Returns a recent revision, or sometimes the first one, which any compaction removes. */
     private long recent() {
-        return Math.max(0, revision + 1 - random.nextInt(15));
+        return oneIn(4) ? 1 : Math.max(0, revision + 1 - random.nextInt(15));
     }
 
     private Bytes key() {
