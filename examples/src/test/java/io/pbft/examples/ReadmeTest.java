@@ -4,7 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.client.ClientConfig;
 import io.pbft.client.PbftClient;
+import io.pbft.client.kv.KvClient;
 import io.pbft.client.service.ServiceClient;
+import io.pbft.crypto.Bytes;
+import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.server.NewCluster;
 import io.pbft.replica.server.ReplicaServer;
 import java.io.ByteArrayOutputStream;
@@ -19,6 +22,7 @@ import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -26,7 +30,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Runs the README's Java listings, and checks that they and the tutorial's listings match compiled sources. */
+/** Runs the Java listings of both READMEs, and checks that they and the tutorial's listings match compiled sources. */
 class ReadmeTest {
     private static final Pattern LISTING = Pattern.compile("```java\\n(.*?)```", Pattern.DOTALL);
 
@@ -51,20 +55,47 @@ class ReadmeTest {
 
     @Test
     @Timeout(180)
-    void firstListingPrintsTheDocumentedOutput() {
+    void theatrePrintsTheDocumentedOutput() {
+        assertThat(printedBy(() -> Theatre.main(new String[0]))).containsExactly("alice", "alice");
+    }
+
+    @Test
+    @Timeout(180)
+    void embeddedClientReadsItsWrite(@TempDir Path temporary) {
+        Path dir = temporary.resolve("my-cluster");
+        NewCluster.local(4).in(dir);
+        List<ReplicaServer> servers = IntStream.range(0, 4)
+                .mapToObj(id -> ReplicaServer.fromDirectory(dir, id, new KvStateMachine()))
+                .toList();
+        try {
+            assertThat(printedBy(() -> greet(dir))).containsExactly("hello");
+        } finally {
+            servers.forEach(ReplicaServer::close);
+        }
+    }
+
+    private static void greet(Path dir) {
+        try (PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(dir, 0))) {
+            KvClient kv = new KvClient(client);
+            kv.put(Bytes.utf8("greeting"), Bytes.utf8("hello"));
+            System.out.println(kv.get(Bytes.utf8("greeting")).orElseThrow().toUtf8());
+        }
+    }
+
+    private static List<String> printedBy(Runnable program) {
         PrintStream before = System.out;
         ByteArrayOutputStream printed = new ByteArrayOutputStream();
         System.setOut(new PrintStream(printed, true, StandardCharsets.UTF_8));
         try {
-            Theatre.main(new String[0]);
+            program.run();
         } finally {
             System.setOut(before);
         }
-        assertThat(printed.toString(StandardCharsets.UTF_8).lines()).containsExactly("alice", "alice");
+        return printed.toString(StandardCharsets.UTF_8).lines().toList();
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"README.md", "docs/tutorial/first-service.md"})
+    @ValueSource(strings = {"README.md", "examples/README.md", "docs/tutorial/first-service.md"})
     void everyListingOccursInACompiledSource(String page) throws IOException {
         String sources;
         try (Stream<Path> files = Files.walk(Path.of("src"))) {

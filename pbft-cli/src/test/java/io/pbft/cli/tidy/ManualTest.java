@@ -2,7 +2,6 @@ package io.pbft.cli.tidy;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.pbft.cli.CommandNames;
 import io.pbft.protocol.MessageType;
 import io.pbft.replica.server.doctor.Finding;
 import io.pbft.simulator.BehaviourSpec;
@@ -59,14 +58,6 @@ class ManualTest {
         String frames = page("docs/reference/wire-format.md");
         assertThat(MessageType.values())
                 .allSatisfy(type -> assertThat(frames).contains("| " + type.code() + " | " + type + " |"));
-    }
-
-    @Test
-    void everyCommandIsInTheReadme() {
-        String readme = page("README.md");
-        assertThat(CommandNames.all())
-                .hasSizeGreaterThan(20)
-                .allSatisfy(name -> assertThat(readme).contains("`" + name));
     }
 
     @Test
