@@ -159,7 +159,6 @@
     <dependencies>
       <dependency><groupId>io.pbft</groupId><artifactId>pbft-crypto</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>io.pbft</groupId><artifactId>pbft-protocol</artifactId><version>${project.version}</version></dependency>
-      <dependency><groupId>io.pbft</groupId><artifactId>pbft-protocol</artifactId><version>${project.version}</version><type>test-jar</type><scope>test</scope></dependency>
       <dependency><groupId>io.pbft</groupId><artifactId>pbft-transport</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>io.pbft</groupId><artifactId>pbft-checkpoint</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>io.pbft</groupId><artifactId>pbft-replica</artifactId><version>${project.version}</version></dependency>
@@ -228,6 +227,10 @@
         <targetPath>META-INF</targetPath>
       </resource>
     </resources>
+    <testResources>
+      <testResource><directory>src/test/resources</directory></testResource>
+      <testResource><directory>${maven.multiModuleProjectDirectory}/tools/test-logs/resources</directory></testResource>
+    </testResources>
     <pluginManagement>
       <plugins>
         <plugin><groupId>org.apache.maven.plugins</groupId><artifactId>maven-clean-plugin</artifactId><version>3.5.0</version></plugin>
@@ -303,6 +306,10 @@
             <id>default-testCompile</id>
             <phase>${test.compile.phase}</phase>
             <configuration>
+              <compileSourceRoots>
+                <root>${project.build.testSourceDirectory}</root>
+                <root>${maven.multiModuleProjectDirectory}/tools/test-logs/java</root>
+              </compileSourceRoots>
               <!-- Tests share packages with the code under test, which the module path forbids. -->
               <useModulePath>false</useModulePath>
               <annotationProcessorPaths combine.children="append">

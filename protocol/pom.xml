@@ -58,24 +58,6 @@
           </execution>
         </executions>
       </plugin>
-      <plugin>
-        <groupId>org.apache.maven.plugins</groupId>
-        <artifactId>maven-jar-plugin</artifactId>
-        <executions>
-          <execution>
-            <!-- The tests of dependent modules use Messages, TestCluster and CheapScheme. -->
-            <id>test-jar</id>
-            <goals><goal>test-jar</goal></goals>
-            <configuration>
-              <excludes>
-                <exclude>**/*Test.*</exclude>
-                <exclude>**/*Test$*</exclude>
-                <exclude>**/*Test*Inputs/**</exclude>
-              </excludes>
-            </configuration>
-          </execution>
-        </executions>
-      </plugin>
     </plugins>
   </build>
 </project>
