@@ -6,6 +6,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.ChannelFuture;
+import io.netty.channel.ChannelFutureListener;
 import io.netty.handler.codec.http.DefaultFullHttpResponse;
 import io.netty.handler.codec.http.DefaultHttpContent;
 import io.netty.handler.codec.http.DefaultHttpResponse;
@@ -98,7 +99,9 @@ final class GatewayCall extends ServerCall {
 
     private ChannelFuture writeContent(HttpContent content) {
         int size = content.content().readableBytes();
-        return account.addUntilDone(size, account.channel.writeAndFlush(content));
+        // A write can fail without affecting the socket, for example if direct memory is exhausted.
+        return account.addUntilDone(size, account.channel.writeAndFlush(content))
+                .addListener(ChannelFutureListener.CLOSE_ON_FAILURE);
     }
 
     /** etcd's builds differ in the fields of an error, and clients read either set, so both are present. */

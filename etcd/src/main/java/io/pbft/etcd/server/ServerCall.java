@@ -93,8 +93,24 @@ abstract class ServerCall implements Call {
             while (progressed && !ended) {
                 progressed = writeCompleted() || readRequest();
             }
-        } catch (RuntimeException e) {
-            finish(RpcException.of(e));
+        } catch (RuntimeException | Error e) {
+            abort(e);
+        }
+    }
+
+    /** Ends the call after any failure, including a lack of memory. The event loop would only log it. */
+    private void abort(Throwable failure) {
+        boolean reported = false;
+        try {
+            if (!ended) {
+                finish(RpcException.of(failure));
+                reported = true;
+            }
+        } finally {
+            if (!reported) {
+                // The call has ended, but its client may lack the status. This closes the connection.
+                channel.pipeline().fireExceptionCaught(failure);
+            }
         }
     }
 
@@ -183,15 +199,19 @@ abstract class ServerCall implements Call {
                 if (!ended) {
                     writeCounted(response, written);
                 }
-            } catch (RuntimeException e) {
-                finish(RpcException.of(e));
+            } catch (RuntimeException | Error e) {
+                abort(e);
             }
         });
     }
 
     @Override
     public final void fail(Throwable failure) {
-        execute(() -> finish(RpcException.of(failure)));
+        execute(() -> {
+            if (!ended) {
+                abort(failure);
+            }
+        });
     }
 
     @Override
