@@ -167,6 +167,11 @@ public final class ClusterEtcd implements Etcd, AutoCloseable {
     }
 
     @Override
+    public boolean isLeaderLost() {
+        return driver.isLeaderLost();
+    }
+
+    @Override
     public void onLeaderLost(Runnable action) {
         driver.onLeaderLost(action);
     }

@@ -20,6 +20,7 @@ import io.pbft.etcd.core.Callback;
 import io.pbft.etcd.core.Effects;
 import io.pbft.etcd.core.FrontEnd;
 import io.pbft.etcd.store.EtcdMachine;
+import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Emitted;
 import io.pbft.protocol.Place;
 import io.pbft.protocol.service.Service;
@@ -73,6 +74,7 @@ final class Driver {
     private final List<Runnable> leaderActions = new CopyOnWriteArrayList<>();
     private volatile ResponseHeader header;
     private volatile boolean hasLeader;
+    private volatile boolean leaderLost;
     private volatile boolean stopped;
     private volatile @Nullable ScheduledFuture<?> ticks;
     private String loggedFailure = "";
@@ -206,7 +208,15 @@ final class Driver {
             }
         } else if (!core.hasLeader() && hasLeader) {
             LOG.warn("The cluster has not executed a heartbeat for two seconds");
-            loseLeader();
+            hasLeader = false;
+        }
+        ClusterConfig cluster = client.cluster();
+        boolean wasLost = leaderLost;
+        leaderLost = !hasLeader
+                && core.isLeaderLost(cluster.parameters(), cluster.quorum().faulty());
+        if (leaderLost && !wasLost) {
+            LOG.warn("The cluster is unavailable, so calls and watches that require a leader fail");
+            leaderActions.forEach(Runnable::run);
         }
         EtcdException failure = core.heartbeatFailure();
         if (failure != null && failure.error() == EtcdError.REJECTED) {
@@ -216,11 +226,6 @@ final class Driver {
             }
             loggedFailure = message;
         }
-    }
-
-    private void loseLeader() {
-        hasLeader = false;
-        leaderActions.forEach(Runnable::run);
     }
 
     private void send(long id, Effects.Mode mode, Bytes command) {
@@ -286,25 +291,24 @@ final class Driver {
         return hasLeader;
     }
 
+    boolean isLeaderLost() {
+        return leaderLost;
+    }
+
     void onLeaderLost(Runnable action) {
         leaderActions.add(action);
     }
 
-    /** Runs on the executor. */
+    /** Runs on the executor. It reports no lost leader, because clients would then close their watches for good. */
     private void stop() {
         stopped = true;
+        hasLeader = false;
         try {
             core.stop();
         } finally {
             // The error that caused the stop, such as a full heap, may have occurred again.
             ready.completeExceptionally(new EtcdException(EtcdError.STOPPED));
-            try {
-                if (hasLeader) {
-                    loseLeader();
-                }
-            } finally {
-                runInputs(Integer.MAX_VALUE);
-            }
+            runInputs(Integer.MAX_VALUE);
         }
     }
 

@@ -132,9 +132,6 @@ class ClusterEtcdTest {
                 }
             };
             await(etcd.ready());
-            etcd.onLeaderLost(() -> {
-                throw new OutOfMemoryError("thrown by a leader action");
-            });
             etcd.watch(failing).send(Watch.WatchCreateRequest.of(utf8("k"), Bytes.EMPTY, 0));
             await(etcd.crash());
             // The loop runs this task after the round that failed.
@@ -142,6 +139,19 @@ class ClusterEtcdTest {
             assertThat(etcd.hasLeader()).isFalse();
             assertThat(await(queued)).isCompletedExceptionally();
         }
+    }
+
+    /** etcd's Go client reconnects a watch after "server stopped", but closes it after "no leader". */
+    @Test
+    void stoppingFrontEndDoesNotReportALostLeader() throws Exception {
+        CompletableFuture<Void> lost = new CompletableFuture<>();
+        ClusterEtcd etcd = frontEnd(cluster.clientConfig(0));
+        try (etcd) {
+            await(etcd.ready());
+            etcd.onLeaderLost(() -> lost.complete(null));
+        }
+        await(CompletableFuture.runAsync(() -> {}, loop));
+        assertThat(lost).isNotDone();
     }
 
     @Test

@@ -62,6 +62,12 @@ public interface Etcd {
     /** Returns whether the cluster has executed a heartbeat of this front end within the last two seconds. */
     boolean hasLeader();
 
-    /** Registers an action that runs whenever {@link #hasLeader} changes to false. */
+    /**
+     * Returns whether the cluster has executed no heartbeat for longer than it needs to replace faulty primaries. Unlike
+     * the negation of {@link #hasLeader}, this is false during a view change and while the front end starts or stops.
+     */
+    boolean isLeaderLost();
+
+    /** Registers an action that runs whenever {@link #isLeaderLost} changes to true. */
     void onLeaderLost(Runnable action);
 }

@@ -19,6 +19,7 @@ import io.pbft.etcd.api.Status;
 import io.pbft.etcd.api.Watch;
 import io.pbft.etcd.codec.Call;
 import io.pbft.etcd.codec.Result;
+import io.pbft.protocol.ProtocolParameters;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -170,6 +171,11 @@ public final class FrontEnd {
     /** Returns whether the cluster has recently executed a heartbeat. */
     public boolean hasLeader() {
         return heartbeats.hasLeader();
+    }
+
+    /** Returns whether a cluster that tolerates {@code faulty} faults has been silent for longer than its view changes. */
+    public boolean isLeaderLost(ProtocolParameters parameters, int faulty) {
+        return heartbeats.isLeaderLost(parameters, faulty);
     }
 
     /** Returns why the last heartbeat failed, or null if it succeeded. */

@@ -2,6 +2,7 @@ package io.pbft.etcd.core;
 
 import io.pbft.etcd.api.EtcdException;
 import io.pbft.etcd.codec.Result;
+import io.pbft.protocol.ProtocolParameters;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -16,12 +17,19 @@ final class Heartbeats {
 
     private static final int LEADER_MILLIS = 2_000;
 
+    /** A longer gap between two ticks is a pause of the front end, which reveals nothing about the cluster. */
+    private static final int TICK_MILLIS_MAX = 500;
+
     private final Dispatcher dispatcher;
     private final Headers headers;
     private boolean inFlight;
     private boolean registered;
     private long dueMillis = Long.MIN_VALUE;
-    private long answeredMillis;
+    private long tickMillis = Long.MIN_VALUE;
+
+    /** The time for which the front end has run since the last heartbeat was executed, or since its start. */
+    private long silentMillis;
+
     private long compacted = -1;
     private @Nullable EtcdException failure;
 
@@ -31,6 +39,10 @@ final class Heartbeats {
     }
 
     void tick() {
+        if (tickMillis != Long.MIN_VALUE) {
+            silentMillis += Math.min(TICK_MILLIS_MAX, dispatcher.nowMillis() - tickMillis);
+        }
+        tickMillis = dispatcher.nowMillis();
         if (!inFlight && dispatcher.nowMillis() >= dueMillis) {
             inFlight = true;
             dueMillis = dispatcher.nowMillis() + INTERVAL_MILLIS;
@@ -45,11 +57,11 @@ final class Heartbeats {
         inFlight = false;
         registered = true;
         failure = null;
-        answeredMillis = dispatcher.nowMillis();
+        silentMillis = 0;
         compacted = store.compactRevision();
         headers.observe(store.revision());
         if (store.backlog()) {
-            dueMillis = answeredMillis + BACKLOG_INTERVAL_MILLIS;
+            dueMillis = dispatcher.nowMillis() + BACKLOG_INTERVAL_MILLIS;
         }
     }
 
@@ -58,7 +70,23 @@ final class Heartbeats {
     }
 
     boolean hasLeader() {
-        return registered && dispatcher.nowMillis() - answeredMillis < LEADER_MILLIS;
+        return registered && silentMillis < LEADER_MILLIS;
+    }
+
+    /**
+     * Returns whether the cluster has executed no heartbeat for longer than it needs to replace its faulty primaries.
+     * The first heartbeat also has to connect and open a session, so only its failure counts.
+     */
+    boolean isLeaderLost(ProtocolParameters parameters, int faulty) {
+        // The heartbeat becomes due, the client broadcasts it, and the backups suspect the primary of censoring it.
+        long limit =
+                (long) INTERVAL_MILLIS + parameters.requestTimeoutMillis() / 2 + parameters.fairnessTimeoutMillis();
+        long viewChange = parameters.viewChangeTimeoutMillis();
+        for (int i = 0; i < faulty; i++) {
+            limit += viewChange;
+            viewChange = Math.min(2 * viewChange, parameters.viewChangeTimeoutMaxMillis());
+        }
+        return (registered || failure != null) && silentMillis >= Math.max(LEADER_MILLIS, limit);
     }
 
     /** Returns the compacted revision at the last heartbeat. */

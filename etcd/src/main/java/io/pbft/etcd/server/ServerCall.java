@@ -73,7 +73,7 @@ abstract class ServerCall implements Call {
             endpoint.leaderStreams().add(this);
         }
         // The check follows the registration so that a concurrent loss cannot be missed.
-        if (!endpoint.etcd().hasLeader()) {
+        if (endpoint.etcd().isLeaderLost()) {
             finish(RpcException.of(new EtcdException(EtcdError.NO_LEADER)));
         }
     }

@@ -54,6 +54,7 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.MethodOrderer;
 import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.io.TempDir;
@@ -451,6 +452,7 @@ class EtcdServerTest {
     }
 
     @Test
+    @Tag("slow")
     @Order(Integer.MAX_VALUE)
     void streamsThatRequireALeaderEndWhenTheQuorumIsLost() throws Exception {
         Stream strict = grpc.open(WATCH, "hasleader", "true").send(create("quorum"));

@@ -40,8 +40,7 @@ class ServerCallTest {
 
     private GatewayCall start(Method.Kind kind, Method.Handler handler) {
         Method method = new Method(kind, Request.class, call -> handler);
-        GatewayCall call =
-                new GatewayCall(null, new BufferLimit(1 << 20).open(channel), method, new byte[0], () -> {});
+        GatewayCall call = new GatewayCall(null, new BufferLimit(1 << 20).open(channel), method, new byte[0], () -> {});
         channel.eventLoop().execute(call::advance);
         channel.runPendingTasks();
         return call;

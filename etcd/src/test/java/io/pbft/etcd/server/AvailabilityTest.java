@@ -1,0 +1,41 @@
+package io.pbft.etcd.server;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.pbft.crypto.Bytes;
+import io.pbft.etcd.ClusterEtcd;
+import io.pbft.etcd.api.Watch.WatchCreateRequest;
+import io.pbft.etcd.api.Watch.WatchResponse;
+import io.pbft.etcd.server.EtcdServerTest.Create;
+import io.pbft.etcd.server.GrpcTestClient.Stream;
+import io.pbft.etcd.store.EtcdMachine;
+import io.pbft.replica.kv.KvStateMachine;
+import io.pbft.replica.service.Services;
+import io.pbft.testing.TestCluster;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+class AvailabilityTest {
+    @Test
+    @Tag("slow")
+    void watchThatRequiresALeaderWaitsForTheFirstHeartbeat() throws Exception {
+        ListenOptions listen = ListenOptions.loopback(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0));
+        try (TestCluster cluster = TestCluster.start(
+                () -> Services.of(new KvStateMachine()).with(EtcdMachine.SERVICE, new EtcdMachine()))) {
+            cluster.pause(2);
+            cluster.pause(3);
+            try (EtcdServer server = EtcdServer.start(cluster.clientConfig(0), ClusterEtcd.Options.DEFAULT, listen);
+                    GrpcTestClient grpc = new GrpcTestClient(server.address())) {
+                Stream watch = grpc.open("etcdserverpb.Watch/Watch", "hasleader", "true")
+                        .send(new Create(WatchCreateRequest.of(Bytes.utf8("k"), Bytes.EMPTY, 0)));
+                // The server handles frames in order, so it has received the watch when it answers this.
+                grpc.ping(1);
+                cluster.resume(2);
+                cluster.resume(3);
+                assertThat(watch.next(WatchResponse.class).created()).isTrue();
+            }
+        }
+    }
+}
