@@ -1,5 +1,5 @@
 /**
- * Runs unmodified riscv64 Linux servers on a cluster. This module is experimental: its API, its stored data and the
- * behavior of its machine may change in any release.
+ * Runs unmodified riscv64 Linux servers on a cluster. The Java API of this module is internal. Its stored data and its
+ * replicated results are covered by the compatibility guarantee.
  */
 package io.pbft.guest;

@@ -49,7 +49,8 @@ public final class FaultyReplicaCommand implements Callable<Integer> {
         NativeProvider.register();
         Injector injector = new Injector();
         ClusterConfig cluster = ClusterConfig.read(dir.resolve("cluster.json"), new Ed25519());
-        StateMachine services = BuiltInServices.of(cluster, injector);
+        // The trial creates a new cluster, which uses only the latest kernel.
+        StateMachine services = BuiltInServices.of(cluster, kernel -> injector);
         BufferedReader in = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
         try (ReplicaServer server = ReplicaServer.fromDirectory(dir, id, services, ServerOptions.DEFAULT)) {
             System.out.println("READY " + server.adminPort());

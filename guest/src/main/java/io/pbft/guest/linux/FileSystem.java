@@ -51,12 +51,14 @@ final class FileSystem {
     /** Blocks in the store that no file uses, by node. Each snapshot deletes a limited number. */
     private final TreeMap<Long, BitSet> garbage = new TreeMap<>();
 
+    private KernelVersion version;
     private long nextId = Node.FIRST_WRITABLE;
     private long metadataBytes;
     private long dirtyBlocks;
     private long charge;
 
-    FileSystem(Image image, Store store) {
+    FileSystem(Image image, Store store, KernelVersion version) {
+        this.version = version;
         this.store = store;
         this.image = image;
         indexImage();
@@ -67,10 +69,13 @@ final class FileSystem {
     }
 
     /** Returns the content of a file that programs expect, for images that lack it. */
-    private static String defaultContent(String path) {
+    private String defaultContent(String path) {
+        boolean nobody = version.isAtLeast(KernelVersion.V3);
         return switch (path) {
-            case "/etc/passwd" -> "root:x:0:0::/:/bin/false\nguest:x:1000:1000::/:/bin/false\n";
-            case "/etc/group" -> "root:x:0:\nguest:x:1000:\n";
+            case "/etc/passwd" ->
+                "root:x:0:0::/:/bin/false\nguest:x:1000:1000::/:/bin/false\n"
+                        + (nobody ? "nobody:x:65534:65534::/:/bin/false\n" : "");
+            case "/etc/group" -> "root:x:0:\nguest:x:1000:\n" + (nobody ? "nogroup:x:65534:\n" : "");
             default -> "127.0.0.1 localhost guest\n::1 localhost\n";
         };
     }
@@ -110,11 +115,12 @@ final class FileSystem {
      * Switches to an image while no file is open or mapped, and creates the directories that writable files need in it.
      * Returns false, and creates none of them, if they exceed the limit on names.
      */
-    boolean mount(Image next, long limit) {
+    boolean mount(Image next, KernelVersion nextVersion, long limit) {
         limitBytes = limit;
         // The cost must not depend on whether this replica happens to have indexed the image already.
         charge += 200L * next.entries().size();
-        if (next != image) {
+        if (next != image || nextVersion != version) {
+            version = nextVersion;
             image = next;
             indexImage();
         }

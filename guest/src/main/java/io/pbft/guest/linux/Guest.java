@@ -1,5 +1,7 @@
 package io.pbft.guest.linux;
 
+import static java.nio.charset.StandardCharsets.US_ASCII;
+
 import io.pbft.guest.cpu.Memory;
 import io.pbft.guest.cpu.Processor;
 import java.nio.ByteBuffer;
@@ -28,17 +30,20 @@ public final class Guest {
      */
     public record Exit(int status, String reason) {}
 
+    /** Stores the name of the kernel's version. Snapshots of {@link KernelVersion#V2} lack this key. */
+    private static final byte[] VERSION_KEY = {'v'};
+
     private final Store store;
     final Kernel kernel;
 
-    private Guest(Image image, Store store, Processor processor) {
+    private Guest(Image image, Store store, Processor processor, KernelVersion version) {
         this.store = store;
-        this.kernel = new Kernel(image, store, processor);
+        this.kernel = new Kernel(image, store, processor, version);
     }
 
     /** Creates a guest with no process and no writable files. The store must be empty. */
     public static Guest create(Image image, Store store) {
-        return new Guest(image, store, new Processor());
+        return new Guest(image, store, new Processor(), KernelVersion.V2);
     }
 
     /** Loads the last snapshot. Memory pages and file blocks are read on demand. */
@@ -48,7 +53,9 @@ public final class Guest {
 
     /** Like {@link #restore(Image, Store)}, but reuses a CPU and with it the code that the CPU has translated. */
     public static Guest restore(Image image, Store store, Processor processor) {
-        Guest guest = new Guest(image, store, processor);
+        byte[] stored = store.get(VERSION_KEY);
+        KernelVersion version = stored == null ? KernelVersion.V2 : KernelVersion.valueOf(new String(stored, US_ASCII));
+        Guest guest = new Guest(image, store, processor, version);
         int[] parts = {0};
         guest.kernel.code(Coder.decoder(
                 () -> Objects.requireNonNull(store.get(partKey(parts[0]++)), "The snapshot is incomplete")));
@@ -57,8 +64,8 @@ public final class Guest {
 
     /**
      * Replaces the process, if any, without running guest code. Writable files and the log are retained, memory is discarded,
-     * and connections end. A program that cannot be loaded results in an {@link #exit()}. If the image is a different one,
-     * the caller must take a snapshot before it restores the guest again.
+     * and connections end. A program that cannot be loaded results in an {@link #exit()}. If the image or the kernel's
+     * version changes, the caller must take a snapshot before it restores the guest again. The version must not decrease.
      *
      * @return the cost in instructions
      */
@@ -230,6 +237,9 @@ public final class Guest {
         coder.flush();
         for (int index = parts[0]; store.get(partKey(index)) != null; index++) {
             store.delete(partKey(index));
+        }
+        if (kernel.version != KernelVersion.V2) {
+            store.put(VERSION_KEY, kernel.version.name().getBytes(US_ASCII));
         }
         return bytes[0];
     }

@@ -33,6 +33,8 @@ final class Kernel {
     final ByteQueue log = new ByteQueue();
     final TreeMap<Integer, Long> unsupported = new TreeMap<>();
 
+    KernelVersion version;
+
     /** Nanoseconds since 1970. The clock rises to the agreed time before each run, and by the cost within a run. */
     long now;
 
@@ -43,9 +45,10 @@ final class Kernel {
     private byte[] entropy = new byte[0];
     private long cost;
 
-    Kernel(Image image, Store store, Processor processor) {
+    Kernel(Image image, Store store, Processor processor, KernelVersion version) {
+        this.version = version;
         this.processor = processor;
-        files = new FileSystem(image, store);
+        files = new FileSystem(image, store, version);
         space = new AddressSpace(this, store);
         try {
             sha256 = MessageDigest.getInstance("SHA-256");
@@ -57,13 +60,14 @@ final class Kernel {
     void start(Image image, Program program) {
         terminate(0, "");
         exit = null;
+        version = program.version();
         cpuNanos = 0;
         space.limit(program.memoryMax());
         process.reset();
         signals.reset();
         paths.reset();
         try {
-            if (!files.mount(image, program.filesMax())) {
+            if (!files.mount(image, version, program.filesMax())) {
                 throw new Loader.Failure("Cannot keep the guest's files, because this image lacks too many of their"
                         + " directories. Restart the guest with its previous image, and delete some files.");
             }

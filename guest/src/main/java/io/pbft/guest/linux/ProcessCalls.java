@@ -17,6 +17,16 @@ final class ProcessCalls {
     private static final int PR_SET_DUMPABLE = 4;
     private static final int PR_SET_NAME = 15;
     private static final int PR_GET_NAME = 16;
+    private static final int PR_CAP_AMBIENT = 47;
+    private static final int PR_CAP_AMBIENT_RAISE = 2;
+    private static final int PR_CAP_AMBIENT_CLEAR_ALL = 4;
+
+    /**
+     * PR_SET_PDEATHSIG, PR_SET_KEEPCAPS, PR_SET_CHILD_SUBREAPER and PR_SET_NO_NEW_PRIVS. They have no effect, because a
+     * guest has no parent that could end, no capabilities, no children and no {@code exec}.
+     */
+    private static final List<Integer> IGNORED_OPTIONS = List.of(1, 8, 36, 38);
+
     private static final long NANOS_PER_TICK = 10_000_000;
 
     private final Kernel kernel;
@@ -136,8 +146,18 @@ final class ProcessCalls {
                 yield 0;
             }
             case PR_GET_NAME -> kernel.space.write(argument, task.name);
-            default -> -EINVAL;
+            default -> kernel.version.isAtLeast(KernelVersion.V3) ? privilegeOption(option, argument) : -EINVAL;
         };
+    }
+
+    private static long privilegeOption(int option, long argument) {
+        if (option == PR_CAP_AMBIENT) {
+            // The set of ambient capabilities is always empty.
+            require(argument != PR_CAP_AMBIENT_RAISE, Errno.EPERM);
+            require(argument >= 1 && argument <= PR_CAP_AMBIENT_CLEAR_ALL, EINVAL);
+            return 0;
+        }
+        return IGNORED_OPTIONS.contains(option) ? 0 : -EINVAL;
     }
 
     void code(Coder coder) {

@@ -9,8 +9,14 @@ import java.util.List;
  * @param env the environment, as {@code NAME=value}
  * @param memoryMax the limit in bytes for memory pages that hold data
  * @param filesMax the limit in bytes for writable files
+ * @param version the {@link KernelVersion} that the process sees until it ends
  */
-public record Program(List<String> argv, List<String> env, long memoryMax, long filesMax) {
+public record Program(List<String> argv, List<String> env, long memoryMax, long filesMax, KernelVersion version) {
+    /** Uses the latest version of the kernel. */
+    public Program(List<String> argv, List<String> env, long memoryMax, long filesMax) {
+        this(argv, env, memoryMax, filesMax, KernelVersion.LATEST);
+    }
+
     public Program {
         argv = List.copyOf(argv);
         env = List.copyOf(env);

@@ -146,6 +146,8 @@ final class SystemCalls {
             case 144, 146 -> (int) a == Kernel.USER_ID ? 0 : -Errno.EPERM; // setgid, setuid
             case 153 -> process.times(a);
             case 155, 156, 157, 172 -> Kernel.PROCESS_ID; // getpgid, getsid, setsid, getpid
+            case 159 ->
+                kernel.version.isAtLeast(KernelVersion.V3) ? -Errno.EPERM : kernel.unsupported(number); // setgroups
             case 160 -> process.uname(a);
             case 163 -> process.prlimit(0, (int) a, 0, b);
             case 164 -> process.prlimit(0, (int) a, b, 0);

@@ -7,6 +7,7 @@ import io.pbft.guest.cpu.Processor;
 import io.pbft.guest.image.PackedImage;
 import io.pbft.guest.linux.Guest;
 import io.pbft.guest.linux.Image;
+import io.pbft.guest.linux.KernelVersion;
 import io.pbft.guest.linux.Store;
 import io.pbft.guest.wire.Fields;
 import io.pbft.guest.wire.StepResult;
@@ -100,7 +101,7 @@ final class CachedGuest {
     }
 
     /** Starts the program and returns the cost. Unless this is the first start, {@link #load} must have been called. */
-    long start(Head head, Definition definition, long timeMillis, Digest seed) {
+    long start(Head head, Definition definition, KernelVersion version, long timeMillis, Digest seed) {
         Image image = image(definition);
         digest = null;
         if (head.starts == 0) {
@@ -109,7 +110,10 @@ final class CachedGuest {
             guest.memory().limitCache(cacheBytes);
         }
         long cost = guest().start(
-                        image, definition.program(), timeMillis, seed.toBytes().toByteArray());
+                        image,
+                        definition.program(version),
+                        timeMillis,
+                        seed.toBytes().toByteArray());
         head.extend(Fields.encode(out -> {
             out.bytes(definition.encode());
             out.i64(timeMillis);

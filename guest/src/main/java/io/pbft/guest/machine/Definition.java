@@ -2,6 +2,7 @@ package io.pbft.guest.machine;
 
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
+import io.pbft.guest.linux.KernelVersion;
 import io.pbft.guest.linux.Program;
 import io.pbft.guest.wire.Fields;
 import io.pbft.guest.wire.GuestLimits;
@@ -44,8 +45,8 @@ record Definition(int owner, long space, long imageSpace, int imageChunks, Launc
         return state.scan(Keys.DEFINITIONS, Bytes.EMPTY, GuestLimits.GUESTS_MAX).stream();
     }
 
-    Program program() {
-        return new Program(launch.argv(), launch.env(), launch.memoryBytes(), GuestLimits.FILE_BYTES_MAX);
+    Program program(KernelVersion version) {
+        return new Program(launch.argv(), launch.env(), launch.memoryBytes(), GuestLimits.FILE_BYTES_MAX, version);
     }
 
     Bytes encode() {

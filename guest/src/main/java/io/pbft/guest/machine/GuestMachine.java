@@ -5,6 +5,7 @@ import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.guest.cpu.Memory;
+import io.pbft.guest.linux.KernelVersion;
 import io.pbft.guest.wire.Fields;
 import io.pbft.guest.wire.GuestLimits;
 import io.pbft.guest.wire.GuestRequest;
@@ -39,7 +40,8 @@ public final class GuestMachine implements StateMachine {
     private final SnapshotPolicy policy;
     private final long cacheBytes;
     private final GuestListener listener;
-    private final Map<String, CachedGuest> caches = new TreeMap<>();
+    private final Map<String, CachedGuest> caches;
+    private final KernelVersion version;
 
     /** @param cacheBytes the heap that unchanged pages of all guests may occupy; replicas may use different values */
     public GuestMachine(long cacheBytes, GuestListener listener) {
@@ -47,9 +49,28 @@ public final class GuestMachine implements StateMachine {
     }
 
     GuestMachine(SnapshotPolicy policy, long cacheBytes, GuestListener listener) {
+        this(policy, cacheBytes, listener, new TreeMap<>(), KernelVersion.LATEST);
+    }
+
+    private GuestMachine(
+            SnapshotPolicy policy,
+            long cacheBytes,
+            GuestListener listener,
+            Map<String, CachedGuest> caches,
+            KernelVersion version) {
+        this.caches = caches;
+        this.version = version;
         this.policy = policy;
         this.cacheBytes = cacheBytes;
         this.listener = listener;
+    }
+
+    /**
+     * Returns the version of the service that starts programs on the given kernel. It shares the running guests with this
+     * machine, so an activation neither reloads them nor leaves a second copy on the heap.
+     */
+    public GuestMachine withKernel(KernelVersion kernel) {
+        return new GuestMachine(policy, cacheBytes, listener, caches, kernel);
     }
 
     @Override
@@ -216,7 +237,7 @@ public final class GuestMachine implements StateMachine {
         }
         CachedGuest cache = caches.computeIfAbsent(name, absent -> new CachedGuest(name, listener));
         cache.attach(state, cacheBytes / caches.size());
-        return new Supervisor(name, head, cache, operation, state, policy, listener);
+        return new Supervisor(name, head, cache, operation, state, policy, version, listener);
     }
 
     /** Passes a guest's cached memory to {@code fault}, which may corrupt it. Only for testing, between operations. */

@@ -9,7 +9,7 @@ import java.util.List;
 
 /** The part of a guest's record that changes with every step. Each operation decodes its own mutable copy. */
 final class Head {
-    /** Covers instruction counting, scheduling, the results of system calls and all stored formats. */
+    /** Identifies the stored formats of release 0.3.0. Later changes of behavior are kernel versions. */
     static final int MACHINE_VERSION = 3;
 
     /** Covers the guest's whole history: its definition, its log entries with their outputs, and its snapshots. */

@@ -4,6 +4,7 @@ import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.crypto.Bytes;
 import io.pbft.guest.linux.Guest;
+import io.pbft.guest.linux.KernelVersion;
 import io.pbft.guest.wire.GuestRequest;
 import io.pbft.guest.wire.GuestStatus;
 import io.pbft.guest.wire.Launch;
@@ -33,6 +34,7 @@ final class Supervisor {
     private final Operation operation;
     private final State state;
     private final SnapshotPolicy policy;
+    private final KernelVersion version;
     private final GuestListener listener;
     private final BatchBudget budget;
     private final HeapQuota quota;
@@ -44,6 +46,7 @@ final class Supervisor {
             Operation operation,
             State state,
             SnapshotPolicy policy,
+            KernelVersion version,
             GuestListener listener) {
         this.name = name;
         this.head = head;
@@ -51,6 +54,7 @@ final class Supervisor {
         this.operation = operation;
         this.state = state;
         this.policy = policy;
+        this.version = version;
         this.listener = listener;
         this.budget = new BatchBudget(state, operation.seq(), name);
         this.quota = new HeapQuota(state, operation.seq(), policy);
@@ -76,7 +80,7 @@ final class Supervisor {
 
     /** A start is not a log entry, so it ends with a snapshot. */
     private void boot(Definition definition) {
-        budget.chargeMain(cache.start(head, definition, operation.timeMillis(), operation.seed()));
+        budget.chargeMain(cache.start(head, definition, version, operation.timeMillis(), operation.seed()));
         recordExit();
         snapshot();
     }

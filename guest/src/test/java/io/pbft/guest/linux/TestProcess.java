@@ -59,6 +59,8 @@ final class TestProcess {
         KILL(129),
         SIGACTION(134),
         SIGPROCMASK(135),
+        SETGROUPS(159),
+        PRCTL(167),
         SOCKET(198),
         SOCKETPAIR(199),
         BIND(200),

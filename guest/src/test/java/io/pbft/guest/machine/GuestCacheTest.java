@@ -6,6 +6,7 @@ import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.guest.cpu.assembler.ElfWriter;
+import io.pbft.guest.linux.KernelVersion;
 import io.pbft.guest.linux.TestGuests;
 import io.pbft.guest.wire.GuestRequest;
 import io.pbft.guest.wire.Launch;
@@ -154,7 +155,8 @@ class GuestCacheTest {
             CachedGuest cache = new CachedGuest(NAME, GuestListener.NONE);
             cache.attach(state, 0);
             Head head = new Head();
-            cache.start(head, Definition.of(state, NAME), timeMillis, Digest.of(Bytes.utf8(seed)));
+            cache.start(
+                    head, Definition.of(state, NAME), KernelVersion.LATEST, timeMillis, Digest.of(Bytes.utf8(seed)));
             return head.chain;
         });
     }

@@ -5,6 +5,7 @@ import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
 import io.pbft.etcd.store.EtcdMachine;
 import io.pbft.guest.GuestService;
+import io.pbft.guest.linux.KernelVersion;
 import io.pbft.guest.wire.GuestRequest;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.membership.ClusterIds;
@@ -15,6 +16,7 @@ import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.service.Services;
 import io.pbft.zookeeper.tree.TreeMachine;
 import io.pbft.zookeeper.tree.TreeRequest;
+import java.util.function.Function;
 
 /** The services that {@code pbft replica} hosts. */
 public final class BuiltInServices {
@@ -22,15 +24,25 @@ public final class BuiltInServices {
 
     /** Returns the state machine for a replica of the given cluster. */
     public static Services of(ClusterConfig cluster) {
-        return of(cluster, GuestService.create());
+        return of(cluster, GuestService.create()::withKernel);
     }
 
     /** Like {@link #of(ClusterConfig)}, with a different implementation of the guest service for fault injection. */
-    public static Services of(ClusterConfig cluster, StateMachine guests) {
+    public static Services of(ClusterConfig cluster, Function<KernelVersion, StateMachine> guests) {
         return Services.of(new KvStateMachine())
                 .with(TreeRequest.SERVICE, new TreeMachine())
                 .with(EtcdMachine.SERVICE, added(cluster, 1, EtcdMachine.SERVICE, new EtcdMachine()))
-                .with(GuestRequest.SERVICE, added(cluster, 1, GuestRequest.SERVICE, guests));
+                .with(GuestRequest.SERVICE, guestVersions(cluster, guests));
+    }
+
+    /**
+     * In a cluster of generation 2 or later, version 2 already behaves like version 3. Such a cluster cannot omit version
+     * 2, because it may have been restored from a backup in which that version is active.
+     */
+    private static Releases guestVersions(ClusterConfig cluster, Function<KernelVersion, StateMachine> guests) {
+        KernelVersion initial = ClusterIds.generation(cluster.clusterId()) >= 2 ? KernelVersion.V3 : KernelVersion.V2;
+        return added(cluster, 1, GuestRequest.SERVICE, guests.apply(initial))
+                .with(3, guests.apply(KernelVersion.V3), state -> {});
     }
 
     /**
