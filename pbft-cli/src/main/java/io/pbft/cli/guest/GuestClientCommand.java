@@ -67,7 +67,7 @@ abstract class GuestClientCommand implements Callable<Integer> {
         } catch (OperationFailedException e) {
             if (String.valueOf(e.getMessage()).contains("no service of that name")) {
                 throw CliException.failed("The guest service is not active in this cluster. Upgrade all replicas and"
-                        + " run " + activate + " --service guest=2");
+                        + " run " + activate + " --service guest=3");
             }
             throw e;
         } catch (GuestClient.ThrottledException e) {

@@ -3,8 +3,10 @@ package io.pbft.cli.guest;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
 import io.pbft.guest.front.GuestClient;
+import io.pbft.guest.wire.GuestStatus;
 import io.pbft.guest.wire.Launch;
 import java.io.PrintWriter;
+import java.util.List;
 import java.util.Optional;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -33,11 +35,12 @@ final class GuestRestartCommand extends GuestClientCommand {
         if (!force) {
             stop(guests, name);
         }
+        List<GuestStatus.CallCount> earlier = guests.status(name).unsupportedCalls();
         guests.restart(name, changes);
-        Optional<String> failure = options.await(guests, out, err());
+        Optional<String> failure = options.await(guests, earlier, out, err());
         if (failure.isPresent()) {
             throw CliException.failed(
-                    failure.get() + ". The guest's files are retained. Restart it with a working image and command");
+                    failure.get() + " The guest's files are retained. Restart it with a working image and command");
         }
         return Exit.OK;
     }

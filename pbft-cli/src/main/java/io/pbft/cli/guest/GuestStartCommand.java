@@ -38,10 +38,10 @@ final class GuestStartCommand extends GuestClientCommand {
                     "A guest named " + name + " already exists. Use pbft guest restart, or a different name");
         }
         guests.start(name, options.upload(guests, List.of()));
-        Optional<String> failure = options.await(guests, out, err());
+        Optional<String> failure = options.await(guests, List.of(), out, err());
         if (failure.isPresent()) {
             guests.remove(name);
-            throw CliException.failed(failure.get() + ". The guest was removed");
+            throw CliException.failed(failure.get() + " The guest was removed");
         }
         return Exit.OK;
     }

@@ -77,11 +77,11 @@ final class GuestStatusCommand extends GuestClientCommand {
                 ((status.memoryBytes() + (1 << 20) - 1) >> 20) + " of "
                         + (status.launch().memoryBytes() >> 20) + " MiB");
         line(out, "starts", status.starts());
-        line(out, "last exit", status.lastExit());
+        line(out, "last exit", GuestText.exitReason(status));
         line(out, "steps", status.steps());
         line(out, "instructions", status.instructions());
         line(out, "snapshots", status.snapshots());
-        line(out, "unsupported calls", unsupportedCalls(status));
+        line(out, "unsupported calls", GuestText.calls(status.unsupportedCalls()));
     }
 
     /** Omits an empty value. */
@@ -89,12 +89,5 @@ final class GuestStatusCommand extends GuestClientCommand {
         if (!value.toString().isEmpty()) {
             out.printf(Locale.ROOT, "  %-18s %s%n", label, Screen.line(value.toString()));
         }
-    }
-
-    /** Lists the riscv64 system call numbers with their counts. */
-    static String unsupportedCalls(GuestStatus status) {
-        return status.unsupportedCalls().stream()
-                .map(call -> "number " + call.number() + " (" + call.count() + "x)")
-                .collect(Collectors.joining(", "));
     }
 }

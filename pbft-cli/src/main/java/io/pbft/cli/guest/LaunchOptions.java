@@ -2,7 +2,6 @@ package io.pbft.cli.guest;
 
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.InputFile;
-import io.pbft.cli.text.Screen;
 import io.pbft.cli.text.Words;
 import io.pbft.crypto.Digest;
 import io.pbft.guest.front.GuestClient;
@@ -111,17 +110,21 @@ final class LaunchOptions {
         return words;
     }
 
-    /** Runs the guest until it listens and reports the outcome. Returns why the program ended, if it did. */
-    Optional<String> await(GuestClient guests, PrintWriter out, PrintWriter err) throws InterruptedException {
+    /**
+     * Runs the guest until it listens and reports the outcome. If the program ended, returns the reason in full sentences.
+     *
+     * @param earlier the unsupported calls of the guest's previous programs
+     */
+    Optional<String> await(GuestClient guests, List<GuestStatus.CallCount> earlier, PrintWriter out, PrintWriter err)
+            throws InterruptedException {
         GuestStatus status = guests.awaitListening(name, Duration.ofSeconds(waitSeconds));
         if (!status.lastExit().isEmpty()) {
-            err.print(Words.of(guests.log(name)));
+            String reason = GuestText.exitReason(status);
+            String log = Words.of(guests.log(name));
+            // The kernel also logs why it cannot load a program.
+            err.print(log.endsWith(reason + "\n") ? log.substring(0, log.length() - reason.length() - 1) : log);
             err.flush();
-            return Optional.of("The program ended during its start with " + Screen.line(status.lastExit())
-                    + (status.unsupportedCalls().isEmpty()
-                            ? ""
-                            : ". It made unsupported system calls: " + GuestStatusCommand.unsupportedCalls(status))
-                    + ". A guest cannot fork, so the program must run in the foreground as one process");
+            return Optional.of("Cannot start " + name + ". " + reason + GuestText.callsSince(earlier, status));
         }
         if (status.ports().isEmpty()) {
             out.println(name + " is running, but does not listen on a port yet. See: pbft guest log");

@@ -71,8 +71,8 @@ class GuestCommandsTest {
     @Test
     void upgradedClusterManagesGuestsAfterTheActivation() {
         assertThat(failure("start", "web", "--image", image, "--", "/server"))
-                .contains("The guest service is not active", "pbft upgrade activate", "--service guest=2");
-        succeed(CommandRun.of("upgrade", "activate", "--dir", dir, "--service", "guest=2"));
+                .contains("The guest service is not active", "pbft upgrade activate", "--service guest=3");
+        succeed(CommandRun.of("upgrade", "activate", "--dir", dir, "--service", "guest=3"));
 
         assertThat(failure("start", "web", "--client", 1, "--image", image, "--", "/server"))
                 .contains("Client 1 has no permission", "pbft client add --prefix pbft/guests");
@@ -91,7 +91,13 @@ class GuestCommandsTest {
         assertThat(status.path("memoryBytesMax").asInt()).isEqualTo(16 << 20);
 
         assertThat(failure("start", "short", "--image", image, "--", "/exits"))
-                .contains("hello", "status 3", "The guest was removed");
+                .containsOnlyOnce("status 3")
+                .contains("hello", "The guest was removed")
+                .doesNotContain("fork", "..");
+        assertThat(failure("restart", "web", "--client", owner, "--", "/notes")).containsOnlyOnce("ELF");
+        assertThat(failure("restart", "web", "--client", owner, "--", "/forks")).contains("number 220", "cannot fork");
+        assertThat(failure("restart", "web", "--client", owner, "--", "/exits")).doesNotContain("220", "fork");
+        assertThat(success("status")).containsOnlyOnce("status 3");
         success("remove", "web");
         assertThat(success("status")).contains("There are no guests.");
     }
@@ -132,6 +138,8 @@ class GuestCommandsTest {
                         executable(server),
                         "exits",
                         executable(greeting().syscall(94, 3)),
+                        "forks",
+                        executable(greeting().syscall(220, 17).syscall(94, 1)),
                         "notes",
                         "text".getBytes(US_ASCII))
                 .forEach((name, content) -> addFile(tar, name, content));

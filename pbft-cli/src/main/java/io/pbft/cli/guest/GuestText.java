@@ -1,0 +1,50 @@
+package io.pbft.cli.guest;
+
+import io.pbft.cli.text.Screen;
+import io.pbft.guest.wire.GuestStatus;
+import io.pbft.guest.wire.GuestStatus.CallCount;
+import java.util.List;
+import java.util.stream.Collectors;
+
+/** Describes why a guest's program ended. The replicas' own text is replicated state, so it is reworded here. */
+final class GuestText {
+    /** The system call behind {@code fork}. It counts as unsupported only if it does not create a thread. */
+    private static final int CLONE = 220;
+
+    private GuestText() {}
+
+    /** Returns the reason for the last exit as a sentence, or an empty string if the program has not ended. */
+    static String exitReason(GuestStatus status) {
+        String reason = Screen.line(status.lastExit().replaceFirst("^status \\d+: ", ""));
+        if (reason.isEmpty() || reason.endsWith(".")) {
+            return reason;
+        }
+        return Character.toUpperCase(reason.charAt(0)) + reason.substring(1) + ".";
+    }
+
+    /** Lists the riscv64 system call numbers with their counts. */
+    static String calls(List<CallCount> calls) {
+        return calls.stream()
+                .map(call -> "number " + call.number() + " (" + call.count() + "x)")
+                .collect(Collectors.joining(", "));
+    }
+
+    /** Returns sentences, each after a space, about the unsupported calls that were made since {@code earlier}. */
+    static String callsSince(List<CallCount> earlier, GuestStatus status) {
+        List<CallCount> made = status.unsupportedCalls().stream()
+                .map(call -> new CallCount(call.number(), call.count() - count(earlier, call.number())))
+                .filter(call -> call.count() > 0)
+                .toList();
+        return (made.isEmpty() ? "" : " It made unsupported system calls: " + calls(made) + ".")
+                + (count(made, CLONE) == 0
+                        ? ""
+                        : " A guest cannot fork, so the program must run in the foreground as one process.");
+    }
+
+    private static long count(List<CallCount> calls, int number) {
+        return calls.stream()
+                .filter(call -> call.number() == number)
+                .mapToLong(CallCount::count)
+                .sum();
+    }
+}
