@@ -22,25 +22,20 @@ import io.pbft.zookeeper.jute.JuteReader;
 import io.pbft.zookeeper.jute.JuteWriter;
 import java.io.DataInputStream;
 import java.io.IOException;
-import java.io.InputStream;
 import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.nio.channels.Channels;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.function.Consumer;
-import java.util.zip.ZipEntry;
-import java.util.zip.ZipInputStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -84,16 +79,7 @@ class ReleasedDataTest {
 
     @BeforeEach
     void unpack() throws IOException {
-        InputStream archive =
-                Objects.requireNonNull(getClass().getResourceAsStream("/version-" + formatVersion + ".zip"));
-        try (ZipInputStream in = new ZipInputStream(archive)) {
-            for (ZipEntry entry = in.getNextEntry(); entry != null; entry = in.getNextEntry()) {
-                Path file = temp.resolve(entry.getName());
-                Files.createDirectories(file.getParent());
-                Files.copy(in, file);
-                Files.setPosixFilePermissions(file, PosixFilePermissions.fromString("rw-------"));
-            }
-        }
+        ReleasedArchive.unpack("/version-" + formatVersion + ".zip", temp);
         firstEra = temp.resolve("c/cluster.json");
         secondEra = temp.resolve("c/replica-4/cluster.era.json");
     }
