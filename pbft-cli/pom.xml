@@ -96,17 +96,13 @@
                     <exclude>META-INF/versions/*/OSGI-INF/**</exclude>
                   </excludes>
                 </filter>
-                <!-- Only the tar reader of Commons Compress is used. It takes its character sets from the zip package. -->
+                <!-- Only the tar reader of Commons Compress is used. It needs no compressor and no checksum library. -->
                 <filter>
                   <artifact>org.apache.commons:commons-compress</artifact>
-                  <includes>
-                    <include>META-INF/NOTICE*</include>
-                    <include>org/apache/commons/compress/*</include>
-                    <include>org/apache/commons/compress/archivers/*</include>
-                    <include>org/apache/commons/compress/archivers/tar/**</include>
-                    <include>org/apache/commons/compress/archivers/zip/*ZipEncoding*</include>
-                    <include>org/apache/commons/compress/utils/**</include>
-                  </includes>
+                  <excludes>
+                    <exclude>org/apache/commons/compress/compressors/**</exclude>
+                    <exclude>org/apache/commons/compress/harmony/**</exclude>
+                  </excludes>
                 </filter>
                 <filter>
                   <artifact>commons-codec:commons-codec</artifact>
