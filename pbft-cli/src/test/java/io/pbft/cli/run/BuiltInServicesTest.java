@@ -14,6 +14,8 @@ import io.pbft.etcd.codec.Command;
 import io.pbft.etcd.codec.Result;
 import io.pbft.etcd.codec.ResultCodec;
 import io.pbft.etcd.store.EtcdMachine;
+import io.pbft.guest.linux.KernelVersion;
+import io.pbft.guest.wire.GuestRequest;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.service.Service;
 import io.pbft.replica.Operation;
@@ -64,6 +66,30 @@ class BuiltInServicesTest {
         assertThat(grant(machine)).isInstanceOf(Result.LeaseState.class);
         // A restore gives the state a new cluster ID.
         assertThat(grant(BuiltInServices.of(created))).isInstanceOf(Result.Failed.class);
+    }
+
+    @Test
+    void newOrRestoredClusterUsesGuestKernel3WithoutAnActivation() {
+        StateMachine machine = BuiltInServices.of(created, KernelName::new);
+        Operation request = Operation.of(Service.prefix(GuestRequest.SERVICE));
+        assertThat(machine.apply(request, state).toUtf8()).isEqualTo("V3");
+        // A backup of release 0.3.0 also has version 2 active.
+        assertThat(VersionedService.find(machine, GuestRequest.SERVICE)
+                        .activation()
+                        .activate(0, 0, state))
+                .isEqualTo(2);
+    }
+
+    private record KernelName(KernelVersion kernel) implements StateMachine {
+        @Override
+        public Bytes apply(Operation operation, State state) {
+            return query(operation, state);
+        }
+
+        @Override
+        public Bytes query(Operation operation, StateView state) {
+            return Bytes.utf8(kernel.name());
+        }
     }
 
     private List<StateView.Entry> entries() {
