@@ -27,8 +27,8 @@ public enum EtcdError {
     KEY_TOO_LONG(3, "pbft: a key may have at most 4000 bytes"),
     TOO_MANY_KEYS(
             8,
-            "pbft: a request may delete or compare at most 20000 keys and read about 7 MiB to do so;"
-                    + " split it into smaller ranges, or compact to remove deleted keys"),
+            "pbft: the request deletes or compares too many keys; split it into smaller ranges, or send each delete"
+                    + " by itself after 'pbft upgrade activate --service etcd=3'"),
     TOO_MANY_LEASE_KEYS(8, "pbft: a lease may have at most 20000 keys; use several leases"),
     RESPONSE_TOO_LARGE(8, "pbft: the response is too large; set a limit and read the range in pages"),
     /** The write took effect, but a compaction removed the values for its response. */

@@ -60,8 +60,13 @@ public sealed interface Call {
      *
      * @param resume the {@link Result.Page#resume} of the previous page, or 0
      * @param take the number of keys to return; further keys are only counted
+     * @param skip the number of keys to only count before the returned ones. Version 2 of the service ignores it
      */
-    record Scan(KeyRange range, long view, long resume, int take, boolean values) implements Call {}
+    record Scan(KeyRange range, long view, long resume, int take, boolean values, int skip) implements Call {
+        public Scan(KeyRange range, long view, long resume, int take, boolean values) {
+            this(range, view, resume, take, values, 0);
+        }
+    }
 
     /** Reads one {@link Result.ValuePart} of the large value at {@code position}, which is visible in {@code view}. */
     record Value(long view, long position, int part) implements Call {}

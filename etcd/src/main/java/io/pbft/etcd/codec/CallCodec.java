@@ -4,7 +4,10 @@ import io.pbft.crypto.Bytes;
 import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
 
-/** Encodes and decodes {@link Call calls}. The first byte identifies the kind of call. */
+/**
+ * Encodes and decodes {@link Call calls}. The first byte identifies the kind of call. {@link Call.Scan#skip} is encoded
+ * as four bytes of padding, which release 0.3.0 ignores, so a front end need not know the version of the service.
+ */
 public final class CallCodec {
     private static final int PADDING = 12;
     private static final int PADDING_HEADER_BYTES = 1 + Integer.BYTES;
@@ -52,6 +55,11 @@ public final class CallCodec {
         } else if (call instanceof Call.ListLeases list) {
             numbers(out, 8, list.from());
         } else if (call instanceof Call.Scan scan) {
+            if (scan.skip() > 0) {
+                out.u8(PADDING);
+                out.u32(Integer.BYTES);
+                out.u32(scan.skip());
+            }
             range(out, 9, scan.range());
             out.i64(scan.view());
             out.i64(scan.resume());
@@ -97,8 +105,12 @@ public final class CallCodec {
 
     static Call read(WireReader in) {
         int kind = in.u8("call", PADDING);
+        int skip = 0;
         while (kind == PADDING) {
-            in.bytes("padding", EtcdLimits.COMMAND_BYTES_MAX);
+            Bytes padding = in.bytes("padding", EtcdLimits.COMMAND_BYTES_MAX);
+            skip = padding.size() == Integer.BYTES
+                    ? Math.max(0, padding.asReadOnlyBuffer().getInt())
+                    : 0;
             kind = in.u8("call", PADDING);
         }
         return switch (kind) {
@@ -117,7 +129,8 @@ public final class CallCodec {
                         in.i64("view"),
                         in.i64("resume"),
                         in.u32("take", Integer.MAX_VALUE),
-                        in.bool("values"));
+                        in.bool("values"),
+                        skip);
             case 10 -> new Call.Value(in.i64("view"), in.i64("position"), in.u8("part", 0xFF));
             default ->
                 new Call.Log(new KeyRange(bound(in), bound(in)), in.i64("from"), in.i64("last"), in.bool("previous"));

@@ -11,7 +11,7 @@ public record KeyRange(Bytes from, Bytes to) {
     public static final KeyRange ALL = new KeyRange(Bytes.EMPTY, Bytes.EMPTY);
 
     /** A bound of this length compares with every valid key in the same way as any longer bound that it starts. */
-    static final int BOUND_BYTES_MAX = EtcdLimits.KEY_BYTES_MAX + 1;
+    public static final int BOUND_BYTES_MAX = EtcdLimits.KEY_BYTES_MAX + 1;
 
     private static final Bytes ZERO = Bytes.wrap(new byte[1]);
 
@@ -48,5 +48,10 @@ public record KeyRange(Bytes from, Bytes to) {
 
     public KeyRange startingAt(Bytes key) {
         return new KeyRange(key, to);
+    }
+
+    /** Returns the part of this range before an upper bound. An empty bound means that there is none. */
+    public KeyRange endingBy(Bytes bound) {
+        return !bound.isEmpty() && endsAfter(bound) ? new KeyRange(from, bound) : this;
     }
 }

@@ -8,7 +8,7 @@ package io.pbft.etcd.codec;
  * revision, a view can describe the store in the middle of a transaction.
  */
 public final class Position {
-    /** The limits on deleted keys and on operations keep the changes of one revision below 2^16. */
+    /** The limits on keys and operations keep a revision below 2^16 positions. The keys of a large delete share some. */
     private static final int INDEX_BITS = 16;
 
     private Position() {}

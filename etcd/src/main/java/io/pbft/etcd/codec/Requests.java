@@ -17,13 +17,25 @@ public final class Requests {
      * etcd.
      */
     public static int keysToRead(RangeRequest range) {
-        if (range.countOnly()) {
+        if (range.countOnly() || readsLastKeys(range)) {
             return 0;
         }
         boolean reordered = range.sortOrder() == SortOrder.DESCEND
                 || (range.sortOrder() == SortOrder.ASCEND && range.sortTarget() != SortTarget.KEY);
-        boolean unlimited = range.limit() <= 0 || range.limit() >= Integer.MAX_VALUE;
-        return reordered || unlimited || isFiltered(range) ? Integer.MAX_VALUE : (int) range.limit() + 1;
+        return reordered || !isLimited(range) || isFiltered(range) ? Integer.MAX_VALUE : (int) range.limit() + 1;
+    }
+
+    /** Returns whether a request needs only the last keys of its range. It counts the keys first, so that it can skip. */
+    public static boolean readsLastKeys(RangeRequest range) {
+        return range.sortOrder() == SortOrder.DESCEND
+                && range.sortTarget() == SortTarget.KEY
+                && isLimited(range)
+                && !isFiltered(range)
+                && !range.countOnly();
+    }
+
+    public static boolean isLimited(RangeRequest range) {
+        return range.limit() > 0 && range.limit() < Integer.MAX_VALUE;
     }
 
     private static boolean isFiltered(RangeRequest range) {

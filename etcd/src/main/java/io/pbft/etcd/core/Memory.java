@@ -37,7 +37,7 @@ final class Memory {
          * @throws EtcdException if this response, or all responses together, are too large
          */
         void add(Item item) {
-            long size = ITEM_BYTES + item.key().size() + (long) item.size();
+            long size = size(item);
             bytes += size;
             used += size;
             if (bytes > claimMax) {
@@ -48,10 +48,20 @@ final class Memory {
             }
         }
 
+        /** Releases the memory of an item that the response no longer needs. */
+        void remove(Item item) {
+            bytes -= size(item);
+            used -= size(item);
+        }
+
         void release() {
             used -= bytes;
             bytes = 0;
         }
+    }
+
+    private static long size(Item item) {
+        return ITEM_BYTES + item.key().size() + (long) item.size();
     }
 
     Claim claim() {

@@ -15,9 +15,14 @@ import io.pbft.etcd.codec.Result;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Objects;
+import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
-/** Assembles one range from the pages of a fixed view, and then filters, sorts and limits it. Not thread-safe. */
+/**
+ * Assembles one range from the pages of a fixed view, and filters, sorts and limits it. It retains only the keys that can
+ * still be in the response, and reads large values only for these. Not thread-safe.
+ */
 final class RangeReader {
     private final RangeRequest request;
     private final long view;
@@ -26,7 +31,12 @@ final class RangeReader {
     private final Counts counts;
     private final Memory.Claim claim;
     private final LargeValues values;
-    private final List<Item> items = new ArrayList<>();
+
+    /** The keys that passed the filters, in the order of the response. */
+    private final TreeSet<Item> items;
+
+    /** The keys whose place is unknown, because they are sorted by a large value that has yet to be read. */
+    private final List<Item> unsorted = new ArrayList<>(0);
 
     /** The part of the range that has not been visited, or null if there is none. */
     private @Nullable KeyRange rest;
@@ -35,6 +45,12 @@ final class RangeReader {
     private int keysRead;
     private long count;
     private boolean paged;
+
+    /** Whether more keys than the limit have passed the filters. */
+    private boolean more;
+
+    /** The number of keys that a descending request skips, or -1 until the range has been counted. */
+    private long skip = -1;
 
     RangeReader(RangeRequest request, long view, Counts counts, Memory.Claim claim, LargeValues values) {
         this.request = request;
@@ -45,31 +61,40 @@ final class RangeReader {
         this.claim = claim;
         this.values = values;
         this.rest = range;
+        this.items = new TreeSet<>(order(request));
     }
 
-    /** Returns the call for the next page, or null if the range is complete. */
+    /** Returns the call for the next page, or null if the range is complete and its large values are scheduled. */
     @Nullable
     Call next() {
+        if (rest != null) {
+            paged = true;
+            Long known = skip < 0 && keysRead == keysToRead ? counts.get(range, view) : null;
+            if (known != null) {
+                count = known;
+                rest = null;
+            }
+        }
+        if (rest == null && skip < 0 && count > 0 && Requests.readsLastKeys(request)) {
+            skip = Math.max(0, count - request.limit());
+            more = skip > 0;
+            rest = range;
+            resume = 0;
+            count = 0;
+        }
         if (rest == null) {
+            items.forEach(item -> values.require(item, view));
             return null;
         }
-        paged = true;
-        Long known = keysRead == keysToRead ? counts.get(range, view) : null;
-        if (known != null) {
-            count = known;
-            rest = null;
-            return null;
-        }
-        return new Call.Scan(rest, view, resume, keysToRead - keysRead, Requests.needsValues(request));
+        int take = skip < 0 ? keysToRead - keysRead : Integer.MAX_VALUE;
+        return new Call.Scan(rest, view, resume, take, Requests.needsValues(request), (int) Math.max(0, skip - count));
     }
 
     void accept(Result.Page page) {
         for (Item item : page.items()) {
             if (isWithin(item.revision(), request.minModRevision(), request.maxModRevision())
                     && isWithin(item.createRevision(), request.minCreateRevision(), request.maxCreateRevision())) {
-                claim.add(item);
-                values.require(item, view);
-                items.add(item);
+                retain(item);
             }
         }
         keysRead += page.items().size();
@@ -78,50 +103,66 @@ final class RangeReader {
         resume = page.resume();
     }
 
+    private void retain(Item item) {
+        if (request.sortTarget() == SortTarget.VALUE && item.lacksValue()) {
+            claim.add(item);
+            values.require(item, view);
+            unsorted.add(item);
+            return;
+        }
+        items.add(item);
+        if (Requests.isLimited(request) && items.size() > request.limit()) {
+            more = true;
+            Item dropped = Objects.requireNonNull(items.pollLast());
+            if (dropped.key().equals(item.key())) {
+                return;
+            }
+            claim.remove(dropped);
+        }
+        claim.add(item);
+    }
+
     private static boolean isWithin(long revision, long min, long max) {
         return (min == 0 || revision >= min) && (max == 0 || revision <= max);
     }
 
     /** Returns the response. All pages and large values must have been read. */
     RangeResponse response(ResponseHeader header) {
-        List<KeyValue> kvs = new ArrayList<>(items.size());
-        for (Item item : items) {
-            kvs.add(values.complete(item));
+        List<Item> sorted = new ArrayList<>(items);
+        unsorted.forEach(item -> sorted.add(item.withValue(values.complete(item).value())));
+        sorted.sort(order(request));
+        if (Requests.isLimited(request) && sorted.size() > request.limit()) {
+            sorted.subList((int) request.limit(), sorted.size()).clear();
+            more = true;
         }
-        if (request.sortOrder() == SortOrder.DESCEND) {
-            kvs.sort(order(request.sortTarget()).reversed());
-        } else if (request.sortTarget() != SortTarget.KEY) {
-            kvs.sort(order(request.sortTarget()));
-        }
-        boolean more = request.limit() > 0 && kvs.size() > request.limit();
-        if (more) {
-            kvs.subList((int) request.limit(), kvs.size()).clear();
-        }
-        if (request.keysOnly()) {
-            kvs.replaceAll(kv -> kv.withValue(Bytes.EMPTY));
+        List<KeyValue> kvs = new ArrayList<>(sorted.size());
+        for (Item item : sorted) {
+            kvs.add(request.keysOnly() ? item.withValue(Bytes.EMPTY).toKeyValue() : values.complete(item));
         }
         if (paged) {
-            rememberCounts(more);
+            rememberCounts(kvs);
         }
         return new RangeResponse(header, kvs, more, count);
     }
 
     /** Caches the count of this range, and of the range with which a client would request the next page. */
-    private void rememberCounts(boolean more) {
+    private void rememberCounts(List<KeyValue> kvs) {
         counts.put(range, view, count);
-        if (more && keysToRead == request.limit() + 1) {
-            Bytes last = items.get((int) request.limit() - 1).key();
+        if (more && keysToRead == request.limit() + 1 && request.sortTarget() == SortTarget.KEY) {
+            Bytes last = kvs.get(kvs.size() - 1).key();
             counts.put(range.startingAt(KeyRange.successor(last)), view, count - request.limit());
         }
     }
 
-    private static Comparator<KeyValue> order(SortTarget target) {
-        return switch (target) {
-            case KEY -> Comparator.comparing(KeyValue::key);
-            case VERSION -> Comparator.comparingLong(KeyValue::version);
-            case CREATE -> Comparator.comparingLong(KeyValue::createRevision);
-            case MOD -> Comparator.comparingLong(KeyValue::modRevision);
-            case VALUE -> Comparator.comparing(KeyValue::value);
+    /** Returns the order of the response. Keys that are equal in the sort target stay in ascending key order. */
+    private static Comparator<Item> order(RangeRequest request) {
+        Comparator<Item> ascending = switch (request.sortTarget()) {
+            case KEY -> Comparator.comparing(Item::key);
+            case VERSION -> Comparator.comparingLong(Item::version);
+            case CREATE -> Comparator.comparingLong(Item::createRevision);
+            case MOD -> Comparator.comparingLong(Item::revision);
+            case VALUE -> Comparator.comparing(Item::value);
         };
+        return (request.sortOrder() == SortOrder.DESCEND ? ascending.reversed() : ascending).thenComparing(Item::key);
     }
 }

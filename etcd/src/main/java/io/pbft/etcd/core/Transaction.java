@@ -148,6 +148,7 @@ final class Transaction {
             next = unfinished.element().next();
             if (next == null) {
                 unfinished.remove();
+                next = values.next();
             }
         }
         if (next == null) {

@@ -19,12 +19,14 @@ final class Compactor {
     private final Meta meta;
     private final Budget budget;
     private final History history;
+    private final KeyIndex index;
 
-    Compactor(State state, Meta meta, Budget budget, History history) {
+    Compactor(State state, Meta meta, Budget budget, History history, KeyIndex index) {
         this.state = state;
         this.meta = meta;
         this.budget = budget;
         this.history = history;
+        this.index = index;
     }
 
     void compact(long revision) {
@@ -45,11 +47,13 @@ final class Compactor {
             return false;
         }
         History.Sequence<Version> changes = history.changes(meta.cleaned);
+        long last = 0;
         for (Version next = changes.next(); next != null && next.item().position() < end; next = changes.next()) {
-            if (budget.isExhausted()) {
+            if (budget.isExhausted() && next.item().position() != last) {
                 meta.cleaned = next.item().position();
                 return true;
             }
+            last = next.item().position();
             clean(next);
         }
         meta.cleaned = end;
@@ -70,7 +74,7 @@ final class Compactor {
 
     /** Removes the change that {@code change} replaced, and a delete itself. Changes at the floor stay for watchers. */
     private void clean(Version change) {
-        Version replaced = history.at(change.previous());
+        Version replaced = history.at(change.previous(), change.item().key());
         if (replaced != null && replaced.item().revision() < meta.floor) {
             remove(replaced.item());
         }
@@ -80,12 +84,15 @@ final class Compactor {
             Item head = history.head(item.key());
             if (head != null && head.position() == item.position()) {
                 state.delete(Keys.head(item.key()));
+                index.remove(item.key());
             }
         }
     }
 
     private void remove(Item item) {
-        state.delete(Keys.change(item.position()));
+        if (!state.delete(Keys.change(item.position()))) {
+            state.delete(Keys.sharedChange(item.position(), item.key()));
+        }
         // A delete reads the value, but the metered state charges only for the key.
         budget.charge(item.size());
         for (int part = 0; part < item.parts(); part++) {

@@ -5,9 +5,11 @@ import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
 import io.pbft.etcd.codec.Call;
 import io.pbft.etcd.codec.Command;
+import io.pbft.etcd.codec.Position;
 import io.pbft.protocol.wire.WireWriter;
 import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
+import java.util.OptionalLong;
 
 /**
  * The state machine behind the etcd front end. Host it as the service {@value #SERVICE}:
@@ -22,28 +24,77 @@ import io.pbft.replica.StateMachine;
 public final class EtcdMachine implements StateMachine {
     public static final String SERVICE = "etcd";
 
-    private static final long QUOTA_BYTES = 2L << 30;
+    private static final long QUOTA_BYTES = LargeDelete.BYTES_MAX;
+
+    /** A restore advances the revision by at least this much in case the clock is behind. */
+    private static final long RESTORE_STEP_MIN = 1_000_000_000;
+
+    /** 2025-01-01T00:00:00Z. */
+    private static final long RESTORE_ORIGIN_MILLIS = 1_735_689_600_000L;
+
+    /** Exceeds the long-term write rate of a cluster. At this rate, positions last until the year 2114. */
+    private static final long REVISIONS_PER_MILLI = 50;
+
+    /** Leaves revisions for the future even if the clock of a restore is wrong. */
+    private static final long RESTORE_CLOCK_REVISION_MAX = Position.revision(Long.MAX_VALUE) / 8 * 7;
 
     private final long quotaBytes;
+    private final boolean hasIndex;
 
-    /** Creates a state machine that stores up to 2 GiB. */
+    /** Creates version 3 of the service, which stores up to 2 GiB. */
     public EtcdMachine() {
         this(QUOTA_BYTES);
     }
 
     /**
-     * Creates a state machine with a different quota.
+     * Creates version 3 with a smaller quota.
      *
      * @param quotaBytes the size above which puts and lease grants fail. It must be the same on all replicas
      */
     public EtcdMachine(long quotaBytes) {
+        this(quotaBytes, true);
+    }
+
+    private EtcdMachine(long quotaBytes, boolean hasIndex) {
+        if (quotaBytes > QUOTA_BYTES) {
+            throw new IllegalArgumentException("the quota may be at most " + QUOTA_BYTES + " bytes, not " + quotaBytes);
+        }
         this.quotaBytes = quotaBytes;
+        this.hasIndex = hasIndex;
+    }
+
+    /**
+     * Creates version 2, whose results and state equal those of release 0.3.0. It has no index of the keys, so it counts
+     * them one by one and cannot delete large ranges. Version 3 can continue on its state without a migration, because
+     * heartbeats build the index.
+     */
+    public static EtcdMachine version2() {
+        return new EtcdMachine(QUOTA_BYTES, false);
+    }
+
+    /**
+     * Moves a restored state to a revision that no client has seen, and compacts the history up to it. The original
+     * cluster may have run long after the backup, and the backup may have been restored before, so the revision derives
+     * from the time. Afterwards, the state needs version 3.
+     *
+     * @return the new revision, or empty if the service has never been used
+     */
+    public static OptionalLong advanceAfterRestore(State state, long nowMillis) {
+        if (state.get(Keys.META).isEmpty()) {
+            return OptionalLong.empty();
+        }
+        Meta meta = Meta.read(state, true);
+        long byClock = (nowMillis - RESTORE_ORIGIN_MILLIS) * REVISIONS_PER_MILLI;
+        meta.revision = Math.max(meta.revision + RESTORE_STEP_MIN, Math.min(byClock, RESTORE_CLOCK_REVISION_MAX));
+        meta.compacted = meta.revision;
+        state.put(Keys.META, meta.encode());
+        return OptionalLong.of(meta.revision);
     }
 
     @Override
     public Bytes apply(Operation operation, State state) {
         Command command = command(operation);
-        Meta meta = Meta.read(state);
+        Meta meta = Meta.read(state, hasIndex);
         long before = meta.revision;
         // Only one heartbeat in a batch cleans up. Its result is too small to be rejected and rolled back.
         boolean cleans = isHeartbeat(command) && meta.cleanupSeq != operation.seq();
@@ -77,7 +128,8 @@ public final class EtcdMachine implements StateMachine {
         if (!isReadOnly(command)) {
             throw new IllegalArgumentException("this request writes, so it must be ordered");
         }
-        return new Execution(operation, state, Meta.read(state), quotaBytes, Budget.BULK_UNITS).run(command, false);
+        return new Execution(operation, state, Meta.read(state, hasIndex), quotaBytes, Budget.BULK_UNITS)
+                .run(command, false);
     }
 
     private static Command command(Operation operation) {

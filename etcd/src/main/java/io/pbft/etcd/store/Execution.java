@@ -28,6 +28,7 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /** The execution of one command. A call that fails with an etcd error has changed nothing. Not thread-safe. */
 final class Execution {
@@ -45,6 +46,7 @@ final class Execution {
     private final long quotaBytes;
     private final Meta meta;
     private final Budget budget;
+    private final KeyIndex index;
     private final History history;
     private final Pages pages;
     private final Leases leases;
@@ -57,12 +59,13 @@ final class Execution {
         this.state = new MeteredState(view, budget);
         this.quotaBytes = quotaBytes;
         this.meta = meta;
-        this.history = new History(state);
+        this.index = new KeyIndex(state, meta);
+        this.history = new History(state, meta, index);
         this.pages = new Pages(history, meta, budget);
-        this.leases = new Leases(state, meta, budget, history);
+        this.leases = new Leases(state, meta, budget, history, index);
     }
 
-    /** @param cleans whether the command is a heartbeat that may expire leases and remove compacted history */
+    /** @param cleans whether the command is a heartbeat that may expire leases and do other background work */
     Bytes run(Command command, boolean cleans) {
         this.cleans = cleans;
         long elapsed = Math.max(0, Math.min(Integer.MAX_VALUE, operation.seq() - meta.debtSeq));
@@ -108,10 +111,13 @@ final class Execution {
                 result = run(call);
             } catch (EtcdException e) {
                 result = new Result.Failed(e.error());
+            } catch (Postponed e) {
+                break;
             }
             ResultCodec.write(out, result);
         }
         meta.debt = Math.max(debtBefore, meta.debt - 2L * commandBytes);
+        index.flush();
         return out.toBytes();
     }
 
@@ -147,10 +153,13 @@ final class Execution {
         } else if (call instanceof Call.Beat beat) {
             return beat(beat);
         } else if (call instanceof Call.Revoke revoke) {
+            if (leases.hasDeletedKeys(revoke.id())) {
+                throw new Postponed();
+            }
             budget.pay(leases.require(revoke.id()).keys());
             leases.revoke(state, revoke.id());
         } else if (call instanceof Call.Compact compact) {
-            new Compactor(state, meta, budget, history).compact(compact.revision());
+            new Compactor(state, meta, budget, history, index).compact(compact.revision());
         }
         return store(false);
     }
@@ -170,7 +179,7 @@ final class Execution {
         TxnPlan plan = new TxnPlan(txn, history, leases, meta, budget);
         requireSpace(plan.addedBytes());
         long before = meta.revision;
-        Revision revision = new Revision(state, meta, leases);
+        Revision revision = new Revision(state, meta, leases, index);
         List<Result.Step> steps = new ArrayList<>(plan.ops().size());
         for (RequestOp op : plan.ops()) {
             if (op instanceof RangeRequest range) {
@@ -203,10 +212,17 @@ final class Execution {
         return new Result.Step(1, previous);
     }
 
-    private Result.Step delete(DeleteRangeRequest delete, Set<Bytes> keys, Revision revision) {
+    private Result.Step delete(DeleteRangeRequest delete, @Nullable Set<Bytes> keys, Revision revision) {
         KeyRange range = KeyRange.of(delete.key(), delete.rangeEnd());
         Result.Page previous =
                 delete.prevKv() ? pages.first(range, revision.position(), Integer.MAX_VALUE, true) : null;
+        if (keys == null) {
+            int count = history.count(range);
+            if (count > 0) {
+                meta.largeDelete.add(range, count, revision);
+            }
+            return new Result.Step(count, previous);
+        }
         int deleted = 0;
         for (Bytes key : keys) {
             Item head = history.live(key);
@@ -234,8 +250,10 @@ final class Execution {
         if (meta.clock.millis() >= meta.expiryMillis) {
             meta.expiryMillis = Math.min(evictIdle(clock), leases.expire(state));
         }
-        boolean cleaning = new Compactor(state, meta, budget, history).clean();
-        return store(cleaning || meta.clock.millis() >= meta.expiryMillis);
+        meta.largeDelete.proceed(history, new Revision(state, meta, leases, index), meta, budget);
+        boolean building = index.build(budget);
+        boolean cleaning = meta.largeDelete.isPending() || new Compactor(state, meta, budget, history, index).clean();
+        return store(building || cleaning || meta.clock.millis() >= meta.expiryMillis);
     }
 
     /** Evicts the front ends that have stopped, and returns the clock at which the next one may be due. */

@@ -5,6 +5,7 @@ import io.pbft.crypto.Bytes;
 import io.pbft.etcd.codec.Item;
 import io.pbft.etcd.codec.KeyRange;
 import io.pbft.protocol.wire.WireWriter;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -12,7 +13,8 @@ import org.jspecify.annotations.Nullable;
  * may be a delete. Heads have no values, so counting and deleting keys is cheap. Not thread-safe.
  */
 final class History {
-    private static final int HEADS_CHUNK = 256;
+    /** The view that contains all changes so far. */
+    static final long NOW = Long.MAX_VALUE;
 
     /** Changes contain values, so reading ahead costs more than for heads. */
     private static final int CHANGES_CHUNK = 16;
@@ -24,9 +26,13 @@ final class History {
     }
 
     private final StateView state;
+    private final Meta meta;
+    private final KeyIndex index;
 
-    History(StateView state) {
+    History(StateView state, Meta meta, KeyIndex index) {
         this.state = state;
+        this.meta = meta;
+        this.index = index;
     }
 
     @Nullable
@@ -39,34 +45,50 @@ final class History {
     @Nullable
     Item live(Bytes key) {
         Item head = head(key);
-        return head == null || head.isDelete() ? null : head;
+        return head == null || head.isDelete() || isBeingDeleted(key) ? null : head;
     }
 
-    /** Returns the heads in a range in key order, including deletes. */
-    Sequence<Item> heads(KeyRange range) {
-        if (range.isSingleKey()) {
-            boolean[] done = {false};
-            return () -> {
-                Item head = done[0] ? null : head(range.from());
-                done[0] = true;
-                return head;
-            };
-        }
-        Cursor cursor = new Cursor(state, Keys.HEADS, Keys.head(range.from()), HEADS_CHUNK);
-        return () -> {
-            StateView.Entry entry = cursor.next();
-            if (entry == null) {
-                return null;
-            }
-            Bytes key = entry.key().view(Keys.HEADS.size(), entry.key().size());
-            return range.endsAfter(key) ? Version.decodeHead(key, entry.value()) : null;
-        };
+    /** Returns whether a key is in the part of a {@link LargeDelete} that has not been written. */
+    boolean isBeingDeleted(Bytes key) {
+        return meta.largeDelete.isPending() && meta.largeDelete.ranges.stream().anyMatch(range -> range.contains(key));
     }
 
-    /** Returns the change at a position, or null if there is none or a compaction has removed it. */
+    boolean isIndexed() {
+        return index.isComplete();
+    }
+
+    /** Returns the heads of the keys that may exist in a view. */
+    Heads heads(KeyRange range, long view) {
+        return new Heads(state, index, range, view, meta.largeDelete.hiddenIn(view));
+    }
+
+    /** Returns the heads of the keys that may exist or that {@linkplain #isBeingDeleted are being deleted}. */
+    Heads storedHeads(KeyRange range) {
+        return new Heads(state, index, range, NOW, List.of());
+    }
+
+    /** Counts the keys that currently exist. The work is bounded only if the history {@link #isIndexed}. */
+    int count(KeyRange range) {
+        Heads heads = heads(range, NOW);
+        int count = 0;
+        Item head;
+        do {
+            head = heads.next(Integer.MAX_VALUE);
+            count += heads.counted() + (head == null || head.isDelete() ? 0 : 1);
+        } while (head != null);
+        return count;
+    }
+
+    /** Returns a key's change at a position, or null if there is none or a compaction has removed it. */
     @Nullable
-    Version at(long position) {
-        Bytes stored = position == 0 ? null : get(Keys.change(position));
+    Version at(long position, Bytes key) {
+        if (position == 0) {
+            return null;
+        }
+        Bytes stored = get(Keys.change(position));
+        if (stored == null && meta.hasIndex) {
+            stored = get(Keys.sharedChange(position, key));
+        }
         return stored == null ? null : Version.decode(position, stored);
     }
 
@@ -84,7 +106,7 @@ final class History {
         if (!head.lacksValue() || head.parts() > 0) {
             return head;
         }
-        Version stored = at(head.position());
+        Version stored = at(head.position(), head.key());
         if (stored == null) {
             throw new IllegalStateException("the history lacks the change at position " + head.position());
         }

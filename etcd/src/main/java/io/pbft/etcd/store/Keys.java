@@ -10,6 +10,8 @@ import java.nio.ByteBuffer;
  *   a lease key        the key is attached to the lease
  *   d deadline lease   the leases in the order of their expiry
  *   h position         one change, with a small value and the position of the key's previous change
+ *   h position key     one delete of a {@link LargeDelete}, which shares its position with others
+ *   i node             a node of the {@link KeyIndex}
  *   k key              the key's latest change, without its value
  *   l lease            a lease
  *   m                  the global counters ({@link Meta})
@@ -39,6 +41,14 @@ final class Keys {
 
     static Bytes change(long position) {
         return numbered('h', position);
+    }
+
+    static Bytes sharedChange(long position, Bytes key) {
+        return change(position).concat(key);
+    }
+
+    static Bytes indexNode(long node) {
+        return numbered('i', node);
     }
 
     static Bytes head(Bytes key) {

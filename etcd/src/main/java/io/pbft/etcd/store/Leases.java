@@ -8,6 +8,7 @@ import io.pbft.etcd.api.EtcdError;
 import io.pbft.etcd.api.EtcdException;
 import io.pbft.etcd.codec.Call;
 import io.pbft.etcd.codec.Item;
+import io.pbft.etcd.codec.KeyRange;
 import io.pbft.etcd.codec.Result;
 import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
@@ -53,12 +54,14 @@ final class Leases {
     private final Meta meta;
     private final Budget budget;
     private final History history;
+    private final KeyIndex index;
 
-    Leases(StateView view, Meta meta, Budget budget, History history) {
+    Leases(StateView view, Meta meta, Budget budget, History history, KeyIndex index) {
         this.view = view;
         this.meta = meta;
         this.budget = budget;
         this.history = history;
+        this.index = index;
     }
 
     @Nullable
@@ -134,10 +137,21 @@ final class Leases {
         new Lease(id, lease.ttl(), lease.deadlineMillis(), lease.keys() + keys).writeTo(state);
     }
 
+    /** Returns whether a {@link LargeDelete} has yet to detach keys from a lease, which cannot be revoked until then. */
+    boolean hasDeletedKeys(long id) {
+        for (KeyRange range : meta.largeDelete.ranges) {
+            Bytes key = keys(id, range.from()).next();
+            if (key != null && range.endsAfter(key)) {
+                return true;
+            }
+        }
+        return false;
+    }
+
     /** Deletes a lease, and all its keys in one revision. */
     void revoke(State state, long id) {
         Lease lease = require(id);
-        Revision revision = new Revision(state, meta, this);
+        Revision revision = new Revision(state, meta, this, index);
         History.Sequence<Bytes> keys = keys(id, Bytes.EMPTY);
         for (Bytes key = keys.next(); key != null; key = keys.next()) {
             Item head = Objects.requireNonNull(history.live(key));
@@ -169,7 +183,11 @@ final class Leases {
             if (deadlineMillis > meta.clock.millis() || budget.isExhausted() || meta.debt > Execution.DEBT_MAX) {
                 return deadlineMillis;
             }
-            revoke(state, Keys.number(next.key(), 1));
+            long id = Keys.number(next.key(), 1);
+            if (hasDeletedKeys(id)) {
+                return deadlineMillis;
+            }
+            revoke(state, id);
         }
         return Long.MAX_VALUE;
     }
@@ -178,6 +196,9 @@ final class Leases {
         Lease lease = find(call.id());
         if (lease == null) {
             return missing(call.id());
+        }
+        if (call.keys() && hasDeletedKeys(lease.id())) {
+            return new Result.NotYet();
         }
         List<Bytes> page = new ArrayList<>();
         History.Sequence<Bytes> keys = keys(lease.id(), call.from());

@@ -2,9 +2,11 @@ package io.pbft.etcd.store;
 
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
+import io.pbft.etcd.codec.KeyRange;
 import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
 import io.pbft.replica.frontend.SessionClock;
+import org.jspecify.annotations.Nullable;
 
 /** The store's global counters, which are stored in one state entry. Not thread-safe. */
 final class Meta {
@@ -47,13 +49,28 @@ final class Meta {
 
     SessionClock.Counters clock = new SessionClock.Counters();
 
-    static Meta read(StateView state) {
-        return state.get(Keys.META).map(Meta::decode).orElseGet(Meta::new);
+    /** Whether the store has a {@link KeyIndex}, which is the case from version 3. The following fields need it. */
+    final boolean hasIndex;
+
+    /** The first key that the index does not cover yet, or null if it covers all keys. */
+    @Nullable
+    Bytes unindexed;
+
+    long lastIndexNode;
+
+    final LargeDelete largeDelete = new LargeDelete();
+
+    private Meta(boolean hasIndex) {
+        this.hasIndex = hasIndex;
     }
 
-    private static Meta decode(Bytes encoded) {
+    static Meta read(StateView state, boolean hasIndex) {
+        return state.get(Keys.META).map(stored -> decode(stored, hasIndex)).orElseGet(() -> new Meta(hasIndex));
+    }
+
+    private static Meta decode(Bytes encoded, boolean hasIndex) {
         WireReader in = new WireReader(encoded);
-        Meta meta = new Meta();
+        Meta meta = new Meta(hasIndex);
         meta.revision = in.i64("revision");
         meta.compacted = in.anyI64("compacted");
         meta.floor = in.i64("floor");
@@ -67,6 +84,14 @@ final class Meta {
         meta.debt = in.i64("debt");
         meta.debtSeq = in.i64("debtSeq");
         meta.clock = SessionClock.Counters.read(in);
+        if (in.remaining() == 0) {
+            // Version 2 wrote this entry.
+            meta.unindexed = Bytes.EMPTY;
+        } else {
+            meta.unindexed = in.bool("building") ? in.bytes("unindexed", KeyRange.BOUND_BYTES_MAX) : null;
+            meta.lastIndexNode = in.i64("lastIndexNode");
+            meta.largeDelete.read(in);
+        }
         return meta;
     }
 
@@ -85,6 +110,14 @@ final class Meta {
         out.i64(debt);
         out.i64(debtSeq);
         clock.write(out);
+        if (hasIndex) {
+            out.bool(unindexed != null);
+            if (unindexed != null) {
+                out.bytes(unindexed);
+            }
+            out.i64(lastIndexNode);
+            largeDelete.write(out);
+        }
         return out.toBytes();
     }
 }

@@ -23,6 +23,9 @@ final class Pages {
      */
     private static final int EXTRA_COUNT_MAX = 64;
 
+    /** With the index, this many heads complete the count, unless many keys were created or deleted after the view. */
+    private static final int INDEXED_EXTRA_COUNT_MAX = 256;
+
     /** The space charged for an omitted large value. It bounds the memory that the front end needs for one page. */
     private static final int LARGE_VALUE_BYTES = 48 << 10;
 
@@ -71,10 +74,17 @@ final class Pages {
         List<Item> items = new ArrayList<>();
         int count = 0;
         int extra = 0;
-        History.Sequence<Item> heads = history.heads(scan.range());
-        for (Item head = heads.next(); head != null; head = heads.next()) {
+        int extraMax = history.isIndexed() ? INDEXED_EXTRA_COUNT_MAX : EXTRA_COUNT_MAX;
+        int skip = meta.hasIndex ? scan.skip() : 0;
+        Heads heads = history.heads(scan.range(), scan.view());
+        while (true) {
             boolean counting = items.size() == scan.take();
-            if (budget.isExhausted() || (counting && scan.take() > 0 && ++extra > EXTRA_COUNT_MAX)) {
+            Item head = heads.next(counting ? Integer.MAX_VALUE : Math.max(0, skip - count));
+            count += heads.counted();
+            if (head == null) {
+                return new Result.Page(items, count, Bytes.EMPTY, 0);
+            }
+            if (budget.isExhausted() || (counting && scan.take() > 0 && ++extra > extraMax)) {
                 return new Result.Page(items, count, head.key(), 0);
             }
             Item visible = head;
@@ -85,14 +95,14 @@ final class Pages {
                 if (position != 0 && budget.isExhausted()) {
                     return new Result.Page(items, count, head.key(), position);
                 }
-                Version version = history.at(position);
+                Version version = history.at(position, head.key());
                 visible = version == null ? null : version.item();
                 position = version == null ? 0 : version.previous();
             }
             if (visible == null || visible.isDelete()) {
                 continue;
             }
-            if (!counting) {
+            if (!counting && count >= skip) {
                 if (!budget.reserve(space(visible, scan.values()))) {
                     return new Result.Page(items, count, head.key(), 0);
                 }
@@ -100,7 +110,11 @@ final class Pages {
             }
             count++;
         }
-        return new Result.Page(items, count, Bytes.EMPTY, 0);
+    }
+
+    /** Returns the space of a change in a page of changes. */
+    static int space(Item item, @Nullable Item previous) {
+        return 1 + space(item, true) + (previous == null ? 0 : space(previous, true));
     }
 
     private static int space(Item item, boolean values) {
@@ -110,7 +124,7 @@ final class Pages {
 
     /** Returns a page of changes. The caller has reserved the space for the result without its changes. */
     Result log(Call.Log log) {
-        if (log.lastRevision() > meta.revision) {
+        if (log.lastRevision() > meta.revision || includesLargeDelete(log)) {
             return new Result.NotYet();
         }
         if (Position.revision(log.from()) < meta.floor) {
@@ -119,15 +133,18 @@ final class Pages {
         long end = Position.after(log.lastRevision());
         List<Result.Change> changes = new ArrayList<>();
         History.Sequence<Version> versions = history.changes(log.from());
+        long last = log.from();
         for (Version next = versions.next(); next != null && next.item().position() < end; next = versions.next()) {
             Item item = next.item();
             // Reading ahead may have used up the budget, but every page must advance.
-            if (budget.isExhausted() && item.position() > log.from()) {
+            if (budget.isExhausted() && item.position() > last) {
                 return new Result.Changes(changes, item.position());
             }
+            last = item.position();
             if (log.range().contains(item.key())) {
                 Item previous = log.previous() ? previous(next) : null;
-                if (!budget.reserve(1 + space(item, true) + (previous == null ? 0 : space(previous, true)))) {
+                if (!budget.reserve(space(item, previous))) {
+                    changes.removeIf(change -> change.item().position() == item.position());
                     return new Result.Changes(changes, item.position());
                 }
                 changes.add(new Result.Change(item, previous));
@@ -136,15 +153,23 @@ final class Pages {
         return new Result.Changes(changes, end);
     }
 
+    private boolean includesLargeDelete(Call.Log log) {
+        LargeDelete delete = meta.largeDelete;
+        return delete.isPending()
+                && Position.revision(log.from()) <= delete.revision()
+                && delete.revision() <= log.lastRevision();
+    }
+
     /** Returns the key's value in the revision before a change, if that revision can still be read. */
     private @Nullable Item previous(Version change) {
         long revision = change.item().revision();
         if (change.item().createRevision() == revision || revision <= meta.floor) {
             return null;
         }
-        Version before = history.at(change.previous());
+        Bytes key = change.item().key();
+        Version before = history.at(change.previous(), key);
         while (before != null && before.item().revision() == revision) {
-            before = history.at(before.previous());
+            before = history.at(before.previous(), key);
         }
         return before == null || before.item().isDelete() ? null : before.item();
     }

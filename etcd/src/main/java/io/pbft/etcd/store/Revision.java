@@ -15,12 +15,14 @@ final class Revision {
     private final State state;
     private final Meta meta;
     private final Leases leases;
+    private final KeyIndex index;
     private int changes;
 
-    Revision(State state, Meta meta, Leases leases) {
+    Revision(State state, Meta meta, Leases leases, KeyIndex index) {
         this.state = state;
         this.meta = meta;
         this.leases = leases;
+        this.index = index;
     }
 
     /** Returns the bytes that a change counts against the quota until a compaction removes it. */
@@ -56,13 +58,30 @@ final class Revision {
         append(Item.delete(head.key(), position()), head);
     }
 
+    /** Reserves positions for a {@link LargeDelete}, and returns the first. */
+    long reserve(int positions) {
+        long first = position();
+        changes += positions;
+        return first;
+    }
+
+    /** Writes a delete at a position that an earlier revision has reserved. */
+    void deleteAt(long position, Item head) {
+        write(Keys.sharedChange(position, head.key()), Item.delete(head.key(), position), head);
+    }
+
     private void append(Item item, @Nullable Item head) {
-        state.put(Keys.change(item.position()), new Version(item, head == null ? 0 : head.position()).encode());
+        write(Keys.change(item.position()), item, head);
+        changes++;
+    }
+
+    private void write(Bytes changeKey, Item item, @Nullable Item head) {
+        state.put(changeKey, new Version(item, head == null ? 0 : head.position()).encode());
         state.put(Keys.head(item.key()), Version.encodeHead(item));
+        index.replace(head, item);
         leases.move(state, item.key(), head == null ? 0 : head.lease(), item.lease());
         meta.bytes += cost(item.key(), item.size());
         meta.debt += cost(item.key(), item.size());
-        changes++;
     }
 
     /** Advances the store's revision if a key has changed. */

@@ -19,7 +19,6 @@ import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
@@ -35,6 +34,12 @@ final class TxnPlan {
     /** The total size of the values that puts with {@code ignoreValue} copy. */
     private static final int COPIED_BYTES_MAX = EtcdLimits.REQUEST_BYTES_MAX;
 
+    /** The work of a plan beyond which its deletes become a {@link LargeDelete}, if they can. */
+    private static final int DELETE_UNITS_MAX = 10_000;
+
+    /** The work of a delete up to which it is small, regardless of the rest of the transaction. */
+    private static final int SMALL_DELETE_UNITS = 256;
+
     private final History history;
     private final Leases leases;
     private final Meta meta;
@@ -44,23 +49,33 @@ final class TxnPlan {
     private final Map<Long, Integer> leaseKeys = new TreeMap<>();
     private final TreeSet<Bytes> putKeys = new TreeSet<>();
     private final Map<Integer, Set<Bytes>> keysToDelete = new TreeMap<>();
+    private final long workBefore;
+    private int largeDeletes;
     private long paidWork;
     private int keys;
     private long copiedBytes;
     private long addedBytes;
 
-    /** @throws EtcdException if the transaction must be rejected */
+    /**
+     * @throws EtcdException if the transaction must be rejected
+     * @throws Postponed if it must wait for a large delete
+     */
     TxnPlan(Call.Txn txn, History history, Leases leases, Meta meta, Budget budget) {
         this.history = history;
         this.leases = leases;
         this.meta = meta;
         this.budget = budget;
-        this.paidWork = budget.work();
+        this.workBefore = budget.work();
+        this.paidWork = workBefore;
         choose(txn.request());
         for (RequestOp op : ops) {
             if (op instanceof PutRequest put) {
                 checkPut(put, txn.plain());
             }
+        }
+        int lastRead = ops.size() - 1;
+        while (lastRead > 0 && !readsPages(ops.get(lastRead))) {
+            lastRead--;
         }
         for (int i = 0; i < ops.size(); i++) {
             RequestOp op = ops.get(i);
@@ -68,9 +83,17 @@ final class TxnPlan {
                 // Outside a transaction, etcd reads the current revision if the requested one is negative.
                 checkRevision(txn.plain() ? Math.max(0, range.revision()) : range.revision());
             } else if (op instanceof DeleteRangeRequest delete) {
-                keysToDelete.put(i, findKeys(KeyRange.of(delete.key(), delete.rangeEnd())));
+                // Front ends derive an operation's view from the number of changes before it, so no operation may read
+                // pages after a large delete.
+                planDelete(i, KeyRange.of(delete.key(), delete.rangeEnd()), i >= lastRead);
             }
         }
+    }
+
+    private static boolean readsPages(RequestOp op) {
+        return op instanceof RangeRequest
+                || (op instanceof PutRequest put && put.prevKv())
+                || (op instanceof DeleteRangeRequest delete && delete.prevKv());
     }
 
     /** Returns the transaction and the chosen operations in execution order. */
@@ -83,9 +106,13 @@ final class TxnPlan {
         return succeeded.get(index);
     }
 
-    /** Returns the keys that may exist in the range of the delete at this index of {@link #ops}, in order. */
+    /**
+     * Returns the keys that may exist in the range of the delete at this index of {@link #ops}, in order. Returns null
+     * for a {@link LargeDelete}.
+     */
+    @Nullable
     Set<Bytes> keysToDelete(int index) {
-        return Objects.requireNonNull(keysToDelete.get(index));
+        return keysToDelete.get(index);
     }
 
     /** Returns the bytes that the puts will count against the quota. */
@@ -110,7 +137,7 @@ final class TxnPlan {
     }
 
     private boolean holds(Compare compare) {
-        History.Sequence<Item> heads = history.heads(KeyRange.of(compare.key(), compare.rangeEnd()));
+        Heads heads = history.heads(KeyRange.of(compare.key(), compare.rangeEnd()), History.NOW);
         Item head = nextLive(heads);
         if (head == null) {
             // A missing key has the number 0 in all fields, but it has no value to compare.
@@ -154,7 +181,7 @@ final class TxnPlan {
     }
 
     /** Returns the next existing key, and counts it against the transaction's limits. */
-    private @Nullable Item nextLive(History.Sequence<Item> heads) {
+    private @Nullable Item nextLive(Heads heads) {
         Item head;
         do {
             head = heads.next();
@@ -165,12 +192,26 @@ final class TxnPlan {
         return head;
     }
 
-    /** Returns the keys in a range that exist or that the transaction puts. */
-    private Set<Bytes> findKeys(KeyRange range) {
+    /** Finds the keys in a range that exist or that the transaction puts, unless there are too many. */
+    private void planDelete(int index, KeyRange range, boolean noLaterReads) {
+        boolean mayBeLarge = noLaterReads && mayBeLarge(range);
+        long smallWorkMax = budget.work() + SMALL_DELETE_UNITS;
+        int keysBefore = keys;
+        int count = -1;
         Set<Bytes> found = new TreeSet<>();
-        History.Sequence<Item> heads = history.heads(range);
+        Heads heads = history.heads(range, History.NOW);
         for (Item head = nextLive(heads); head != null; head = nextLive(heads)) {
             found.add(head.key());
+            if (mayBeLarge && budget.work() > smallWorkMax) {
+                count = count < 0 ? history.count(range) : count;
+                if (budget.work() - workBefore + count - found.size() > DELETE_UNITS_MAX) {
+                    payForReads();
+                    postponeIf(meta.largeDelete.isPending());
+                    keys = keysBefore;
+                    largeDeletes++;
+                    return;
+                }
+            }
         }
         for (Bytes key : putKeys.tailSet(range.from())) {
             if (!range.endsAfter(key)) {
@@ -179,12 +220,24 @@ final class TxnPlan {
             budget.pay(Revision.weight(key));
             found.add(key);
         }
-        return found;
+        keysToDelete.put(index, found);
+    }
+
+    private boolean mayBeLarge(KeyRange range) {
+        Bytes put = putKeys.ceiling(range.from());
+        return history.isIndexed() && largeDeletes < LargeDelete.RANGES_MAX && (put == null || !range.endsAfter(put));
+    }
+
+    private static void postponeIf(boolean condition) {
+        if (condition) {
+            throw new Postponed();
+        }
     }
 
     private void checkPut(PutRequest put, boolean plain) {
         // Front ends check this too. Without it, a put could copy a value whose size the plan has not seen.
         require(putKeys.add(put.key()), EtcdError.DUPLICATE_KEY);
+        postponeIf(history.isBeingDeleted(put.key()));
         boolean attaches = put.lease() != 0;
         if (plain && attaches) {
             leases.require(put.lease());

@@ -1,5 +1,6 @@
 package io.pbft.etcd.store;
 
+import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
 import io.pbft.etcd.codec.EtcdLimits;
 import io.pbft.etcd.codec.Item;
@@ -32,6 +33,10 @@ record Version(Item item, long previous) {
     static Item decodeHead(Bytes key, Bytes encoded) {
         WireReader in = WireReader.ofViews(encoded);
         return readItem(in, key, in.i64("position"));
+    }
+
+    static Item decodeHead(StateView.Entry entry) {
+        return decodeHead(entry.key().view(Keys.HEADS.size(), entry.key().size()), entry.value());
     }
 
     static Bytes encodeHead(Item item) {

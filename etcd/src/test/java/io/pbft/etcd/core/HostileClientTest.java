@@ -170,8 +170,9 @@ class HostileClientTest {
         }
         assertThatThrownBy(() -> cluster.put(prefix, Bytes.EMPTY, 7)).hasMessageContaining("a lease may have");
         cluster.put(prefix, "");
-        assertThatThrownBy(() -> cluster.txn(List.of(new DeleteRangeRequest(utf8("k"), utf8("l"), false))))
-                .hasMessageContaining("may delete or compare");
+        // A later read prevents the delete from continuing in the background.
+        List<RequestOp> ops = List.of(new DeleteRangeRequest(utf8("k"), utf8("l"), false), RangeRequest.of(utf8("k")));
+        assertThatThrownBy(() -> cluster.txn(ops)).hasMessageContaining("too many keys");
     }
 
     @Test

@@ -115,7 +115,8 @@ class LargeRequestsTest {
         }
         assertThat(pages).isEqualTo(49);
         assertThat(cluster.commands - before).isEqualTo(pages);
-        assertFails(EtcdError.TOO_MANY_KEYS, () -> cluster.txn(List.of(put("a"), delete("k", "l"))));
+        assertFails(
+                EtcdError.TOO_MANY_KEYS, () -> cluster.txn(List.of(put("a"), delete("k", "l"), RangeRequest.of(END))));
         assertThat(cluster.get("a").count()).isZero();
     }
 

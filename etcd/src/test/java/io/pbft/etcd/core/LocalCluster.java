@@ -2,6 +2,8 @@ package io.pbft.etcd.core;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.pbft.checkpoint.State;
+import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
 import io.pbft.etcd.api.EtcdError;
 import io.pbft.etcd.api.EtcdException;
@@ -21,10 +23,12 @@ import io.pbft.etcd.api.Watch.WatchResponse;
 import io.pbft.etcd.store.EtcdMachine;
 import io.pbft.protocol.Limits;
 import io.pbft.replica.Operation;
+import io.pbft.replica.StateMachine;
 import io.pbft.testing.InMemoryState;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 
@@ -32,10 +36,19 @@ import java.util.function.Predicate;
 final class LocalCluster {
     record Sent(long id, Effects.Mode mode, Bytes command) {}
 
+    private static final Bytes NOT_YET = Bytes.wrap(new byte[] {2});
+
     final InMemoryState state = new InMemoryState();
     final ArrayDeque<Sent> sent = new ArrayDeque<>();
     final FrontEnd core;
-    private final EtcdMachine machine;
+
+    /** Assign a different version to activate it. */
+    EtcdMachine machine;
+
+    /** The state entries that commands have accessed: in total, and in the most expensive command. */
+    long entries;
+
+    long commandEntriesMax;
 
     /** The state from which stale reads are answered. */
     InMemoryState staleState = state;
@@ -66,12 +79,21 @@ final class LocalCluster {
         return new FrontEnd.Settings(0, 0, speaker, 5_000, 0, 0, 64 << 20, bufferBytes, windowBytes);
     }
 
-    /** Answers commands until the front end sends no more. */
+    /** Answers commands until the front end sends no more. Time passes while commands only wait for heartbeats. */
     void settle() {
         core.flush();
         for (List<Sent> due = due(); !due.isEmpty(); due = due()) {
             sent.removeAll(due);
-            due.forEach(command -> core.answered(command.id(), execute(command)));
+            boolean waiting = true;
+            for (Sent command : due) {
+                Bytes result = execute(command);
+                waiting &= command.mode() != Effects.Mode.STALE && (result.isEmpty() || result.equals(NOT_YET));
+                core.answered(command.id(), result);
+            }
+            if (waiting) {
+                nowMillis += 20;
+                core.tick(nowMillis);
+            }
             core.flush();
         }
     }
@@ -85,11 +107,61 @@ final class LocalCluster {
         commands++;
         Operation operation =
                 Operation.of(command.command()).withSeq(commands).withTimeMillis(nowMillis + agreedOffsetMillis);
-        return switch (command.mode()) {
-            case ORDERED -> state.apply(machine, operation);
-            case FAST -> state.query(machine, operation);
-            case STALE -> staleState.query(machine, operation);
+        long before = entries;
+        Bytes result = switch (command.mode()) {
+            case ORDERED -> state.apply(new Counting(), operation);
+            case FAST -> state.query(new Counting(), operation);
+            case STALE -> staleState.query(new Counting(), operation);
         };
+        commandEntriesMax = Math.max(commandEntriesMax, entries - before);
+        return result;
+    }
+
+    /** Runs the machine and counts its accesses. */
+    private final class Counting implements StateMachine, State {
+        private StateView view;
+
+        @Override
+        public Bytes apply(Operation operation, State target) {
+            view = target;
+            return machine.apply(operation, this);
+        }
+
+        @Override
+        public Bytes query(Operation operation, StateView target) {
+            view = target;
+            return machine.query(operation, this);
+        }
+
+        @Override
+        public Optional<Bytes> get(Bytes key) {
+            entries++;
+            return view.get(key);
+        }
+
+        @Override
+        public List<Entry> scan(Bytes prefix, Bytes from, int limit) {
+            List<Entry> found = view.scan(prefix, from, limit);
+            entries += 1 + found.size();
+            return found;
+        }
+
+        @Override
+        public void put(Bytes key, Bytes value) {
+            entries++;
+            ((State) view).put(key, value);
+        }
+
+        @Override
+        public boolean delete(Bytes key) {
+            entries++;
+            return ((State) view).delete(key);
+        }
+
+        @Override
+        public void emit(Bytes key, Bytes body) {
+            ((State) view).emit(key, body);
+        }
     }
 
     void advance(long millis) {

@@ -125,7 +125,7 @@ class ModelTest {
         cluster.advance(6_000);
         assertThat(cluster.state.scan(Bytes.EMPTY, Bytes.EMPTY, 100))
                 .extracting(entry -> (char) entry.key().get(0))
-                .containsExactly('h', 'k', 'm', 's');
+                .containsExactly('h', 'i', 'k', 'm', 's');
         LocalCluster fresh = new LocalCluster();
         fresh.put("z", "1");
         assertThat(cluster.status().dbSize()).isEqualTo(fresh.status().dbSize());

@@ -24,6 +24,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -72,14 +73,20 @@ public final class RestoreCommand implements Callable<Integer> {
                     + " are trusted.")
     private Optional<Path> config = Optional.empty();
 
+    @Option(
+            names = "--keep-etcd-revision",
+            description = "Keep the revision and history of the etcd service. Clients of the old cluster may then miss"
+                    + " changes. By default, the revision advances and the history is compacted.")
+    private boolean keepEtcdRevision;
+
     @Option(names = "--json", description = "Print one JSON document.")
     private boolean json;
 
     @Parameters(index = "0", paramLabel = "FILE", description = "The backup: a file, a pipe, or - for standard input.")
     private Path file;
 
-    /** The restored backup and the sequence number at which the new cluster starts. */
-    private record Restored(BackupCheck.Whole backup, long begins) {}
+    /** The restored backup and the sequence number at which the new cluster starts, and etcd's revision if it advanced. */
+    private record Restored(BackupCheck.Whole backup, long begins, OptionalLong etcdRevision) {}
 
     @Override
     public Integer call() {
@@ -146,8 +153,9 @@ public final class RestoreCommand implements Callable<Integer> {
                 spec.commandLine().getErr().println("copying the state to the other replicas");
                 spec.commandLine().getErr().flush();
             }
+            OptionalLong etcdRevision = RestoredEtcd.adapt(replicas.state(), !keepEtcdRevision);
             return new Restored(
-                    backup, replicas.finish(backup.head().checkpoint().seq()));
+                    backup, replicas.finish(backup.head().checkpoint().seq()), etcdRevision);
         } catch (IOException e) {
             throw CliException.usage(
                     "cannot write to " + folder.path() + ": " + Failures.reason(e)
@@ -164,11 +172,15 @@ public final class RestoreCommand implements Callable<Integer> {
             document.put("dir", folder.path().toString());
             document.put("clusterId", cluster.clusterId().toHex());
             document.put("begins", restored.begins());
+            restored.etcdRevision().ifPresent(revision -> document.put("etcdRevision", revision));
             document.set("backup", backup(restored.backup()));
             Json.print(out, document);
         } else {
             out.println("Restored the backup to a new cluster of " + InitCommand.describe(cluster.quorum()) + " in "
                     + folder.path() + ". Start it with: pbft up --dir " + folder.path());
+            restored.etcdRevision()
+                    .ifPresent(revision -> out.println(
+                            "The etcd service continues at revision " + revision + ", and its history is compacted."));
             out.flush();
         }
     }

@@ -31,7 +31,7 @@ public final class BuiltInServices {
     public static Services of(ClusterConfig cluster, Function<KernelVersion, StateMachine> guests) {
         return Services.of(new KvStateMachine())
                 .with(TreeRequest.SERVICE, new TreeMachine())
-                .with(EtcdMachine.SERVICE, added(cluster, 1, EtcdMachine.SERVICE, new EtcdMachine()))
+                .with(EtcdMachine.SERVICE, etcd(cluster))
                 .with(GuestRequest.SERVICE, guestVersions(cluster, guests));
     }
 
@@ -43,6 +43,14 @@ public final class BuiltInServices {
         KernelVersion initial = ClusterIds.generation(cluster.clusterId()) >= 2 ? KernelVersion.V3 : KernelVersion.V2;
         return added(cluster, 1, GuestRequest.SERVICE, guests.apply(initial))
                 .with(3, guests.apply(KernelVersion.V3), state -> {});
+    }
+
+    /** Clusters of generation 2 start at version 3, and {@code pbft restore} activates it in an older backup. */
+    private static Releases etcd(ClusterConfig cluster) {
+        return ClusterIds.generation(cluster.clusterId()) >= 2
+                ? Releases.of(EtcdMachine.SERVICE, 3, new EtcdMachine())
+                : added(cluster, 1, EtcdMachine.SERVICE, EtcdMachine.version2())
+                        .with(3, new EtcdMachine(), state -> {});
     }
 
     /**

@@ -1,6 +1,7 @@
 package io.pbft.cli.released;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.pbft.cli.CommandRun;
 import io.pbft.cli.run.BuiltInServices;
@@ -138,7 +139,11 @@ class ReleasedDataTest {
         assertThat(entries(run("export", "--dir", dir))).isEqualTo(entriesInBackup());
         assertZookeeperTree(dir);
         if (formatVersion >= 3) {
-            withEtcd(dir, ReleasedDataTest::assertEtcdEntries);
+            withEtcd(dir, etcd -> {
+                assertEtcdEntries(etcd);
+                RangeRequest past = RangeRequest.of(Bytes.utf8("app"), Bytes.EMPTY, 0, 1_000_000);
+                assertThatThrownBy(() -> read(etcd, past)).hasMessageContaining("has been compacted");
+            });
         }
     }
 

@@ -47,6 +47,9 @@ class BuiltInServicesTest {
     @Test
     void newClusterServesEtcdWithoutAnActivation() {
         assertThat(grant(BuiltInServices.of(created))).isInstanceOf(Result.LeaseState.class);
+        assertThat(VersionedService.find(BuiltInServices.of(created), EtcdMachine.SERVICE)
+                        .activeVersion(state))
+                .isEqualTo(3);
     }
 
     @Test
@@ -64,6 +67,8 @@ class BuiltInServicesTest {
 
         VersionedService.find(machine, EtcdMachine.SERVICE).activation().activate(1, 2, state);
         assertThat(grant(machine)).isInstanceOf(Result.LeaseState.class);
+        VersionedService.find(machine, EtcdMachine.SERVICE).activation().activate(2, 3, state);
+        assertThat(grant(machine)).isInstanceOf(Result.Failed.class);
         // A restore gives the state a new cluster ID.
         assertThat(grant(BuiltInServices.of(created))).isInstanceOf(Result.Failed.class);
     }

@@ -1,5 +1,6 @@
 package io.pbft.replica.server.disk;
 
+import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.checkpoint.durable.LmdbStateStore;
 import io.pbft.checkpoint.journal.JournalEntry;
@@ -85,6 +86,11 @@ public final class RestoredReplicas implements AutoCloseable {
         } else if (FirstState.isAgreedTime(entry.key())) {
             agreedTime = entry.value();
         }
+    }
+
+    /** Returns the application's entries that have been copied so far, for a few changes before {@link #finish}. */
+    public State state() {
+        return store.state();
     }
 
     private void checkpoint(long seq, Map<Bytes, Optional<Bytes>> system) {
