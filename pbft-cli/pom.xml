@@ -96,18 +96,6 @@
                     <exclude>META-INF/versions/*/OSGI-INF/**</exclude>
                   </excludes>
                 </filter>
-                <!-- Only the tar reader of Commons Compress is used. It needs no compressor and no checksum library. -->
-                <filter>
-                  <artifact>org.apache.commons:commons-compress</artifact>
-                  <excludes>
-                    <exclude>org/apache/commons/compress/compressors/**</exclude>
-                    <exclude>org/apache/commons/compress/harmony/**</exclude>
-                  </excludes>
-                </filter>
-                <filter>
-                  <artifact>commons-codec:commons-codec</artifact>
-                  <excludes><exclude>**</exclude></excludes>
-                </filter>
               </filters>
               <transformers>
                 <transformer implementation="org.apache.maven.plugins.shade.resource.ServicesResourceTransformer"/>
