@@ -131,6 +131,71 @@ tests:
       - expr: 'count by (member) (ALERTS{alertname="PbftRecoveryOverdue", alertstate="firing"})'
         eval_time: 17m
         exp_samples: [{labels: '{member="0"}', value: 1}]
+  - name: replica d cannot hide its missed recovery with extra series or extreme values
+    interval: 1m
+    input_series:
+      # Replica c is down, so each median is computed from three values.
+      - {series: 'pbft_recovery_period_seconds{instance="a"}', values: '3600x9'}
+      - {series: 'pbft_recovery_period_seconds{instance="b"}', values: '3600x9'}
+      - {series: 'pbft_recovery_period_seconds{instance="d", x="1"}', values: '0x9'}
+      - {series: 'pbft_recovery_period_seconds{instance="d", x="2"}', values: '0x9'}
+      - {series: 'pbft_recovery_period_seconds{instance="d", x="3"}', values: '0x9'}
+      - {series: 'pbft_recovery_period_seconds{instance="d", x="4"}', values: 'Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf'}
+      - {series: 'pbft_recovery_age_seconds{instance="a", member="2"}', values: '9000x9'}
+      - {series: 'pbft_recovery_age_seconds{instance="b", member="2"}', values: '9000x9'}
+      - {series: 'pbft_recovery_age_seconds{instance="d", member="2"}', values: 'Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf'}
+      - {series: 'pbft_recovery_age_seconds{instance="a", member="3"}', values: '9000x9'}
+      - {series: 'pbft_recovery_age_seconds{instance="b", member="3"}', values: '9000x9'}
+      - {series: 'pbft_recovery_age_seconds{instance="d", member="3", x="1"}', values: '0x9'}
+      - {series: 'pbft_recovery_age_seconds{instance="d", member="3", x="2"}', values: '0x9'}
+      - {series: 'pbft_recovery_age_seconds{instance="d", member="3", x="3"}', values: '0x9'}
+    promql_expr_test:
+      - expr: 'count by (member) (ALERTS{alertname="PbftRecoveryOverdue", alertstate="firing"})'
+        eval_time: 8m
+        exp_samples: [{labels: '{member="2"}', value: 1}, {labels: '{member="3"}', value: 1}]
+  - name: replica d counts as one ready replica, and cannot change the size of a quorum or of the cluster
+    interval: 1m
+    input_series:
+      - {series: 'up{job="pbft", instance="a"}', values: '1x19'}
+      - {series: 'pbft_ready{instance="a"}', values: '1x19'}
+      - {series: 'pbft_ready{instance="b"}', values: '1x9 0x9'}
+      - {series: 'pbft_ready{instance="d", x="1"}', values: '1x19'}
+      - {series: 'pbft_ready{instance="d", x="2"}', values: '1x19'}
+      - {series: 'pbft_ready{instance="d", x="3"}', values: '100x19'}
+      - {series: 'pbft_quorum{instance="a"}', values: '3x19'}
+      - {series: 'pbft_quorum{instance="b"}', values: '3x19'}
+      - {series: 'pbft_quorum{instance="d"}', values: '9x19'}
+      - {series: 'pbft_replicas{instance="a"}', values: '4x19'}
+      - {series: 'pbft_replicas{instance="b"}', values: '4x19'}
+      - {series: 'pbft_replicas{instance="d"}', values: '1x19'}
+    promql_expr_test:
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 8m
+        exp_samples: [{labels: '{alertname="PbftNoneToSpare"}', value: 1}]
+      - expr: 'count by (alertname) (ALERTS{alertname="PbftDoesNotServe", alertstate="firing"})'
+        eval_time: 13m
+        exp_samples: [{labels: '{alertname="PbftDoesNotServe"}', value: 1}]
+  - name: replica d cannot make a rule fail with series that differ only in a label of the alert
+    interval: 1m
+    input_series:
+      - {series: 'up{job="pbft", instance="d", severity="x"}', values: '0x9'}
+      - {series: 'up{job="pbft", instance="d", alertname="x"}', values: '0x9'}
+      - {series: 'pbft_ready{instance="d", severity="x"}', values: '0x9'}
+      - {series: 'pbft_ready{instance="d", alertname="x"}', values: '0x9'}
+      - {series: 'pbft_view_changes_total{instance="d", severity="x"}', values: '0+9x9'}
+      - {series: 'pbft_view_changes_total{instance="d", alertname="x"}', values: '0+9x9'}
+      - {series: 'pbft_events_total{event="STATES_DIFFER", instance="d", severity="x"}', values: '0+1x9'}
+      - {series: 'pbft_events_total{event="STATES_DIFFER", instance="d", alertname="x"}', values: '0+1x9'}
+      - {series: 'pbft_events_total{event="EQUIVOCATION", instance="d", severity="x"}', values: '1x9'}
+      - {series: 'pbft_events_total{event="EQUIVOCATION", instance="d", alertname="x"}', values: '1x9'}
+      - {series: 'pbft_clock_ahead_seconds{instance="d", severity="x"}', values: '9x9'}
+      - {series: 'pbft_clock_ahead_seconds{instance="d", alertname="x"}', values: '9x9'}
+      - {series: 'pbft_disk_free_bytes{instance="d", severity="x"}', values: '1x9'}
+      - {series: 'pbft_disk_free_bytes{instance="d", alertname="x"}', values: '1x9'}
+      - {series: 'pbft_disk_damaged_total{instance="d", severity="x"}', values: '1x9'}
+      - {series: 'pbft_disk_damaged_total{instance="d", alertname="x"}', values: '1x9'}
+    promql_expr_test:
+      - {expr: 'count(ALERTS{instance="d", alertstate="firing"})', eval_time: 8m, exp_samples: [{labels: '{}', value: 8}]}
   - name: all targets vanish
     interval: 1m
     input_series:

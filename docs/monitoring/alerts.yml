@@ -1,13 +1,20 @@
 # Prometheus alert rules. Scrape each replica's --admin address at least once a minute, in a job named "pbft".
-# If you monitor several clusters, add a "cluster" label to each cluster's targets.
+# Give every target a "cluster" label, because a replica could otherwise report on behalf of a different cluster.
 #
 # A busy replica can miss scrapes while it keeps voting, so the quorum rules use its last sample for up to two minutes.
+#
+# A compromised replica chooses its series, their values and every label that its target does not set. It can raise any
+# alert, but must not suppress one that its peers' metrics justify:
+# - Rules about the cluster reduce each instance to one value, and take the median. They drop Inf, which can make it NaN.
+# - Rules about an instance drop "alertname" and "severity". Two series that differ only in those labels would produce
+#   the same alert twice, and Prometheus would then fail the rule for all instances.
 groups:
   - name: pbft
     rules:
       - alert: PbftDoesNotServe
         expr: >-
-          sum by (cluster) (last_over_time(pbft_ready[2m])) < max by (cluster) (last_over_time(pbft_quorum[2m]))
+          sum by (cluster) (max by (cluster, instance) (last_over_time(pbft_ready[2m]) == bool 1))
+          < quantile by (cluster) (0.5, max by (cluster, instance) (last_over_time(pbft_quorum[2m]) > 0 < Inf))
           or sum by (cluster) (max_over_time(up{job="pbft"}[2m])) == 0
         for: 15s
         labels: {severity: page}
@@ -28,35 +35,36 @@ groups:
           todo: "Check the scrape job named pbft and its service discovery, then run: pbft doctor --dir D"
       - alert: PbftNoneToSpare
         expr: >-
-          sum by (cluster) (last_over_time(pbft_ready[2m])) == max by (cluster) (last_over_time(pbft_quorum[2m]))
-          and max by (cluster) (last_over_time(pbft_quorum[2m])) < max by (cluster) (last_over_time(pbft_replicas[2m]))
+          sum by (cluster) (max by (cluster, instance) (last_over_time(pbft_ready[2m]) == bool 1))
+          == quantile by (cluster) (0.5, max by (cluster, instance) (last_over_time(pbft_quorum[2m]) > 0 < Inf))
+          < max by (cluster) (last_over_time(pbft_replicas[2m]))
         for: 5m
         labels: {severity: ticket}
         annotations:
           summary: "Only a quorum of replicas is ready. One more failure would stop the cluster."
           todo: "Run pbft doctor --dir D and restore the unavailable replicas before you restart any other replica."
       - alert: PbftReplicaDown
-        expr: up{job="pbft"} == 0
+        expr: max without (alertname, severity) (up{job="pbft"} == 0)
         for: 2m
         labels: {severity: ticket}
         annotations:
           summary: "Prometheus cannot scrape {{ $labels.instance }}."
           todo: "Check the machine and the replica's log, and restart the replica if it has stopped."
       - alert: PbftReplicaNotReady
-        expr: pbft_ready == 0
+        expr: max without (alertname, severity) (pbft_ready == 0)
         for: 5m
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.instance }} is running but not ready."
           todo: "Request /health/ready at that address to see the reason."
       - alert: PbftViewsChange
-        expr: increase(pbft_view_changes_total[10m]) > 5
+        expr: max without (alertname, severity) (increase(pbft_view_changes_total[10m]) > 5)
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.instance }} reports more than 5 view changes in 10 minutes."
           todo: "Run pbft doctor --dir D and check for overloaded machines or network failures."
       - alert: PbftStatesDiffer
-        expr: increase(pbft_events_total{event="STATES_DIFFER"}[15m]) > 0
+        expr: max without (alertname, severity) (increase(pbft_events_total{event="STATES_DIFFER"}[15m]) > 0)
         labels: {severity: page}
         annotations:
           summary: "{{ $labels.instance }} reports that the replicas' states have diverged. The cluster will stall when its log is full."
@@ -69,37 +77,38 @@ groups:
           summary: "The replicas use different cluster.json files."
           todo: "Run pbft doctor --dir D to identify the replica. Copy the correct file to its machine and restart it."
       - alert: PbftClockOff
-        expr: abs(pbft_clock_ahead_seconds) > 2
+        expr: max without (alertname, severity) (abs(pbft_clock_ahead_seconds) > 2)
         for: 1m
         labels: {severity: ticket}
         annotations:
           summary: "The clocks of {{ $labels.instance }} and replica {{ $labels.peer }} differ by more than 2 seconds."
           todo: "Check time synchronization on both machines, and enable it with timedatectl set-ntp true."
-      # Every replica reports all ages, and the median keeps a lying one from hiding or raising this alert.
+      # Every replica reports the ages of all members.
       - alert: PbftRecoveryOverdue
         expr: >-
-          quantile by (cluster, member) (0.5, pbft_recovery_age_seconds) > on (cluster) group_left
-          1.5 * (quantile by (cluster) (0.5, pbft_recovery_period_seconds) > 0)
+          quantile by (cluster, member) (0.5, max by (cluster, member, instance) (pbft_recovery_age_seconds >= 0 < Inf))
+          > on (cluster) group_left
+          1.5 * (quantile by (cluster) (0.5, max by (cluster, instance) (pbft_recovery_period_seconds >= 0 < Inf)) > 0)
         for: 5m
         labels: {severity: ticket}
         annotations:
           summary: "Replica {{ $labels.member }} has missed its proactive recovery."
           todo: "Read the log of its agent with journalctl -u pbft-recover@{{ $labels.member }}."
       - alert: PbftDiskFull
-        expr: pbft_disk_free_bytes >= 0 and pbft_disk_free_bytes < 1e9
+        expr: max without (alertname, severity) (pbft_disk_free_bytes >= 0 < 1e9)
         for: 1m
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.instance }} has less than 1 GB of free disk space and will halt if the disk fills up."
           todo: "Free some space or enlarge the disk."
       - alert: PbftDiskDamaged
-        expr: pbft_disk_damaged_total > 0
+        expr: max without (alertname, severity) (pbft_disk_damaged_total > 0)
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.instance }} found corrupt data on its disk."
           todo: "Replace the disk, restore the replica's key, and start the replica once with --rejoin."
       - alert: PbftReplicaLies
-        expr: pbft_events_total{event="EQUIVOCATION"} > 0
+        expr: max without (alertname, severity) (pbft_events_total{event="EQUIVOCATION"} > 0)
         labels: {severity: page}
         annotations:
           summary: "{{ $labels.instance }} has proof that a peer signed conflicting messages."
