@@ -73,6 +73,13 @@ public final class ContainersCommand implements Callable<Integer> {
         String again = build("umask 077; export TZ=Pacific/Chatham LC_ALL=C.UTF-8", second);
         Steps.require(digest.startsWith("sha256:") && digest.equals(again), "one digest: " + digest + ", " + again);
         Steps.require(Files.mismatch(first, second) < 0, "identical archives");
+        String index = Steps.run("tar", "-xOf", first, "index.json");
+        Steps.require(
+                Steps.json(index)
+                        .at("/manifests/0/annotations/io.containerd.image.name")
+                        .asText()
+                        .equals("docker.io/library/" + IMAGE),
+                "the name under which Docker looks the image up in containerd: " + index);
         Steps.passed("two builds produce the same " + Files.size(first) / 1_000_000 + " MB archive, " + digest);
         return first;
     }

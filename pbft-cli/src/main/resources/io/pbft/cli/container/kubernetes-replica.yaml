@@ -57,8 +57,11 @@ spec:
             httpGet: {path: /health/live, port: admin}
             timeoutSeconds: 5
             failureThreshold: 6
+          # A new pod has a new address. The delay keeps upgrades and node drains from stopping the next replica while
+          # peers and clients still dial the old address, which DNS and the JVM each cache for 30 seconds.
           readinessProbe:
             httpGet: {path: /health/ready, port: admin}
+            initialDelaySeconds: 70
             periodSeconds: 2
             timeoutSeconds: 2
           securityContext:

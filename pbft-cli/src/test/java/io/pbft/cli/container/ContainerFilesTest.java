@@ -58,6 +58,14 @@ class ContainerFilesTest {
         }
     }
 
+    /** The cluster's DNS server and the JVM each cache an address for 30 seconds, and redialling takes up to 7. */
+    @Test
+    void podIsReadyOnlyAfterItsOldAddressHasExpired() {
+        assertThat(init("--kubernetes", "bank").resolve("kubernetes/replica-0.yaml"))
+                .content()
+                .containsPattern("readinessProbe:\\s+httpGet: .*\\s+initialDelaySeconds: 70\n");
+    }
+
     @Test
     void mountedPackNeverAllowsAFirstStartByItself() {
         Path pack = init("--compose").resolve("compose/secrets/replica-1.pack");
