@@ -152,6 +152,21 @@ class LauncherTest {
         assertThat(installed.resolve("builds")).doesNotExist();
     }
 
+    /** Release 0.3.0 made this directory the home of the user pbft, and a compromised replica can write to it. */
+    @Test
+    void installedPackageKeepsNoClassesInTheReplicasDirectory() throws Exception {
+        Path launcher = Files.createDirectories(temporary.resolve("opt/bin")).resolve("pbft");
+        Path data = Files.createDirectory(temporary.resolve("data"));
+        script(launcher, Files.readString(launcher()).replace("/var/lib/pbft", data.toString()));
+        Files.writeString(Files.createDirectory(temporary.resolve("opt/lib")).resolve("pbft.jar"), "a jar");
+
+        Run run = run(Path.of("env"), "PBFT_CACHE=", "XDG_CACHE_HOME=", "HOME=" + data, launcher.toString(), "backup");
+
+        assertThat(run.exit()).isEqualTo(7);
+        assertThat(run.err()).isEmpty();
+        assertThat(data).isEmptyDirectory();
+    }
+
     @Test
     void passesArgumentsAndExitCodeThrough() throws Exception {
         Run run = run(root.resolve("pbft"), "put", "a b", "$x*", "");
