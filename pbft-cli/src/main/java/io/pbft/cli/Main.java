@@ -34,7 +34,18 @@ public final class Main {
             System.exit(Exit.USAGE);
             return;
         }
+        if (typed.length == 0 || !typed[0].equals("replica")) {
+            spawnWithoutTheJdkHelper();
+        }
         System.exit(run(typed));
+    }
+
+    /**
+     * By default, Java creates processes through a helper program in the JDK, which rejects this JVM once the JDK has
+     * been updated. A replica keeps the default, because it depends on no child process and forking a large heap is slow.
+     */
+    private static void spawnWithoutTheJdkHelper() {
+        System.getProperties().putIfAbsent("jdk.lang.Process.launchMechanism", "FORK");
     }
 
     /** Runs one command and returns its {@linkplain Exit exit code}. */
