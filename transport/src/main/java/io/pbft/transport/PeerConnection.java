@@ -96,7 +96,7 @@ final class PeerConnection extends ByteToMessageDecoder implements Inbound {
             BooleanSupplier registered) {
         this.peer = peer;
         this.dialled = dialled;
-        this.frameBytesMax = TransportConfig.frameBytesMaxFrom(peer);
+        this.frameBytesMax = config.acceptedBytesMax(peer);
         this.timing = config.timing();
         this.outbox = new SendQueue(config.queueTo(peer), room);
         // Only clients are throttled. Replicas always need each other's votes, and clients read from every replica.

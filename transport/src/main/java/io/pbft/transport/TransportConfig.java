@@ -6,6 +6,7 @@ import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.NodeId;
+import io.pbft.protocol.membership.RecoveryAgents;
 import java.net.InetSocketAddress;
 import java.util.Collections;
 import java.util.Map;
@@ -47,6 +48,9 @@ public record TransportConfig(
 
     /** The largest frame that a client may send, in bytes. It fits a request of the maximum size and its envelope. */
     static final int CLIENT_FRAME_BYTES_MAX = 2 * Limits.REQUEST_BYTES_MAX;
+
+    /** A recovery agent has a small heap, and its largest message is a page of about 2 MiB of transition proofs. */
+    static final int TO_AGENT_FRAME_BYTES_MAX = 4 << 20;
 
     /** The limit on the bytes queued for all clients together. See {@link SharedRoom}. */
     static final long TO_CLIENTS_BYTES_MAX = 32L << 20;
@@ -312,6 +316,11 @@ public record TransportConfig(
     /** Returns the largest frame that {@code peer} may send, in bytes. */
     static int frameBytesMaxFrom(NodeId peer) {
         return peer.isReplica() ? Limits.FRAME_BYTES_MAX : CLIENT_FRAME_BYTES_MAX;
+    }
+
+    /** Returns the largest frame that this node accepts from {@code peer}, in bytes. */
+    int acceptedBytesMax(NodeId peer) {
+        return self.isClient() && RecoveryAgents.has(self.index()) ? TO_AGENT_FRAME_BYTES_MAX : frameBytesMaxFrom(peer);
     }
 
     /** Describes the configuration. The private key is deliberately omitted. */

@@ -11,6 +11,7 @@ import io.pbft.crypto.Bytes;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.NodeId;
+import io.pbft.protocol.membership.RecoveryAgents;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.ServerSocket;
@@ -374,6 +375,22 @@ class TransportTest {
         assertThatThrownBy(() -> client.send(R0, Lane.BULK, tooLargeForAClient))
                 .isInstanceOf(IllegalArgumentException.class)
                 .hasMessageContaining("replica-0");
+    }
+
+    @Test
+    void recoveryAgentAcceptsOnlyFramesThatFitItsSmallHeap() throws Exception {
+        NodeId self = NodeId.client(RecoveryAgents.client(0));
+        net.keys.put(self, Net.publicKey(Net.seed(self)));
+        Transport replica0 = net.start(R0, at0);
+        Transport agent = net.start(self, at1);
+        at0.awaitUp(self);
+        at1.awaitUp(R0);
+
+        replica0.send(self, Lane.BULK, Bytes.wrap(new byte[TransportConfig.TO_AGENT_FRAME_BYTES_MAX + 1]));
+
+        at1.await(R0, false);
+        assertThat(agent.stats().count(Incident.CLOSED_BAD_FRAME)).isOne();
+        assertThat(at1.frames).isEmpty();
     }
 
     @Test

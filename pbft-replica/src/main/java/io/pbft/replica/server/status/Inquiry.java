@@ -62,7 +62,9 @@ public final class Inquiry {
         try {
             byte[] all = frame.toByteArray();
             ReplicaNews news = JSON.readValue(all, HEADER_BYTES, all.length - HEADER_BYTES, ReplicaNews.class);
-            return news.isWhole() ? Optional.of(new Answer(ByteBuffer.wrap(all).getLong(1), news)) : Optional.empty();
+            return news != null && news.isWhole()
+                    ? Optional.of(new Answer(ByteBuffer.wrap(all).getLong(1), news))
+                    : Optional.empty();
         } catch (IOException e) {
             return Optional.empty();
         }
