@@ -18,6 +18,7 @@ import io.pbft.transport.TransportConfig;
 import io.pbft.transport.TransportStats;
 import io.pbft.transport.TransportThreads;
 import java.io.IOException;
+import java.net.BindException;
 import java.net.ConnectException;
 import java.net.InetSocketAddress;
 import java.net.Socket;
@@ -58,7 +59,8 @@ final class ReplicaQuestion implements FrameHandler, AutoCloseable {
         this.known = cluster;
         NodeId self = NodeId.client(client.id());
         NodeId peer = NodeId.replica(id);
-        Map<NodeId, PublicKey> keys = Map.of(self, cluster.key(self), peer, replica.publicKey());
+        Map<NodeId, PublicKey> keys =
+                Map.of(self, new Ed25519().signer(client.privateKey()).publicKey(), peer, replica.publicKey());
         Map<NodeId, InetSocketAddress> address =
                 Map.of(peer, InetSocketAddress.createUnresolved(replica.host(), replica.port()));
         this.transport = new Transport(TransportConfig.client(self, client.privateKey(), address, keys), this, threads);
@@ -177,6 +179,8 @@ final class ReplicaQuestion implements FrameHandler, AutoCloseable {
             return ProbeResult.NO_SUCH_HOST;
         } catch (SocketTimeoutException e) {
             return ProbeResult.NO_MACHINE;
+        } catch (BindException e) {
+            return ClusterLook.NO_LOCAL_PORT;
         } catch (ConnectException e) {
             return ProbeResult.NOBODY_LISTENS;
         } catch (IOException e) {

@@ -127,8 +127,8 @@ public final class RecoverCommand extends CommandGroup {
             description = {
                 "Run the recovery agent of one replica in the foreground.",
                 "In the replica's slot, and only if a quorum of its peers is voting, the agent "
-                        + "stops the replica, replaces its key, checks the program against "
-                        + "A/program.sha256, quarantines its data and starts it. An interrupted recovery "
+                        + "checks the program against A/program.sha256, stops the replica, "
+                        + "replaces its key, quarantines its data and starts it. An interrupted recovery "
                         + "continues at the next start."
             },
             footer = {
@@ -156,7 +156,7 @@ public final class RecoverCommand extends CommandGroup {
                 required = true,
                 paramLabel = "COMMAND",
                 description = "Start the replica with this shell command. It must return, and succeed if the "
-                        + "replica is already running.")
+                        + "replica is already running, even if the replica does not respond.")
         private String start;
 
         @Option(
@@ -210,7 +210,7 @@ public final class RecoverCommand extends CommandGroup {
             try {
                 new ProgramDigests(own.digests()).verify();
             } catch (CliException e) {
-                LOG.warn("The next recovery will fail: {}", e.getMessage());
+                LOG.warn("Recoveries are postponed: {}", e.getMessage());
             }
             LOG.info("The recovery agent of replica {} is running", target.id);
             String lastProblem = "";

@@ -12,8 +12,6 @@ import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.Plan;
 import io.pbft.protocol.membership.RecoveryPolicy;
 import io.pbft.protocol.membership.Renewal;
-import io.pbft.replica.server.status.ProbeResult;
-import io.pbft.replica.server.status.ReplicaNews;
 import java.io.IOException;
 import java.security.SecureRandom;
 import java.time.Duration;
@@ -21,10 +19,9 @@ import java.time.Instant;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
-import java.util.Set;
 import java.util.function.LongSupplier;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -34,7 +31,8 @@ import org.slf4j.LoggerFactory;
  * The old data is not touched until a transition proof shows that the cluster has moved on without the old key.
  *
  * <p>An intruder can fill the disk or make the stop command fail. Neither prevents the renewal, which retires the stolen
- * key, but the replica receives its new key only after every step has succeeded. See
+ * key, but the replica receives its new key only after every step has succeeded. Failures that an intruder cannot cause
+ * postpone the recovery instead, so that they do not take a correct replica out of service. See
  * docs/explanation/proactive-recovery.md. Not thread-safe.
  */
 final class RecoveryAgent {
@@ -46,8 +44,11 @@ final class RecoveryAgent {
     /** The longest wait between two checks for a new configuration. */
     private static final long IDLE_MILLIS_MAX = 60_000;
 
-    /** A replica in a view change counts, because a faulty primary can push a correct backup into one. */
-    private static final Set<String> VOTING = Set.of("NORMAL", "VIEW_CHANGE");
+    /** The longest wait for a free local port. Linux reserves the port of a closed connection for a minute. */
+    private static final Duration PORT_WAIT = Duration.ofSeconds(90);
+
+    /** An agent that has not seen its registration has no slot, and stops the replica at most once in this time. */
+    private static final Duration UNREGISTERED_STOP_INTERVAL = Duration.ofHours(1);
 
     private final int id;
     private final AgentDirectory own;
@@ -62,6 +63,8 @@ final class RecoveryAgent {
 
     /** When this process last stopped the replica. It does so once per slot, which bounds the harm of lying peers. */
     private long lastStopMillis = Long.MIN_VALUE;
+
+    private long nextUnregisteredStopMillis = Long.MIN_VALUE;
 
     /** The verified configuration, and the proofs that lead to it from the stored one. */
     private EraDiscovery.Found known;
@@ -91,19 +94,41 @@ final class RecoveryAgent {
 
     /** Does whatever is due, and returns the number of milliseconds until the next call. */
     long step() throws IOException, InterruptedException {
+        long began = clock.getAsLong();
         resume();
+        if (findRegistration(known.config()).isEmpty()) {
+            discoverIfCutOff();
+        }
         ClusterConfig cluster = known.config();
         RecoveryPolicy.Agent agent = registration(cluster);
         RecoverySlot slot = RecoverySlot.of(cluster, id);
         long now = clock.getAsLong();
-        if (slot.isOpen(now)
+        // The replica can delay the discovery until its timeout, which must not make the agent miss a short slot.
+        if (slot.isOpen(Math.max(began, slot.lastStart(now)))
                 && lastStopMillis < slot.lastStart(now)
                 && slot.lastStart(now) >= cluster.era().recovery().nextRenewalMillis(agent)) {
-            recover(cluster);
+            recover();
         }
         long untilSlot = Math.max(0, slot.nextStart(now) - clock.getAsLong());
         boolean mayStillCommit = nextKey.isPresent() && now < lastStopMillis + 2 * Renewal.VALID_MILLIS;
         return mayStillCommit ? RETRY_MILLIS : Math.min(IDLE_MILLIS_MAX, untilSlot);
+    }
+
+    /** Stops the replica for one discovery, because it may be hiding the agent's registration. */
+    private void discoverIfCutOff() throws IOException, InterruptedException {
+        if (clock.getAsLong() < nextUnregisteredStopMillis || !margin().isCutOff()) {
+            return;
+        }
+        replica.checkStart();
+        nextUnregisteredStopMillis = clock.getAsLong() + UNREGISTERED_STOP_INTERVAL.toMillis();
+        LOG.warn("The agent cannot reach the peers. Restarting replica {} in case it blocks the connections", id);
+        try {
+            stop();
+            awaitPeers(FaultMargin::isCutOff);
+            follow(peers.discover(known.config()));
+        } finally {
+            start();
+        }
     }
 
     /** Completes an interrupted recovery, or else recovers the replica regardless of its slot. */
@@ -119,7 +144,7 @@ final class RecoveryAgent {
         }
         // The process exits after a failure, so it cannot keep the key in memory until the disk has space.
         own.keepNextKey(chooseNextKey());
-        recover(cluster);
+        recover();
     }
 
     private Bytes chooseNextKey() {
@@ -175,31 +200,35 @@ final class RecoveryAgent {
                 .isPresent();
     }
 
-    private RecoveryPolicy.Agent registration(ClusterConfig cluster) {
+    private Optional<RecoveryPolicy.Agent> findRegistration(ClusterConfig cluster) {
         PublicKey key = AgentDirectory.publicKey(own.recoveryKey());
-        return cluster.era()
-                .recovery()
-                .agent(id)
-                .filter(agent -> agent.key().equals(key))
+        return cluster.era().recovery().agent(id).filter(agent -> agent.key().equals(key));
+    }
+
+    private RecoveryPolicy.Agent registration(ClusterConfig cluster) {
+        return findRegistration(cluster)
                 .orElseThrow(() -> CliException.failed("the recovery key of replica " + id
                         + " is not registered, or no replica is reachable. To register it, run: pbft "
                         + "recover enable --agent "
-                        + id + "=" + key));
+                        + id + "=" + AgentDirectory.publicKey(own.recoveryKey())));
     }
 
-    private void recover(ClusterConfig cluster) throws IOException, InterruptedException {
-        // A malformed list of digests is the operator's mistake and no reason to stop the replica.
-        var unused = new ProgramDigests(own.digests());
-        List<Integer> voting = requireMargin(cluster);
+    private void recover() throws IOException, InterruptedException {
+        FaultMargin margin = margin();
+        if (margin.isAbsent()) {
+            throw noMargin(margin);
+        }
+        // The key is retired only if the replica can be started again.
+        new ProgramDigests(own.digests()).verify();
+        replica.checkStart();
         Bytes next = chooseNextKey();
         tryToStore(() -> own.keepNextKey(next));
         lastStopMillis = clock.getAsLong();
-        LOG.info("Stopping replica {} for its recovery. Replicas {} are voting", id, voting);
+        LOG.info("Stopping replica {} for its recovery. Replicas {} report that they vote", id, margin.voting());
         boolean stopped = tryToStop();
-        ClusterConfig renewed;
         try {
             // A failing stop command may take minutes, and a replica that still runs may now be part of the quorum.
-            renewed = renew(cluster, next, leader(cluster, stopped ? voting : requireMargin(cluster)));
+            retireKey(next, stopped && margin.isPresent() ? margin : awaitMargin());
         } catch (RuntimeException e) {
             start();
             throw e;
@@ -207,40 +236,63 @@ final class RecoveryAgent {
         if (!stopped) {
             stop();
         }
-        install(renewed, next);
+        install(known.config(), next);
     }
 
-    private boolean tryToStop() throws InterruptedException {
+    private boolean tryToStop() throws ReplicaControl.NotRunException, InterruptedException {
         try {
             stop();
             return true;
+        } catch (ReplicaControl.NotRunException e) {
+            // The start command could not be run either.
+            throw e;
         } catch (IOException e) {
             LOG.error("Cannot stop replica {}, so its key is retired while it runs: {}", id, e.getMessage());
             return false;
         }
     }
 
-    /**
-     * Requires a quorum of voting peers, and returns their IDs. The replica's own report is ignored, so it cannot excuse
-     * itself. Requiring more peers would let the other faulty replicas postpone its recovery forever.
-     */
-    private List<Integer> requireMargin(ClusterConfig cluster) {
-        List<Integer> voting = peers.probe(cluster).stream()
-                .filter(seen -> seen.id() != id && isVoting(seen.news(), cluster))
-                .map(ProbeResult::id)
-                .toList();
-        if (voting.size() < cluster.quorum().quorum()) {
-            throw CliException.failed("the cluster has no fault margin: it needs "
-                    + cluster.quorum().quorum() + " voting replicas besides replica " + id + ", but has only " + voting
-                    + ". Find the cause with: pbft doctor");
-        }
-        return voting;
+    private FaultMargin margin() {
+        return FaultMargin.without(id, known.config(), peers.probe(known.config()));
     }
 
-    private static boolean isVoting(@Nullable ReplicaNews news, ClusterConfig cluster) {
-        return news != null
-                && VOTING.contains(news.status().state())
-                && news.status().era() == cluster.era().number();
+    private FaultMargin awaitMargin() throws InterruptedException {
+        FaultMargin margin = awaitPeers(seen -> !seen.isPresent() && !seen.isAbsent());
+        if (!margin.isPresent()) {
+            throw noMargin(margin);
+        }
+        return margin;
+    }
+
+    /** Probes while the result is inconclusive, because a stopped replica's handshake slots and ports are freed late. */
+    private FaultMargin awaitPeers(Predicate<FaultMargin> inconclusive) throws InterruptedException {
+        long began = System.nanoTime();
+        while (true) {
+            follow(peers.discover(known.config()));
+            FaultMargin margin = margin();
+            Duration limit = margin.lacksLocalPorts() ? patience.plus(PORT_WAIT) : patience;
+            if (!inconclusive.test(margin) || System.nanoTime() - began >= limit.toNanos()) {
+                return margin;
+            }
+            Thread.sleep(ERA_POLL_MILLIS);
+        }
+    }
+
+    private CliException noMargin(FaultMargin margin) {
+        return CliException.failed("the cluster has no fault margin: it needs "
+                + margin.cluster().quorum().quorum() + " voting replicas besides replica " + id + ", but has only "
+                + margin.voting() + ". Find the cause with: pbft doctor");
+    }
+
+    /** Returns when {@code next} is in effect. The replica may have used up the local ports just before it stopped. */
+    private void retireKey(Bytes next, FaultMargin margin) throws InterruptedException {
+        if (!renew(next, margin) && !(margin().lacksLocalPorts() && renew(next, awaitMargin()))) {
+            throw CliException.unreachable(
+                    "the new key of replica " + id + " did not take effect within " + patience.toSeconds()
+                            + " s, so the replica was restarted with its old data. If the key takes effect "
+                            + "later, the agent completes the recovery. Check the other replicas with: pbft "
+                            + "doctor");
+        }
     }
 
     /** Prefers the member two slots ahead, which has not just restarted and is not the next to stop. */
@@ -253,8 +305,14 @@ final class RecoveryAgent {
                 .orElseThrow();
     }
 
-    /** Returns the configuration in which {@code next} is the replica's key. */
-    private ClusterConfig renew(ClusterConfig cluster, Bytes next, int leader) throws InterruptedException {
+    /** Submits a renewal, and returns whether {@code next} became the replica's key in time. */
+    private boolean renew(Bytes next, FaultMargin margin) throws InterruptedException {
+        ClusterConfig cluster = known.config();
+        if (isInEffect(cluster, next)) {
+            return true;
+        }
+        var unused = registration(cluster);
+        int leader = leader(cluster, margin.voting());
         long deadline = System.nanoTime() + patience.toNanos();
         Plan current = new Plan(
                 cluster.era().number(),
@@ -277,14 +335,10 @@ final class RecoveryAgent {
             long waitNanos = Math.max(deadline - System.nanoTime(), ERA_WAIT_MIN.toNanos());
             ClusterConfig now = follow(peers.awaitNextEra(known.config(), Duration.ofNanos(waitNanos)));
             if (isInEffect(now, next)) {
-                return now;
+                return true;
             }
             if (System.nanoTime() - deadline >= 0) {
-                throw CliException.unreachable(
-                        "the new key of replica " + id + " did not take effect within " + patience.toSeconds()
-                                + " s, so the replica was restarted with its old data. If the key takes effect "
-                                + "later, the agent completes the recovery. Check the other replicas with: pbft "
-                                + "doctor");
+                return false;
             }
             Thread.sleep(ERA_POLL_MILLIS);
         }
@@ -303,7 +357,7 @@ final class RecoveryAgent {
         new ProgramDigests(own.digests()).verify();
         PublicKey key = AgentDirectory.publicKey(next);
         if (!own.isPreparedFor(key)) {
-            deleteQuarantined();
+            data.deleteQuarantined();
             storeKnown();
             own.keepNextKey(next);
             own.setStopped(true);
@@ -324,15 +378,6 @@ final class RecoveryAgent {
     private void discardNextKey() {
         own.deleteNextKey();
         nextKey = Optional.empty();
-    }
-
-    /** An intruder can create files that are hard to delete, and must not be able to block the recovery that way. */
-    private void deleteQuarantined() {
-        try {
-            data.deleteQuarantined();
-        } catch (IOException e) {
-            LOG.warn("Cannot delete the data of an earlier recovery in {}: {}", data.path(), e.toString());
-        }
     }
 
     private void stop() throws IOException, InterruptedException {

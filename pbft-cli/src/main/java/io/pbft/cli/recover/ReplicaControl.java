@@ -10,6 +10,20 @@ interface ReplicaControl {
 
     void start() throws IOException, InterruptedException;
 
+    /** Checks that {@link #start} works, while the replica is still running. */
+    default void checkStart() throws IOException, InterruptedException {
+        start();
+    }
+
+    /** Reports that the agent could not create a process, as opposed to a command that ran and failed. */
+    final class NotRunException extends IOException {
+        private static final long serialVersionUID = 1;
+
+        NotRunException(String command, IOException cause) {
+            super("cannot run '" + command + "': " + cause.getMessage() + ". Restart the agent", cause);
+        }
+    }
+
     /** Runs the operator's shell commands. */
     record Shell(String stopCommand, String startCommand) implements ReplicaControl {
         private static final long MINUTES_MAX = 5;
@@ -25,8 +39,13 @@ interface ReplicaControl {
         }
 
         private static void run(String command) throws IOException, InterruptedException {
-            Process process =
-                    new ProcessBuilder("/bin/sh", "-c", command).inheritIO().start();
+            Process process;
+            try {
+                process =
+                        new ProcessBuilder("/bin/sh", "-c", command).inheritIO().start();
+            } catch (IOException e) {
+                throw new NotRunException(command, e);
+            }
             if (!process.waitFor(MINUTES_MAX, TimeUnit.MINUTES)) {
                 process.destroyForcibly();
                 throw new IOException("'" + command + "' did not finish within " + MINUTES_MAX + " minutes");

@@ -21,12 +21,15 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Rebuilds the cluster directory of a stopped replica. An intruder may have written anything there, so this class never
  * reads a file's content or follows a symbolic link. The caller ensures that no process of the replica is running.
  */
 record ReplicaDirectory(Path path, int id) {
+    private static final Logger LOG = LoggerFactory.getLogger(ReplicaDirectory.class);
     private static final String QUARANTINE = "quarantine-";
     private static final String CONFIG = "cluster.json";
 
@@ -34,14 +37,25 @@ record ReplicaDirectory(Path path, int id) {
         return ReplicaFolder.of(path, id);
     }
 
-    /** Deletes the data that earlier recoveries quarantined. Anything that belongs to a different replica is retained. */
+    /**
+     * Deletes the replica's data that earlier recoveries quarantined. Other files are retained, because they may be the
+     * operator's. An intruder can create files that are hard to delete, so a failure affects only one directory.
+     */
     void deleteQuarantined() throws IOException {
         String own = "{" + CONFIG + "*,replica-" + id + ",replica-" + id + ".pack}";
         forEach(path, QUARANTINE + "*", quarantine -> {
             if (Files.isDirectory(quarantine, LinkOption.NOFOLLOW_LINKS)) {
-                forEach(quarantine, own, ReplicaDirectory::deleteTree);
-                if (isEmpty(quarantine)) {
-                    Files.delete(quarantine);
+                try {
+                    forEach(quarantine, own, ReplicaDirectory::deleteTree);
+                    if (isEmpty(quarantine)) {
+                        Files.delete(quarantine);
+                    }
+                } catch (IOException e) {
+                    // The exception contains file names that an intruder chose, which could forge log lines.
+                    LOG.warn(
+                            "Cannot delete a quarantine directory in {}: {}. Delete it with rm -rf",
+                            path,
+                            e.getClass().getSimpleName());
                 }
             }
         });
@@ -58,9 +72,10 @@ record ReplicaDirectory(Path path, int id) {
         Path quarantine =
                 Files.createTempDirectory(path, QUARANTINE + cluster.era().number() + "-");
         // A replica also adopts a later era from the directories of its neighbors, so those must go as well.
+        // If this is the home directory of the replica's user, programs also load hidden files such as .ssh and .cache.
         forEach(
                 path,
-                "{" + CONFIG + "*,replica-*}",
+                "{" + CONFIG + "*,replica-*,.*}",
                 entry -> Files.move(entry, quarantine.resolve(entry.getFileName())));
         ReplicaFolder replica = replica();
         Files.createDirectory(
@@ -84,16 +99,17 @@ record ReplicaDirectory(Path path, int id) {
             KeyFiles.writePrivate(replica.key(), privateKey);
         }
         PosixFileAttributes owner = Files.readAttributes(path, PosixFileAttributes.class);
-        List<Path> files = list(replica.path(), "*");
-        files.addAll(List.of(replica.path(), path.resolve(CONFIG)));
-        for (Path file : files) {
+        EntryAction handOver = file -> {
             PosixFileAttributeView view =
                     Files.getFileAttributeView(file, PosixFileAttributeView.class, LinkOption.NOFOLLOW_LINKS);
             if (!view.getOwner().equals(owner.owner())) {
                 view.setOwner(owner.owner());
                 view.setGroup(owner.group());
             }
-        }
+        };
+        forEach(replica.path(), "*", handOver);
+        handOver.accept(replica.path());
+        handOver.accept(path.resolve(CONFIG));
     }
 
     /** Returns the data directories of other replicas, which a recovery would quarantine. */

@@ -2,8 +2,10 @@ package io.pbft.cli.recover;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.catchThrowable;
 
 import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.cli.probe.ClusterLook;
 import io.pbft.client.discovery.EraDiscovery;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
@@ -28,6 +30,7 @@ import io.pbft.protocol.message.Checkpoint;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.proof.EraProofChain;
+import io.pbft.replica.server.DurableFile;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.ReplicaStatus;
 import io.pbft.replica.server.status.ProbeResult;
@@ -78,6 +81,19 @@ class RecoveryAgentTest {
     private int stepsUntilCrash = -1;
     private boolean stopFails;
     private Runnable duringStop = () -> {};
+    private Runnable duringDiscovery = () -> {};
+    private boolean startFails;
+    private boolean spawnFails;
+    private Duration patience = Duration.ZERO;
+
+    /** The peers that are down, as seen by the agent. */
+    private final Map<Integer, String> down = new TreeMap<>();
+
+    /** The peers that the running replica hides from the agent, and the failure that the agent sees. */
+    private final Map<Integer, String> hidden = new TreeMap<>();
+
+    /** The number of probes for which the peers stay hidden after the replica has stopped. */
+    private int probesUntilVisible = 0;
 
     /** The administrators' key changes that the fastest replica includes in its proofs. */
     private List<Succession> shown = List.of();
@@ -130,7 +146,7 @@ class RecoveryAgentTest {
     private RecoveryAgent agent() {
         Fake fake = new Fake();
         return new RecoveryAgent(
-                own, new ReplicaDirectory(temporary.resolve("data"), 0), fake, fake, () -> now, Duration.ZERO);
+                own, new ReplicaDirectory(temporary.resolve("data"), 0), fake, fake, () -> now, patience);
     }
 
     private void assertRecovered() {
@@ -273,7 +289,7 @@ class RecoveryAgentTest {
     @Test
     void modifiedProgramGetsNoKeyUntilItIsRepaired() throws Exception {
         create(4);
-        Files.writeString(program, "modified");
+        duringStop = () -> write(program, "modified");
 
         assertThatThrownBy(() -> agent().step()).hasMessageContaining("does not match its digest");
         assertThatThrownBy(() -> agent().step()).hasMessageContaining("does not match its digest");
@@ -281,10 +297,144 @@ class RecoveryAgentTest {
         assertThat(AgentDirectory.publicKey(KeyFiles.readPrivate(replica.key())))
                 .isNotEqualTo(cluster.key(NodeId.replica(0)));
 
+        duringStop = () -> {};
         Files.writeString(program, "genuine");
         agent().step();
 
         assertRecovered();
+    }
+
+    private static void write(Path file, String text) {
+        DurableFile.write(file, Bytes.utf8(text).toByteArray());
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"does not match its digest", "the start command failed", "cannot run"})
+    void keyIsNotRetiredIfTheReplicaCouldNotBeRestarted(String failure) throws Exception {
+        create(4);
+        switch (failure) {
+            case "the start command failed" -> startFails = true;
+            case "cannot run" -> spawnFails = true;
+            default -> write(program, "upgraded");
+        }
+
+        assertThatThrownBy(() -> agent().step()).hasMessageContaining(failure);
+
+        assertThat(cluster.era().number()).isOne();
+        assertUntouched();
+    }
+
+    @ParameterizedTest
+    @CsvSource({"4, 1", "4, 2", "4, 3", "7, 2", "7, 6"})
+    void replicaCannotPostponeItsRecoveryByHidingPeers(int replicas, int count) throws Exception {
+        create(replicas);
+        agent().step();
+        now += 1_000L * PERIOD_SECONDS;
+        IntStream.rangeClosed(1, count).forEach(id -> hidden.put(id, ProbeResult.NO_REPLICA));
+        probesUntilVisible = 1;
+        patience = Duration.ofMinutes(1);
+
+        agent().step();
+
+        assertThat(cluster.era().number()).isEqualTo(3);
+        assertRecovered();
+    }
+
+    @Test
+    void replicaCannotPostponeItsRecoveryByHidingTheRegistration() throws Exception {
+        create(4);
+        IntStream.rangeClosed(1, 3).forEach(id -> hidden.put(id, ProbeResult.NO_REPLICA));
+
+        agent().step();
+
+        assertThat(cluster.era().number()).isEqualTo(2);
+        assertRecovered();
+    }
+
+    @Test
+    void unregisteredAgentThatIsCutOffRestartsItsReplicaOnlyOnce() throws Exception {
+        create(4);
+        IntStream.rangeClosed(1, 3).forEach(id -> down.put(id, ProbeResult.NO_MACHINE));
+        RecoveryAgent agent = agent();
+
+        assertThatThrownBy(agent::step).hasMessageContaining("is not registered");
+        assertThatThrownBy(agent::step).hasMessageContaining("is not registered");
+
+        assertThat(calls).containsExactly("stop", "start");
+        assertUntouched();
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {ProbeResult.STRANGER, ProbeResult.OTHER_KEY, ProbeResult.NOBODY_LISTENS})
+    void unregisteredAgentThatReachesThePeersLeavesItsReplicaRunning(String problem) throws Exception {
+        create(4);
+        IntStream.rangeClosed(1, 3).forEach(id -> down.put(id, problem));
+
+        assertThatThrownBy(() -> agent().step()).hasMessageContaining("is not registered");
+
+        assertThat(calls).isEmpty();
+    }
+
+    @Test
+    void replicaCannotPostponeItsRecoveryByUsingUpPortsWhileItStops() throws Exception {
+        create(4);
+        duringStop = () -> IntStream.rangeClosed(1, 3).forEach(id -> hidden.put(id, ClusterLook.NO_LOCAL_PORT));
+        probesUntilVisible = 2;
+
+        agent().step();
+
+        assertRecovered();
+    }
+
+    @Test
+    void replicaCannotMakeTheAgentMissItsSlotByDelayingTheDiscovery() throws Exception {
+        create(4);
+        duringDiscovery = () -> now += 1_000L * PERIOD_SECONDS / 8;
+
+        agent().step();
+
+        assertRecovered();
+    }
+
+    @ParameterizedTest
+    @CsvSource({"4, 1", "4, 2", "7, 2"})
+    void replicaIsNotStoppedIfPeersConfirmThatOthersAreDown(int replicas, int count) throws Exception {
+        create(replicas);
+        IntStream.rangeClosed(1, count).forEach(id -> down.put(id, ProbeResult.NO_MACHINE));
+
+        assertThatThrownBy(() -> agent().step()).hasMessageContaining("no fault margin");
+
+        assertThat(calls).isEmpty();
+    }
+
+    @ParameterizedTest
+    @CsvSource({"true, 0", "false, 2"})
+    void unreachablePeersCauseAtMostOneRestartPerSlot(boolean keyRejected, int expectedCalls) throws Exception {
+        create(4);
+        RecoveryAgent agent = agent();
+        now -= 1;
+        agent.step();
+        now += 1;
+        IntStream.rangeClosed(1, 3)
+                .forEach(id -> down.put(id, keyRejected ? ProbeResult.STRANGER : ProbeResult.NO_MACHINE));
+
+        assertThatThrownBy(agent::step).hasMessageContaining("no fault margin");
+        var unused = catchThrowable(agent::step);
+
+        assertThat(calls).hasSize(expectedCalls);
+        assertThat(cluster.era().number()).isOne();
+        assertUntouched();
+    }
+
+    @Test
+    void recoveryQuarantinesHiddenFilesOfAHomeDirectory() throws Exception {
+        create(4);
+        Path keys = Files.createDirectory(temporary.resolve("data/.ssh")).resolve("authorized_keys");
+        Files.writeString(keys, "intruder");
+
+        agent().recoverNow();
+
+        assertThat(keys).doesNotExist();
     }
 
     @Test
@@ -442,6 +592,10 @@ class RecoveryAgentTest {
 
         @Override
         public EraDiscovery.Found discover(ClusterConfig known) {
+            duringDiscovery.run();
+            if (reachesNoPeer()) {
+                return new EraDiscovery.Found(known, List.of());
+            }
             return mayCrash(() -> {
                 Optional<Bytes> answer = EraProofChain.answer(
                         EraProofChain.readQuestion(EraProofChain.question(known))
@@ -464,19 +618,41 @@ class RecoveryAgentTest {
 
         @Override
         public List<ProbeResult> probe(ClusterConfig known) {
-            return mayCrash(() -> known.replicas().stream()
-                    .map(member -> {
-                        ReplicaStatus status =
-                                ReplicaStatus.parse("{\"state\": \"" + states.getOrDefault(member.id(), "NORMAL")
-                                        + "\", \"era\": " + cluster.era().number() + "}");
-                        return ProbeResult.of(
-                                member.id(), "", new ReplicaNews(status, true, "", "", 0, 0, List.of()), 0, 0);
-                    })
-                    .toList());
+            List<ProbeResult> seen = mayCrash(() ->
+                    known.replicas().stream().map(member -> probe(member.id())).toList());
+            if (!running) {
+                probesUntilVisible--;
+            }
+            return seen;
+        }
+
+        private ProbeResult probe(int id) {
+            return problem(id).map(problem -> ProbeResult.none(id, "", problem)).orElseGet(() -> {
+                List<Integer> connected = IntStream.range(0, cluster.replicas().size())
+                        .filter(peer -> peer != id && !down.containsKey(peer))
+                        .boxed()
+                        .toList();
+                ReplicaStatus status = ReplicaStatus.parse("{\"state\": \"" + states.getOrDefault(id, "NORMAL")
+                        + "\", \"era\": " + cluster.era().number() + ", \"connectedReplicas\": " + connected + "}");
+                return ProbeResult.of(id, "", new ReplicaNews(status, true, "", "", 0, 0, List.of()), 0, 0);
+            });
+        }
+
+        private Optional<String> problem(int id) {
+            return Optional.ofNullable(
+                    down.getOrDefault(id, running || probesUntilVisible > 0 ? hidden.get(id) : null));
+        }
+
+        private boolean reachesNoPeer() {
+            return IntStream.range(1, cluster.replicas().size())
+                    .allMatch(id -> problem(id).isPresent());
         }
 
         @Override
         public Optional<AdminResult.Verdict> renew(ClusterConfig known, Plan plan, Duration timeout) {
+            if (reachesNoPeer()) {
+                return Optional.empty();
+            }
             return mayCrash(() -> {
                 assertThat(running).isEqualTo(stopFails);
                 delayed = plan;
@@ -489,11 +665,21 @@ class RecoveryAgentTest {
 
         @Override
         public void stop() throws IOException {
+            if (spawnFails) {
+                throw new NotRunException("stop", new IOException("no helper"));
+            }
             duringStop.run();
             if (stopFails) {
                 throw new IOException("the stop command failed");
             }
             control("stop", false);
+        }
+
+        @Override
+        public void checkStart() throws IOException {
+            if (startFails) {
+                throw new IOException("the start command failed");
+            }
         }
 
         @Override

@@ -1,0 +1,87 @@
+package io.pbft.cli.recover;
+
+import io.pbft.cli.probe.ClusterLook;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.replica.server.ReplicaStatus;
+import io.pbft.replica.server.status.ProbeResult;
+import io.pbft.replica.server.status.ReplicaNews;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+
+/**
+ * Decides from one probe whether the cluster can spare a replica. The replica's own report is ignored, so it cannot
+ * excuse itself. Silence proves nothing either, because the replica shares its address with the agent and can block the
+ * agent's connections, for example by occupying that address's handshake slots.
+ *
+ * @param peers the results for all members except the agent's replica
+ */
+record FaultMargin(ClusterConfig cluster, List<ProbeResult> peers) {
+    /** A replica in a view change counts, because a faulty primary can push a correct backup into one. */
+    private static final Set<String> VOTING = Set.of("NORMAL", "VIEW_CHANGE");
+
+    /** The failures that the peer's machine reports, and that the local replica therefore cannot cause. */
+    private static final Set<String> REJECTED = Set.of(ProbeResult.NOBODY_LISTENS, ProbeResult.STRANGER);
+
+    static FaultMargin without(int replica, ClusterConfig cluster, List<ProbeResult> members) {
+        return new FaultMargin(
+                cluster, members.stream().filter(seen -> seen.id() != replica).toList());
+    }
+
+    /** Returns the IDs of the peers that report that they are voting. */
+    List<Integer> voting() {
+        return peers.stream()
+                .filter(peer -> report(peer)
+                        .filter(status -> status.era() == cluster.era().number() && VOTING.contains(status.state()))
+                        .isPresent())
+                .map(ProbeResult::id)
+                .toList();
+    }
+
+    /** Requires only a quorum, because a stricter check would let faulty replicas postpone each other's recovery. */
+    boolean isPresent() {
+        return voting().size() >= cluster.quorum().quorum();
+    }
+
+    /** Returns whether the margin is missing even if the replica is hiding peers from the agent. */
+    boolean isAbsent() {
+        return voting().size() + peers.stream().filter(this::mayBeHidden).count()
+                < cluster.quorum().quorum();
+    }
+
+    /** Returns whether the agent may have reached no correct peer. */
+    boolean isCutOff() {
+        return peers.stream().filter(FaultMargin::hasResponded).count() < witnesses();
+    }
+
+    /** Returns whether a connection failed because all local ports were in use. */
+    boolean lacksLocalPorts() {
+        return peers.stream().anyMatch(peer -> peer.problem().equals(ClusterLook.NO_LOCAL_PORT));
+    }
+
+    private static boolean hasResponded(ProbeResult peer) {
+        return peer.news() != null
+                || REJECTED.contains(peer.problem())
+                || peer.problem().equals(ProbeResult.OTHER_KEY);
+    }
+
+    private boolean mayBeHidden(ProbeResult peer) {
+        long disconnected = peers.stream()
+                .flatMap(witness -> report(witness).stream())
+                .filter(status -> !status.connectedReplicas().contains(peer.id()))
+                .count();
+        return report(peer).isEmpty() && !REJECTED.contains(peer.problem()) && disconnected < witnesses();
+    }
+
+    /** If the replica is faulty, at most f - 1 of its peers are, so any f peers include a correct one. */
+    private int witnesses() {
+        return Math.max(1, cluster.quorum().faulty());
+    }
+
+    /** Ignores a report from a later era, because the replica may have hidden the transition proofs from the agent. */
+    private Optional<ReplicaStatus> report(ProbeResult peer) {
+        return Optional.ofNullable(peer.news())
+                .map(ReplicaNews::status)
+                .filter(status -> status.era() <= cluster.era().number());
+    }
+}
