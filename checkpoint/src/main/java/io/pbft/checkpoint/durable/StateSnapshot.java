@@ -34,6 +34,7 @@ public final class StateSnapshot implements AutoCloseable {
     private final Txn<ByteBuffer> txn;
     private final TreeSource source;
     private final TreeNode root;
+    private boolean closed;
 
     private StateSnapshot(LmdbEnvironment env, Txn<ByteBuffer> txn, TreeSource source, Digest root) {
         this.env = env;
@@ -127,6 +128,11 @@ public final class StateSnapshot implements AutoCloseable {
         return root.count();
     }
 
+    /** Returns the state file, which cannot reuse its pages while the snapshot is open. */
+    public Path file() {
+        return env.data();
+    }
+
     /** Looks up a key in the system keyspace. */
     public Optional<Bytes> systemEntry(Bytes key) {
         Bytes wanted = StateTree.key(StateTree.SYSTEM, key);
@@ -155,8 +161,13 @@ public final class StateSnapshot implements AutoCloseable {
         return new Entries();
     }
 
+    /** Closes the snapshot. Idempotent. */
     @Override
     public void close() {
+        if (closed) {
+            return;
+        }
+        closed = true;
         txn.close();
         env.close();
     }

@@ -1,6 +1,7 @@
 package io.pbft.cli.backup;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.pbft.checkpoint.durable.StateSnapshot;
 import io.pbft.cli.cluster.ClusterDirOption;
 import io.pbft.cli.cluster.ClusterFolder;
 import io.pbft.cli.support.CliException;
@@ -89,12 +90,20 @@ public final class BackupCommand implements Callable<Integer> {
         PrintWriter err = spec.commandLine().getErr();
         BackupSource source =
                 BackupSource.open(folder, cluster, id == null ? OptionalInt.empty() : OptionalInt.of(id), err);
-        try (var state = source.state()) {
+        StateSnapshot state = source.state();
+        try {
             ProgressReporter passing =
                     new ProgressReporter(err, "written", source.head().entries());
-            BackupFile.Passed passed = toOutput
-                    ? toOutput(out -> BackupFile.write(out, source.head(), state, passing))
-                    : toFile(out -> BackupFile.write(out, source.head(), state, passing));
+            Writing writing = out -> {
+                try (SpoolingOutput spooling = new SpoolingOutput(out, state.file())) {
+                    OutputStream buffered = new BufferedOutputStream(spooling, BUFFER_BYTES);
+                    BackupFile.Passed written = BackupFile.write(buffered, source.head(), state, passing);
+                    state.close();
+                    spooling.finish();
+                    return written;
+                }
+            };
+            BackupFile.Passed passed = toOutput ? toOutput(writing) : toFile(writing);
             if (!toOutput) {
                 print(folder, source, passed);
             }
@@ -104,6 +113,8 @@ public final class BackupCommand implements Callable<Integer> {
                     "the state of replica " + source.replica() + " does not match its certified checkpoint: "
                             + e.getMessage()
                             + ". Select another replica with --id");
+        } finally {
+            state.close();
         }
     }
 
@@ -114,7 +125,7 @@ public final class BackupCommand implements Callable<Integer> {
 
     private static BackupFile.Passed toOutput(Writing writing) {
         try {
-            OutputStream out = new BufferedOutputStream(StandardOutput.stream(), BUFFER_BYTES);
+            OutputStream out = StandardOutput.stream();
             BackupFile.Passed passed = writing.to(out);
             out.flush();
             return passed;
@@ -134,9 +145,7 @@ public final class BackupCommand implements Callable<Integer> {
             BackupFile.Passed passed;
             try (FileChannel channel = FileChannel.open(
                     unfinished, Set.of(StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE), owner)) {
-                OutputStream out = new BufferedOutputStream(Channels.newOutputStream(channel), BUFFER_BYTES);
-                passed = writing.to(out);
-                out.flush();
+                passed = writing.to(Channels.newOutputStream(channel));
                 channel.force(true);
             }
             Files.move(unfinished, file);
