@@ -18,6 +18,7 @@ import io.pbft.cli.bench.BenchCommand;
 import io.pbft.cli.cluster.InitCommand;
 import io.pbft.cli.demo.DemoCommand;
 import io.pbft.cli.demo.FailoverCommand;
+import io.pbft.cli.diagnose.CompactCommand;
 import io.pbft.cli.diagnose.InspectCommand;
 import io.pbft.cli.diagnose.StatusCommand;
 import io.pbft.cli.kv.CasCommand;
@@ -65,6 +66,7 @@ import picocli.CommandLine.Spec;
             ReplicaCommand.class,
             StatusCommand.class,
             InspectCommand.class,
+            CompactCommand.class,
             ParamsCommand.class,
             ClientCommand.class,
             TimerCommand.class,

@@ -1,7 +1,10 @@
 package io.pbft.checkpoint.durable;
 
+import io.pbft.checkpoint.StorageFailure;
+import io.pbft.checkpoint.io.FullDisk;
 import io.pbft.checkpoint.lmdb.LmdbEnvironment;
 import io.pbft.checkpoint.lmdb.LmdbEnvironment.PartSize;
+import io.pbft.checkpoint.lmdb.LmdbEnvironment.Parts;
 import io.pbft.checkpoint.nodelog.Change;
 import io.pbft.checkpoint.nodelog.Cleaning;
 import io.pbft.checkpoint.nodelog.CorruptRecord;
@@ -14,37 +17,60 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Objects;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.lmdbjava.Txn;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Writes checkpoints. It appends the changed nodes to the log, and then commits the key index and the new root in one
- * transaction. A crash before that commit leaves only unreferenced blocks. Confined to the writer thread.
+ * transaction. A crash before that commit leaves only unreferenced blocks. If many keys were added or removed, the index
+ * changes in several transactions, which the next start completes after a crash; see {@link StateInstalls}. Confined to
+ * the writer thread.
  */
 final class CheckpointWriter {
+    private static final Logger LOG = LoggerFactory.getLogger(CheckpointWriter.class);
+
     /** LMDB buffers a transaction in native memory, so a large checkpoint commits its blocks in parts. */
     private static final PartSize PART = new PartSize(8 << 20, () -> {});
 
     /** An estimate of the log bytes that a change needs besides its key and value. */
     private static final int NODE_BYTES_PER_CHANGE = 700;
 
-    private record IndexChange(Bytes lmdbKey, @Nullable Bytes record) {}
+    /** A checkpoint that cleans appends up to this multiple of its changes. */
+    private static final int CLEANING_FACTOR = 4;
+
+    private record IndexChange(Bytes key, @Nullable Bytes record) {}
 
     private final LmdbEnvironment env;
     private final StateTables tables;
+    private final StateInstalls installs;
+    private final Reclaimer reclaimer;
+    private final long indexPartBytes;
     private final Consumer<Runnable> grow;
-    private final Runnable renewReader;
+
+    /** See {@link TreeUpdate#changedNodeBytes}. It is known only afterwards, so it paces the next checkpoint. */
+    private long lastNodeBytes;
 
     /**
+     * @param indexPartBytes the limit for the index pages changed in each transaction
      * @param grow enlarges the map while no read transaction is open
-     * @param renewReader moves the long-lived read transaction to the last commit
      */
-    CheckpointWriter(LmdbEnvironment env, StateTables tables, Consumer<Runnable> grow, Runnable renewReader) {
+    CheckpointWriter(
+            LmdbEnvironment env,
+            StateTables tables,
+            StateInstalls installs,
+            Reclaimer reclaimer,
+            long indexPartBytes,
+            Consumer<Runnable> grow) {
         this.env = env;
         this.tables = tables;
+        this.installs = installs;
+        this.reclaimer = reclaimer;
+        this.indexPartBytes = indexPartBytes;
         this.grow = grow;
-        this.renewReader = renewReader;
     }
 
     /**
@@ -55,62 +81,127 @@ final class CheckpointWriter {
      * @param onCorrupt receives corrupt records that the checkpoint did not need
      */
     Digest write(long seq, List<Change> changes, long firstKept, Consumer<CorruptRecord> onCorrupt) {
-        long changedBytes = changes.stream()
-                .mapToLong(change -> NODE_BYTES_PER_CHANGE + change.bytes())
-                .sum();
         Change.sort(changes);
-        if (changedBytes >= PART.bytes()) {
-            freePages(firstKept);
+        return new Write(seq, changes, firstKept, onCorrupt).run();
+    }
+
+    /** The writing of one checkpoint. */
+    private final class Write {
+        private final long seq;
+        private final List<Change> changes;
+        private final long firstKept;
+        private final Consumer<CorruptRecord> onCorrupt;
+        private final long changedBytes;
+
+        // The results of the last attempt to append.
+        private final List<IndexChange> keys = new ArrayList<>();
+        private long liveBytesAdded;
+        private @Nullable Versions next;
+
+        Write(long seq, List<Change> changes, long firstKept, Consumer<CorruptRecord> onCorrupt) {
+            this.seq = seq;
+            this.changes = changes;
+            this.firstKept = firstKept;
+            this.onCorrupt = onCorrupt;
+            this.changedBytes = changes.stream()
+                    .mapToLong(change -> NODE_BYTES_PER_CHANGE + change.bytes())
+                    .sum();
         }
-        Digest[] root = new Digest[1];
-        env.writeInParts(
-                PART,
-                parts -> {
-                    try (Txn<ByteBuffer> old = env.read()) {
-                        Versions before = tables.versions(old);
-                        Version next = update(parts, old, before.current(), seq, changes, changedBytes, onCorrupt);
-                        tables.putVersions(parts.txn(), before.from(firstKept).then(next));
-                        root[0] = next.root().digest();
-                    } catch (CorruptRecord corrupt) {
-                        throw env.damaged(corrupt.getMessage());
+
+        Digest run() {
+            long indexBytes = Math.min(env.read(tables::indexBytes), (long) changes.size() * Parts.PAGE_BYTES);
+            try {
+                reclaimer.prepare(firstKept, changedBytes + indexBytes);
+                append(reclaimer.spareBytes() > CLEANING_FACTOR * changedBytes + indexBytes);
+            } catch (StorageFailure failure) {
+                if (!FullDisk.caused(failure)) {
+                    throw failure;
+                }
+                LOG.warn("{}: the disk is full. Reclaiming space for checkpoint {}", env.data(), seq);
+                reclaimer.recover(firstKept, changedBytes + indexBytes, liveBytesAdded);
+                append(false);
+            }
+            Versions versions = Objects.requireNonNull(next);
+            if (!keysFitOneTransaction()) {
+                // A failed switch cannot be repeated while the replica runs.
+                reclaimer.useReserveIfShrinking(liveBytesAdded);
+                installs.switchInUse(parts -> {
+                    tables.putSwitching(parts.txn(), versions);
+                    for (IndexChange key : keys) {
+                        write(parts.txn(), key);
+                        parts.wrote(KeyIndex.pagesChanged(key.key()), 0);
                     }
-                },
-                grow);
-        return root[0];
-    }
+                    tables.putVersions(parts.txn(), versions);
+                    tables.deleteSwitching(parts.txn());
+                });
+            }
+            reclaimer.growReserve(changedBytes);
+            return versions.current().root().digest();
+        }
 
-    /**
-     * Makes all pages that earlier checkpoints no longer need available to the next one. LMDB reuses a page only two
-     * transactions after it was freed. Without these two commits, the file would have to be larger by the size of two
-     * checkpoints, and it never shrinks.
-     */
-    private void freePages(long firstKept) {
-        env.write(txn -> tables.putVersions(txn, tables.versions(txn).from(firstKept)), grow);
-        env.write(tables::touch, grow);
-        renewReader.run();
-    }
+        private boolean keysFitOneTransaction() {
+            long pages = keys.stream()
+                    .mapToLong(key -> KeyIndex.pagesChanged(key.key()))
+                    .sum();
+            return pages * Parts.PAGE_BYTES <= indexPartBytes;
+        }
 
-    private Version update(
-            LmdbEnvironment.Parts parts,
-            Txn<ByteBuffer> old,
-            Version before,
-            long seq,
-            List<Change> changes,
-            long changedBytes,
-            Consumer<CorruptRecord> onCorrupt) {
-        Cleaning cleaning = tables.log().cleaning(old, before.root(), before.liveBytes(), changedBytes);
-        List<IndexChange> keys = new ArrayList<>();
-        LogWriter log = new LogWriter(tables.log(), parts);
-        TreeUpdate update = new TreeUpdate(
-                tables.tree(old),
-                log,
-                cleaning,
-                KeyIndex.changes((key, record) -> keys.add(new IndexChange(key, record))),
-                onCorrupt);
-        NodeRef root = update.apply(before.root(), changes);
-        log.flush();
-        keys.sort(Comparator.comparing(IndexChange::lmdbKey));
-        keys.forEach(key -> tables.keys().write(parts.txn(), key.lmdbKey(), key.record(), false));
-        return new Version(seq, root, before.liveBytes() + update.liveBytesAdded());
+        private void write(Txn<ByteBuffer> txn, IndexChange key) {
+            tables.keys().write(txn, key.key(), key.record(), false);
+        }
+
+        /** Appends the new tree, and completes the checkpoint in the same transaction if its keys fit. */
+        private void append(boolean cleans) {
+            // Without separate transactions, the file would have to be larger by the size of two checkpoints.
+            boolean freesFirst = changedBytes >= PART.bytes();
+            if (freesFirst) {
+                reclaimer.free(txn -> reclaimer.discard(txn, firstKept, changedBytes));
+            }
+            env.writeInParts(
+                    PART,
+                    parts -> {
+                        if (!freesFirst) {
+                            reclaimer.discard(parts.txn(), firstKept, changedBytes);
+                        }
+                        Versions versions = update(parts, cleans);
+                        next = versions;
+                        if (keysFitOneTransaction()) {
+                            keys.forEach(key -> write(parts.txn(), key));
+                            tables.putVersions(parts.txn(), versions);
+                        }
+                    },
+                    grow);
+        }
+
+        private Versions update(Parts parts, boolean cleans) {
+            Versions retained = tables.versions(parts.txn());
+            Version before = retained.current();
+            Cleaning cleaning = cleans
+                    ? tables.log()
+                            .cleaning(parts.txn(), before.root(), retained.liveBytes(), changedBytes, lastNodeBytes)
+                    : Cleaning.NONE;
+            keys.clear();
+            try (Txn<ByteBuffer> old = env.read()) {
+                LogWriter log = new LogWriter(tables.log(), parts);
+                TreeUpdate update = new TreeUpdate(
+                        tables.tree(old),
+                        log,
+                        cleaning,
+                        KeyIndex.changes((key, record) -> keys.add(new IndexChange(key, record))),
+                        onCorrupt);
+                NodeRef root;
+                try {
+                    root = update.apply(before.root(), changes);
+                } finally {
+                    liveBytesAdded = update.liveBytesAdded();
+                }
+                log.flush();
+                lastNodeBytes = update.changedNodeBytes();
+                keys.sort(Comparator.comparing(IndexChange::key));
+                return retained.then(new Version(seq, root, before.liveBytes() + liveBytesAdded));
+            } catch (CorruptRecord corrupt) {
+                throw env.damaged(corrupt.getMessage());
+            }
+        }
     }
 }

@@ -112,15 +112,11 @@ final class DamagedRecords {
                     try (Txn<ByteBuffer> old = env.read()) {
                         StoredTree tree = tables.tree(old);
                         LogWriter log = new LogWriter(tables.log(), parts);
-                        List<Version> repaired = new ArrayList<>();
-                        for (Version version : tables.versions(old).all()) {
-                            NodeRef root = new TreeRepair(
-                                            tree, log, version.root(), child -> below.add(Place.of(child)))
-                                    .put(node.path(), node.content(), digest);
-                            repaired.add(new Version(version.seq(), root, version.liveBytes()));
-                        }
+                        Versions repaired = tables.versions(old)
+                                .withRoots(root -> new TreeRepair(tree, log, root, child -> below.add(Place.of(child)))
+                                        .put(node.path(), node.content(), digest));
                         log.flush();
-                        tables.putVersions(parts.txn(), new Versions(repaired));
+                        tables.putVersions(parts.txn(), repaired);
                     } catch (CorruptRecord corrupt) {
                         throw env.damaged(corrupt.getMessage());
                     }

@@ -114,6 +114,11 @@ final class KeyIndex {
         }
     }
 
+    /** Returns the approximate number of pages that writing a key changes. A long key has a record for each part. */
+    static int pagesChanged(Bytes key) {
+        return LongKeys.isLong(key) ? 2 + key.size() / LongKeys.PREFIX_BYTES : 1;
+    }
+
     private void put(Txn<ByteBuffer> txn, Bytes lmdbKey, Bytes record, PutFlags... flags) {
         table.reserve(txn, buffer.of(lmdbKey), record.size(), flags).put(record.asReadOnlyBuffer());
     }

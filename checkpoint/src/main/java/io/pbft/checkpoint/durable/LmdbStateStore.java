@@ -67,7 +67,7 @@ public final class LmdbStateStore implements StateStore {
 
     static final long MAP_BYTES = 64L << 30;
 
-    /** The approximate size of one install transaction, which LMDB buffers outside the Java heap. */
+    /** The approximate size of one transaction of an install or of the key index, which LMDB buffers outside the Java heap. */
     static final long PART_BYTES = 32L << 20;
 
     private final LmdbEnvironment env;
@@ -102,6 +102,7 @@ public final class LmdbStateStore implements StateStore {
     // Confined to the writer thread.
     private final StateTables writerTables;
     private final CheckpointWriter checkpoints;
+    private final Reclaimer reclaimer;
     private final DamagedRecords damaged;
     private final StagingArea staging;
     private final StateInstalls installs;
@@ -119,11 +120,12 @@ public final class LmdbStateStore implements StateStore {
         this.writer = new StateWriterThread(callbacks, onFailure);
         this.current = new CurrentVersion(databases);
         this.writerTables = new StateTables(databases);
-        this.checkpoints = new CheckpointWriter(env, writerTables, this::grow, current::renew);
+        this.reclaimer = new Reclaimer(env, writerTables, this::grow, current::renew);
         this.damaged = new DamagedRecords(env, writerTables, this::grow, current::renew);
         this.state = new Overlay(current);
         this.staging = new StagingArea(writer::submit, this::stage);
         this.installs = new StateInstalls(env, writerTables, part, this::grow, () -> pause.run());
+        this.checkpoints = new CheckpointWriter(env, writerTables, installs, reclaimer, part.bytes(), this::grow);
         this.scrub = new StateScrub(env, new StateTables(databases));
         current.renew();
         Versions found = current.read(View::versions);
@@ -158,6 +160,11 @@ public final class LmdbStateStore implements StateStore {
         }
     }
 
+    /** Releases part of the reserved space if the disk is full. Call this before anything writes to the directory. */
+    public static void makeRoomToStart(Path replica) {
+        new SpaceReserve(folder(replica)).releaseFirstIfDiskIsFull();
+    }
+
     /**
      * Quarantines the state, so that the replica starts with an empty one and fetches everything again. The copy is
      * retained alongside earlier copies until a later checkpoint is stable on this replica.
@@ -165,6 +172,7 @@ public final class LmdbStateStore implements StateStore {
      * @throws StorageFailure if the state cannot be moved
      */
     public static void putAside(Path replica) {
+        new SpaceReserve(folder(replica)).delete();
         Folders.putAside(folder(replica), "the state", file -> file.endsWith(LmdbEnvironment.DATA_FILE), null);
     }
 
@@ -274,7 +282,10 @@ public final class LmdbStateStore implements StateStore {
     @Override
     public void restore(StateNodes.Node node) {
         requireHealthy();
-        writer.submit(() -> damaged.putBack(node));
+        writer.submit(() -> {
+            reclaimer.discardSweep();
+            damaged.putBack(node);
+        });
     }
 
     @Override
@@ -556,11 +567,16 @@ public final class LmdbStateStore implements StateStore {
             boolean goesBack = holds(complete.seq(), complete.root());
             writer.submit(() -> {
                 CheckpointId target = new CheckpointId(complete.seq(), complete.root());
+                reclaimer.discardSweep();
+                long liveBefore = env.read(writerTables::versions).liveBytes();
                 boolean installed = goesBack ? installs.goBack(target) : installs.replace(target);
+                long workBytes = installs.bytesImported()
+                        + Math.max(
+                                0, liveBefore - env.read(writerTables::versions).liveBytes());
                 callbacks.execute(() -> {
                     if (!closed) {
                         if (installed) {
-                            makeCurrent(complete, goesBack);
+                            makeCurrent(complete, goesBack, workBytes);
                         } else if (goesBack) {
                             kept.replaced(seq());
                         }
@@ -572,11 +588,12 @@ public final class LmdbStateStore implements StateStore {
     }
 
     /** Switches reads to the installed state, which is now durable. Until this point, reads saw the old state. */
-    private void makeCurrent(TreeInstall installed, boolean wentBack) {
+    private void makeCurrent(TreeInstall installed, boolean wentBack, long workBytes) {
         current.renew();
         if (!wentBack) {
             // Earlier checkpoints diverge from the certified history or are far behind it.
             kept.replaced(installed.seq());
+            writer.submit(() -> reclaimer.afterInstall(workBytes));
         }
         state.clear();
         seqTaken = installed.seq();

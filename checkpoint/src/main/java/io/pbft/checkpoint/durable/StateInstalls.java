@@ -20,7 +20,6 @@ import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.LongFunction;
 import org.jspecify.annotations.Nullable;
-import org.lmdbjava.LmdbException;
 import org.lmdbjava.Txn;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -56,6 +55,8 @@ final class StateInstalls {
     /** The number of nodes in the last import, which predicts the work of the comparison. */
     private long nodesImported;
 
+    private long bytesImported;
+
     /**
      * Creates the installer.
      *
@@ -75,7 +76,7 @@ final class StateInstalls {
      * checkpoint that this replica announced. Returns false without changes if a required node is corrupt.
      */
     boolean goBack(CheckpointId id) {
-        Versions before = read(tables::versions);
+        Versions before = env.read(tables::versions);
         Version target = Objects.requireNonNull(before.find(id));
         try {
             switchInUse(before.current(), target.root(), 0, added -> before.then(target));
@@ -90,8 +91,8 @@ final class StateInstalls {
 
     /** Installs the staged state. Returns false without changes if staged content is corrupt. */
     boolean replace(CheckpointId id) {
-        Version before = read(tables::versions).current();
-        long staged = read(tables::staged);
+        Version before = env.read(tables::versions).current();
+        long staged = env.read(tables::staged);
         try {
             NodeRef root = importTree(before.root(), id.root(), txn -> {
                 progress.enter(0, staged);
@@ -106,7 +107,7 @@ final class StateInstalls {
             return true;
         } catch (TreeImport.SourceIncomplete e) {
             LOG.warn("{}: staged {}. Fetching it again. The disk may be failing", env.data(), e.getMessage());
-            discardAfter(read(tables::versions).lastAddress());
+            discardAfter(env.read(tables::versions).lastAddress());
             return false;
         } catch (CorruptRecord corrupt) {
             throw env.damaged(corrupt.getMessage());
@@ -118,6 +119,7 @@ final class StateInstalls {
     /** Appends a tree to the log. It shares subtrees with {@code local}, if that is not null. */
     NodeRef importTree(@Nullable NodeRef local, Digest root, Function<Txn<ByteBuffer>, TreeSource> source) {
         NodeRef[] imported = new NodeRef[1];
+        long bytesBefore = env.read(tables.log()::bytes);
         env.writeInParts(
                 part,
                 parts -> {
@@ -128,7 +130,13 @@ final class StateInstalls {
                     }
                 },
                 grow);
+        bytesImported = env.read(tables.log()::bytes) - bytesBefore;
         return imported[0];
+    }
+
+    /** Returns the size of the blocks that the last import appended. */
+    long bytesImported() {
+        return bytesImported;
     }
 
     /** Deletes the blocks that an unfinished import or checkpoint left, so that the next attempt reuses the space. */
@@ -142,11 +150,16 @@ final class StateInstalls {
     }
 
     private void switchInUse(Version from, NodeRef to, long nodes, LongFunction<Versions> versions) {
+        switchInUse(parts -> switchTo(parts, from, to, nodes, versions));
+    }
+
+    /** Runs the transactions of a switch while readers keep their view of the old state. */
+    void switchInUse(Consumer<LmdbEnvironment.Parts> work) {
         // Grow the map now. Growing it later would close the view of the old state, which is read until the end.
         env.reserve(SWITCH_GROWTH, grow);
-        env.writeInParts(part, parts -> switchTo(parts, from, to, nodes, versions), enlarge -> {
+        env.writeInParts(part, work, enlarge -> {
             throw new StorageFailure("the state " + env.data().toAbsolutePath()
-                    + " ran out of address space during an install. Restart the replica to resume it");
+                    + " ran out of address space while updating its key index. Restart the replica to resume");
         });
     }
 
@@ -166,7 +179,7 @@ final class StateInstalls {
 
     /** Collects the changes of the key index, and returns the growth of the live data. */
     long compare(@Nullable NodeRef from, NodeRef to, SortedChanges keys) {
-        return read(txn ->
+        return env.read(txn ->
                 new TreeDifference(tables.tree(txn), KeyIndex.changes(keys::add), this::worked).compare(from, to));
     }
 
@@ -176,7 +189,7 @@ final class StateInstalls {
         keys.forEach((key, record) -> {
             worked();
             tables.keys().write(parts.txn(), key, record, append);
-            parts.wrote(1, record == null ? 0 : record.size());
+            parts.wrote(KeyIndex.pagesChanged(key), 0);
         });
     }
 
@@ -192,27 +205,19 @@ final class StateInstalls {
 
     /** Completes a switch, or discards an import, that a crash interrupted. No read transaction may be open. */
     void finish() {
-        Optional<Versions> target = read(tables::switching);
+        Optional<Versions> target = env.read(tables::switching);
         try {
             if (target.isPresent()) {
-                Version from = read(tables::versions).current();
+                Version from = env.read(tables::versions).current();
                 Version to = target.get().current();
-                LOG.info("{}: resuming the interrupted install of checkpoint {}", env.data(), to.seq());
+                LOG.info("{}: resuming the interrupted switch to checkpoint {}", env.data(), to.seq());
                 env.writeInParts(part, parts -> switchTo(parts, from, to.root(), 0, added -> target.get()), grow);
             }
-            discardAfter(read(tables::versions).lastAddress());
+            discardAfter(env.read(tables::versions).lastAddress());
         } catch (CorruptRecord corrupt) {
             throw env.damaged(corrupt.getMessage());
         } finally {
             progress.none();
-        }
-    }
-
-    private <T> T read(Function<Txn<ByteBuffer>, T> reading) {
-        try (Txn<ByteBuffer> txn = env.read()) {
-            return reading.apply(txn);
-        } catch (LmdbException e) {
-            throw env.failed("cannot be read", e);
         }
     }
 

@@ -10,6 +10,7 @@ import io.pbft.checkpoint.nodelog.NodeRef;
 import io.pbft.checkpoint.nodelog.TreeDifference;
 import io.pbft.checkpoint.nodelog.TreeImport;
 import io.pbft.checkpoint.tree.CheckpointId;
+import io.pbft.checkpoint.tree.TreeSource;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
@@ -28,6 +29,12 @@ import org.slf4j.LoggerFactory;
 final class StateSetup {
     private static final Logger LOG = LoggerFactory.getLogger(StateSetup.class);
     private static final KeyChanges IGNORED = KeyIndex.changes((key, record) -> {});
+
+    /** Provides the content of the checkpoints to copy. */
+    interface Sources {
+        /** @param txn a read transaction of the file that receives the copy */
+        TreeSource of(CheckpointId id, Txn<ByteBuffer> txn);
+    }
 
     private final LmdbEnvironment env;
     private final StateTables tables;
@@ -56,9 +63,20 @@ final class StateSetup {
                 LOG.info("{}: converting the index of long keys", env.data());
                 env.writeInParts(part, setup.tables.keys()::convertHashedKeys, Runnable::run);
             }
+            StateCompaction.deleteUnfinished(env.folder());
             setup.installs.finish();
         }
         return databases;
+    }
+
+    /** Fills a new file with checkpoints from a different one. The last checkpoint becomes current. */
+    static void fill(LmdbEnvironment env, PartSize part, List<CheckpointId> checkpoints, Sources sources) {
+        StateSetup setup = new StateSetup(StateTables.Databases.open(env), part);
+        Versions versions = setup.copy(checkpoints, sources);
+        env.write(txn -> {
+            setup.tables.putVersions(txn, versions);
+            setup.tables.putFormat(txn);
+        });
     }
 
     private void create() {
@@ -82,7 +100,7 @@ final class StateSetup {
         installs.discardAfter(0);
         Versions versions;
         try {
-            versions = copy(old);
+            versions = copy(env.read(old::checkpoints), (id, txn) -> old.source(txn));
         } catch (StorageFailure failure) {
             // Return the space to the earlier release, which would never free it.
             try {
@@ -102,8 +120,8 @@ final class StateSetup {
     }
 
     /** Fills the log and the key index. */
-    private Versions copy(Format1State old) {
-        Versions versions = importAll(old);
+    private Versions copy(List<CheckpointId> checkpoints, Sources sources) {
+        Versions versions = importAll(checkpoints, sources);
         env.writeInParts(
                 part,
                 parts -> {
@@ -117,16 +135,12 @@ final class StateSetup {
         return versions;
     }
 
-    private Versions importAll(Format1State old) {
-        List<CheckpointId> checkpoints;
-        try (Txn<ByteBuffer> txn = env.read()) {
-            checkpoints = old.checkpoints(txn);
-        }
+    private Versions importAll(List<CheckpointId> checkpoints, Sources sources) {
         List<Version> versions = new ArrayList<>();
         for (int i = 0; i < checkpoints.size(); i++) {
             CheckpointId id = checkpoints.get(i);
             try {
-                versions.add(importOne(old, id, versions.isEmpty() ? null : versions.get(versions.size() - 1)));
+                versions.add(importOne(sources, id, versions.isEmpty() ? null : versions.get(versions.size() - 1)));
             } catch (TreeImport.SourceIncomplete e) {
                 if (i == checkpoints.size() - 1) {
                     throw env.damaged("checkpoint " + id.seq(), String.valueOf(e.getMessage()));
@@ -137,9 +151,9 @@ final class StateSetup {
         return new Versions(versions);
     }
 
-    private Version importOne(Format1State old, CheckpointId id, @Nullable Version previous) {
+    private Version importOne(Sources sources, CheckpointId id, @Nullable Version previous) {
         NodeRef local = previous == null ? null : previous.root();
-        NodeRef root = installs.importTree(local, id.root(), old::source);
+        NodeRef root = installs.importTree(local, id.root(), txn -> sources.of(id, txn));
         try (Txn<ByteBuffer> txn = env.read()) {
             long added = new TreeDifference(tables.tree(txn), IGNORED, () -> {}).compare(local, root);
             return new Version(id.seq(), root, added + (previous == null ? 0 : previous.liveBytes()));

@@ -94,6 +94,15 @@ final class StateTables {
         return keys;
     }
 
+    /** Returns the size of the pages in use, apart from a few for the metadata and LMDB's free list. */
+    long bytes(Txn<ByteBuffer> txn) {
+        return log.bytes(txn) + indexBytes(txn) + LmdbEnvironment.bytes(txn, databases.staging());
+    }
+
+    long indexBytes(Txn<ByteBuffer> txn) {
+        return LmdbEnvironment.bytes(txn, databases.keys());
+    }
+
     /** Returns a reader of the trees that a read-only transaction sees. */
     StoredTree tree(Txn<ByteBuffer> txn) {
         return new StoredTree(log, txn);

@@ -6,6 +6,7 @@ import io.pbft.crypto.Bytes;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -72,6 +73,23 @@ record Versions(List<Version> all) {
                         .filter(version -> version.seq() == seq)
                         .findFirst()
                         .orElse(null);
+    }
+
+    /** Returns the same checkpoints at new addresses. */
+    Versions withRoots(UnaryOperator<NodeRef> moved) {
+        return new Versions(all.stream()
+                .map(version -> new Version(version.seq(), moved.apply(version.root()), version.liveBytes()))
+                .toList());
+    }
+
+    /** Returns the live size of the largest checkpoint. Deleted data is not garbage until that checkpoint expires. */
+    long liveBytes() {
+        return all.stream().mapToLong(Version::liveBytes).max().orElseThrow();
+    }
+
+    /** Returns whether the current state, after this growth, is smaller than a retained one. */
+    boolean shrinks(long liveBytesAdded) {
+        return current().liveBytes() + liveBytesAdded < liveBytes();
     }
 
     long oldestBlock() {

@@ -33,6 +33,11 @@ public final class FullDisk {
                 .orElse("(" + reason + "); check free space, permissions and health of the disk, then start again");
     }
 
+    /** Returns whether a failure, whose message includes the {@link #advice}, was caused by a full disk. */
+    public static boolean caused(RuntimeException failure) {
+        return WORDS.matcher(String.valueOf(failure.getMessage())).find();
+    }
+
     private static Optional<String> seen(Path folder, String reason) {
         return WORDS.matcher(reason).find() ? Optional.of(reason) : probe(folder.resolve("probe"));
     }

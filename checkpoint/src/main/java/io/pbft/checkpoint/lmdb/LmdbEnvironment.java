@@ -12,12 +12,14 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.lmdbjava.Dbi;
 import org.lmdbjava.DbiFlags;
 import org.lmdbjava.Env;
 import org.lmdbjava.EnvFlags;
 import org.lmdbjava.LmdbException;
+import org.lmdbjava.Stat;
 import org.lmdbjava.Txn;
 
 /**
@@ -30,7 +32,7 @@ import org.lmdbjava.Txn;
  */
 public final class LmdbEnvironment implements AutoCloseable {
     public static final String DATA_FILE = "data.mdb";
-    private static final String LOCK_FILE = "lock.mdb";
+    public static final String LOCK_FILE = "lock.mdb";
 
     /** The size of the lock file for LMDB's default number of readers. */
     private static final int LOCK_FILE_BYTES = 8192;
@@ -195,6 +197,25 @@ public final class LmdbEnvironment implements AutoCloseable {
         }
     }
 
+    /** Runs {@code reading} in a new read transaction. */
+    public <T> T read(Function<Txn<ByteBuffer>, T> reading) {
+        try (Txn<ByteBuffer> txn = read()) {
+            return reading.apply(txn);
+        } catch (LmdbException e) {
+            throw failed("cannot be read", e);
+        }
+    }
+
+    /** Returns the size of a table's pages. */
+    public static long bytes(Txn<ByteBuffer> txn, Dbi<ByteBuffer> table) {
+        Stat stat = table.stat(txn);
+        return (stat.branchPages + stat.leafPages + stat.overflowPages) * stat.pageSize;
+    }
+
+    public long fileBytes() {
+        return data().toFile().length();
+    }
+
     /** Calls {@link #write(Consumer, Consumer)} for a caller that has no open read transaction. */
     public void write(Consumer<Txn<ByteBuffer>> work) {
         write(work, Runnable::run);
@@ -236,7 +257,7 @@ public final class LmdbEnvironment implements AutoCloseable {
     /** A sequence of write transactions. */
     public final class Parts {
         /** Each changed record may dirty one page. */
-        private static final int PAGE_BYTES = 4096;
+        public static final int PAGE_BYTES = 4096;
 
         private final PartSize size;
         private Txn<ByteBuffer> txn = env.txnWrite();

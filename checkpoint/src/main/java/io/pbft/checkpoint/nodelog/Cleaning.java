@@ -16,8 +16,8 @@ public record Cleaning(long requiredBefore, long preferredBefore) {
     private static final int LOG_PERCENT = 180;
 
     /**
-     * Beyond this size, each checkpoint frees half of the excess. That bounds the log if changes write far more than
-     * their own size, as small changes to leaves with long keys do.
+     * Beyond this size, the pace follows the complete size of the changed nodes. That bounds the log if changes write far
+     * more than their own size, as small changes to leaves with long keys do.
      */
     private static final int LOG_PERCENT_MAX = 250;
 
@@ -30,9 +30,36 @@ public record Cleaning(long requiredBefore, long preferredBefore) {
     /** The oldest quarter of the log counts as due soon. */
     private static final int SOON_DIVISOR = 4;
 
-    static long bytesToFree(long logBytes, long liveBytes, long changedBytes) {
-        long paced = Math.min(logBytes - liveBytes * LOG_PERCENT / 100 - SLACK_BYTES, PACE * changedBytes);
-        return Math.max(paced, (logBytes - liveBytes * LOG_PERCENT_MAX / 100 - SLACK_BYTES) / 2);
+    /** A link stores the age of its subtree in 31 bits, so older blocks must move even if the log is small. */
+    private static final long AGE_BLOCKS_MAX = 1L << 30;
+
+    /** Moves nothing. */
+    public static final Cleaning NONE = new Cleaning(0, 0);
+
+    /** Returns whether the log is too large for its live data. */
+    public static boolean isDue(long logBytes, long liveBytes) {
+        return excess(logBytes, liveBytes, LOG_PERCENT) > 0;
+    }
+
+    private static long excess(long logBytes, long liveBytes, int percent) {
+        return logBytes - liveBytes * percent / 100 - SLACK_BYTES;
+    }
+
+    /**
+     * Returns the size of the oldest blocks to free, which is at most a small multiple of the work.
+     *
+     * @param changedBytes an estimate of the bytes that the changes append
+     * @param nodeBytes the complete size of the nodes that the previous checkpoint changed
+     */
+    public static long bytesToFree(long logBytes, long liveBytes, long changedBytes, long nodeBytes) {
+        return Math.max(
+                Math.min(excess(logBytes, liveBytes, LOG_PERCENT), PACE * changedBytes),
+                Math.min(excess(logBytes, liveBytes, LOG_PERCENT_MAX), PACE * nodeBytes));
+    }
+
+    /** Returns the size of the oldest blocks to free because of their age, which is counted in blocks. */
+    static long bytesToRenew(long age, long changedBytes) {
+        return age > AGE_BLOCKS_MAX ? PACE * changedBytes : 0;
     }
 
     static Cleaning upTo(long block, long nextBlock) {

@@ -6,9 +6,9 @@ import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
 import org.lmdbjava.Cursor;
 import org.lmdbjava.Dbi;
+import org.lmdbjava.GetOp;
 import org.lmdbjava.PutFlags;
 import org.lmdbjava.SeekOp;
-import org.lmdbjava.Stat;
 import org.lmdbjava.Txn;
 
 /**
@@ -17,7 +17,8 @@ import org.lmdbjava.Txn;
  * <p>A block has at most 64 KiB, unless it holds one larger record. LMDB stores it in consecutive pages and never
  * rewrites it, so the bytes written follow the size of the records and not the number of changed keys. The
  * <em>address</em> of a record is its block number followed by a 16-bit offset. Keeping the log in LMDB makes a
- * checkpoint atomic, and protects readers in other processes from the reuse of space.
+ * checkpoint atomic, and protects readers in other processes from the reuse of space. Block numbers have gaps,
+ * because a {@link BlockSweep} deletes unused blocks anywhere.
  */
 public final class NodeLog {
     /** With LMDB's header, a full block fills its pages exactly. */
@@ -93,23 +94,52 @@ public final class NodeLog {
         return dropped;
     }
 
-    /** Decides what a checkpoint with about {@code changedBytes} of new records should move; see {@link Cleaning}. */
-    public Cleaning cleaning(Txn<ByteBuffer> txn, NodeRef root, long liveBytes, long changedBytes) {
-        Stat stat = table.stat(txn);
-        long logBytes = (stat.leafPages + stat.overflowPages) * stat.pageSize;
-        long end = root.oldestBlock();
+    /** Returns the first existing block at or after {@code block}, or {@code block} if there is none. */
+    long firstBlockFrom(Txn<ByteBuffer> txn, long block) {
         try (Cursor<ByteBuffer> cursor = table.openCursor(txn)) {
-            boolean found = cursor.seek(SeekOp.MDB_FIRST);
-            // Only earlier checkpoints need these blocks.
-            for (; found && cursor.key().getLong(0) < root.oldestBlock(); found = cursor.next()) {
-                logBytes -= cursor.val().remaining();
-            }
-            long left = Cleaning.bytesToFree(logBytes, liveBytes, changedBytes);
-            for (; found && left > 0; found = cursor.next()) {
+            return cursor.get(key(block), GetOp.MDB_SET_RANGE) ? cursor.key().getLong(0) : block;
+        }
+    }
+
+    void drop(Txn<ByteBuffer> txn, long block) {
+        table.delete(txn, key(block));
+    }
+
+    /** Returns the size of the log's pages. */
+    public long bytes(Txn<ByteBuffer> txn) {
+        return LmdbEnvironment.bytes(txn, table);
+    }
+
+    /** Returns the number that follows about {@code bytes} of blocks, counted from the block {@code first}. */
+    public long blockAfter(Txn<ByteBuffer> txn, long first, long bytes) {
+        long end = first;
+        try (Cursor<ByteBuffer> cursor = table.openCursor(txn)) {
+            long left = bytes;
+            for (boolean found = cursor.get(key(first), GetOp.MDB_SET_RANGE);
+                    found && left > 0;
+                    found = cursor.next()) {
                 left -= cursor.val().remaining();
                 end = cursor.key().getLong(0) + 1;
             }
         }
-        return Cleaning.upTo(end, nextBlock(txn));
+        return end;
+    }
+
+    /** Selects the blocks that the next checkpoint cleans. See {@link Cleaning#bytesToFree} for the sizes. */
+    public Cleaning cleaning(Txn<ByteBuffer> txn, NodeRef root, long liveBytes, long changedBytes, long nodeBytes) {
+        long logBytes = bytes(txn);
+        try (Cursor<ByteBuffer> cursor = table.openCursor(txn)) {
+            // Only earlier checkpoints need these blocks.
+            for (boolean found = cursor.seek(SeekOp.MDB_FIRST);
+                    found && cursor.key().getLong(0) < root.oldestBlock();
+                    found = cursor.next()) {
+                logBytes -= cursor.val().remaining();
+            }
+        }
+        long next = nextBlock(txn);
+        long bytes = Math.max(
+                Cleaning.bytesToFree(logBytes, liveBytes, changedBytes, nodeBytes),
+                Cleaning.bytesToRenew(next - root.oldestBlock(), changedBytes));
+        return Cleaning.upTo(blockAfter(txn, root.oldestBlock(), bytes), next);
     }
 }

@@ -30,6 +30,7 @@ public final class TreeUpdate {
     private final Consumer<CorruptRecord> onCorrupt;
     private final byte[] path = new byte[2 * Digest.SIZE];
     private long liveBytesAdded;
+    private long changedNodeBytes;
 
     /** @param onCorrupt receives corrupt records that cleaning left in place. Other corruption fails the update */
     public TreeUpdate(
@@ -50,6 +51,11 @@ public final class TreeUpdate {
     /** Returns by how much the complete records of the new tree are larger than those of the old one. */
     public long liveBytesAdded() {
         return liveBytesAdded;
+    }
+
+    /** Returns the complete size of the nodes that had changes below them. */
+    public long changedNodeBytes() {
+        return changedNodeBytes;
     }
 
     /** Returns the replacement of a subtree, or null if it stays. Records in blocks before {@code moveBefore} move. */
@@ -76,6 +82,7 @@ public final class TreeUpdate {
             return null;
         }
         liveBytesAdded -= ref == null ? 0 : node.liveBytes();
+        changedNodeBytes += changes.isEmpty() ? 0 : node.body().length;
         boolean patchable = base != null && NodeLog.block(base.address()) >= cleaning.preferredBefore();
         return new Draft(updated == null ? node : updated, patchable ? base : null);
     }

@@ -232,6 +232,30 @@ class InstallCrashTest {
         assertThat(cutEverywhere(3, 5)).isEqualTo(3);
     }
 
+    /** A checkpoint that changes many keys switches the index like an install. */
+    @Test
+    void checkpointWithManyKeysResumesAfterEachTransaction() throws Exception {
+        put(source.state(), 50, 150, 1);
+        source.checkpoint(SEQ, Map.of(), root -> target = root);
+        int parts = 0;
+        do {
+            localWith(100);
+            try (LmdbStateStore store = open()) {
+                put(store.state(), 100, 150, 1);
+                for (int i = 0; i < 50; i++) {
+                    store.state().delete(Bytes.utf8("key " + i));
+                }
+                failures.clear();
+                partsLeft = ++parts;
+                store.checkpoint(SEQ, Map.of(), root -> {});
+                callbacks.take().run();
+                partsLeft = Integer.MAX_VALUE;
+            }
+            assertWhole();
+        } while (!failures.isEmpty());
+        assertThat(parts).isGreaterThan(3);
+    }
+
     /** The key index matches neither tree between two transactions, which the scrub must not report as corruption. */
     @Test
     void scrubDuringInstallFindsNoCorruption() throws Exception {

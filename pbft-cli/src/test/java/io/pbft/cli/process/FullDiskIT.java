@@ -2,6 +2,7 @@ package io.pbft.cli.process;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.pbft.cli.CommandRun;
 import io.pbft.cli.PbftProcess;
 import io.pbft.cli.support.Exit;
 import io.pbft.client.PbftClient;
@@ -96,9 +97,9 @@ class FullDiskIT {
     }
 
     /** Moves the replica's directory onto a separate file system. */
-    private void mountUnderReplica(String... how) throws Exception {
-        Path folder = cluster.folder(ID);
-        Path away = temp.resolve("away");
+    private void mountUnderReplica(int id, String... how) throws Exception {
+        Path folder = cluster.folder(id);
+        Path away = temp.resolve("away-" + id);
         Files.move(folder, away);
         mount(folder, how);
         try (Stream<Path> files = Files.list(away)) {
@@ -147,7 +148,7 @@ class FullDiskIT {
     @Test
     void replicaHaltsOnAFullOrReadOnlyDiskAndRecovers() throws Exception {
         Path folder = cluster.folder(ID);
-        mountUnderReplica("-t", "tmpfs", "-o", "size=8m", "tmpfs");
+        mountUnderReplica(ID, "-t", "tmpfs", "-o", "size=8m", "tmpfs");
         cluster.start(0, 1, 2, ID);
         write(VALUES);
         assertHalted("\\(No space left on device\\): its disk is full, or its quota used up. Make room there");
@@ -166,6 +167,38 @@ class FullDiskIT {
         assertWorksAgain();
     }
 
+    @Test
+    void clusterDeletesDataOnFullDisksAndReturnsTheSpace() throws Exception {
+        for (int id = 0; id <= ID; id++) {
+            mountUnderReplica(id, "-t", "tmpfs", "-o", "size=200m", "tmpfs");
+        }
+        cluster.start(0, 1, 2, ID);
+        write(2 * VALUES);
+        cluster.kill(0, 1, 2, ID);
+        for (int id = 0; id <= ID; id++) {
+            fill(cluster.folder(id));
+        }
+
+        cluster.start(0, 1, 2, ID);
+        for (int i = VALUES / 4; i < 2 * VALUES; i++) {
+            service.delete(Bytes.utf8("k" + i));
+        }
+        for (int i = 0; i < VALUES; i++) {
+            service.increment(Bytes.utf8("counter"), 1);
+        }
+        for (int id = 1; id <= ID; id++) {
+            cluster.awaitCaughtUp(id, 0);
+        }
+
+        cluster.stop(ID);
+        Path state = cluster.folder(ID).resolve("state/data.mdb");
+        long before = Files.size(state);
+        CommandRun compact = CommandRun.of("compact", "--dir", temp.resolve("cluster"), "--id", ID);
+        assertThat(compact.exit()).as(compact.err()).isZero();
+        assertThat(Files.size(state)).isLessThan(before / 4);
+        assertWorksAgain();
+    }
+
     /** The backing device is full, so writes reach the page cache but fsync fails. */
     @Test
     void replicaHaltsOnAFailedSyncAndRecovers() throws Exception {
@@ -176,7 +209,7 @@ class FullDiskIT {
         assertThat(run(List.of("truncate", "-s", "400m", image.toString()))).isTrue();
         assertThat(run(List.of("/sbin/mkfs.ext4", "-q", "-F", "-O", "^has_journal", image.toString())))
                 .isTrue();
-        mountUnderReplica("-o", "loop,errors=continue", image.toString());
+        mountUnderReplica(ID, "-o", "loop,errors=continue", image.toString());
         cluster.start(0, 1, 2, ID);
         write(VALUES);
         // The kernel may report either an I/O error or a lack of space.

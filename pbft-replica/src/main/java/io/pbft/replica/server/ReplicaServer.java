@@ -2,6 +2,7 @@ package io.pbft.replica.server;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.pbft.checkpoint.StorageFailure;
+import io.pbft.checkpoint.durable.LmdbStateStore;
 import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.KeyFiles;
 import io.pbft.protocol.ClusterConfig;
@@ -81,6 +82,7 @@ public final class ReplicaServer implements AutoCloseable {
      */
     public static ReplicaServer start(
             ClusterConfig config, int id, Path folder, StateMachine stateMachine, ServerOptions options) {
+        LmdbStateStore.makeRoomToStart(folder);
         Storage storage = Storage.onDisk(options.verifierThreads() > 0);
         return start(config, id, new ReplicaFolder(folder), stateMachine, options, storage);
     }

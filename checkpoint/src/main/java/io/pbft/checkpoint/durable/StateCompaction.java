@@ -1,0 +1,152 @@
+package io.pbft.checkpoint.durable;
+
+import io.pbft.checkpoint.StorageFailure;
+import io.pbft.checkpoint.io.Folders;
+import io.pbft.checkpoint.io.IoErrors;
+import io.pbft.checkpoint.lmdb.LmdbEnvironment;
+import io.pbft.checkpoint.lmdb.LmdbEnvironment.PartSize;
+import io.pbft.checkpoint.nodelog.StoredTree;
+import io.pbft.checkpoint.tree.CheckpointId;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.nio.file.attribute.UserPrincipal;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import org.lmdbjava.Txn;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Returns the unused space of a stopped replica's state file to the file system. It copies the retained checkpoints to
+ * a new file, verifies that file and renames it over the old one. A crash therefore leaves one of two complete files.
+ */
+public final class StateCompaction {
+    private static final Logger LOG = LoggerFactory.getLogger(StateCompaction.class);
+
+    /** The subdirectory of the state in which the new file is built. */
+    static final String FOLDER = "compacting";
+
+    private static final String WHAT = "the state";
+
+    /** The sizes of the state file, and the current checkpoint, which is unchanged. */
+    public record Result(long bytesBefore, long bytesAfter, long seq, long entries) {}
+
+    private StateCompaction() {}
+
+    /**
+     * Compacts the state in a replica's data directory.
+     *
+     * @throws StorageFailure if the state is missing, in use or corrupt, or if the disk has no space for the copy
+     */
+    public static Result run(Path replica) {
+        return run(replica, new PartSize(LmdbStateStore.PART_BYTES, () -> {}));
+    }
+
+    static Result run(Path replica, PartSize part) {
+        Path folder = LmdbStateStore.folder(replica);
+        if (!Files.exists(folder.resolve(LmdbEnvironment.DATA_FILE))) {
+            throw new StorageFailure("cannot compact " + folder.toAbsolutePath()
+                    + ", because it contains no state. Run this on the replica's machine, as the replica's user");
+        }
+        StateCheck check = new StateCheck();
+        try (LmdbEnvironment old = open(folder, check)) {
+            if (!StateTables.format(old).equals(Optional.of(StateTables.FORMAT_VERSION))) {
+                throw new StorageFailure("cannot compact " + folder.toAbsolutePath()
+                        + ", because an earlier release wrote it. Start the replica once with this release, and retry");
+            }
+            StateTables tables = new StateTables(StateSetup.prepare(old, check, part));
+            long bytesBefore = old.fileBytes();
+            try {
+                requireOwner(old);
+                requireSpace(old, tables);
+                copy(old, tables, part);
+                replace(old);
+            } finally {
+                deleteUnfinished(folder);
+            }
+            return new Result(bytesBefore, old.fileBytes(), check.seq(), check.entries());
+        }
+    }
+
+    private static LmdbEnvironment open(Path folder, StateCheck check) {
+        return LmdbEnvironment.open(folder, WHAT, LmdbStateStore.MAP_BYTES, StateTables.TABLES_MAX, check);
+    }
+
+    /** The replica could not open a file that a different user created. */
+    private static void requireOwner(LmdbEnvironment old) {
+        String action = "cannot compact " + old.folder().toAbsolutePath();
+        try {
+            UserPrincipal owner = Files.getOwner(old.data());
+            if (!owner.equals(Files.getOwner(Files.createDirectory(old.file(FOLDER))))) {
+                throw new StorageFailure(
+                        action + ", because it belongs to the user " + owner.getName() + ". Run this as that user");
+            }
+        } catch (IOException e) {
+            throw new StorageFailure(action + " (" + IoErrors.reason(e) + "). Check its permissions and free space", e);
+        }
+    }
+
+    /** The estimate omits the differences between the checkpoints, so the copy can still fail for lack of space. */
+    private static void requireSpace(LmdbEnvironment old, StateTables tables) {
+        long needed = old.read(txn -> tables.versions(txn).liveBytes() + tables.indexBytes(txn));
+        SpaceReserve reserve = new SpaceReserve(old.folder());
+        long available = reserve.freeBytes() + reserve.bytes();
+        if (available < needed) {
+            throw new StorageFailure("cannot compact " + old.folder().toAbsolutePath()
+                    + ", because the copy needs about "
+                    + Math.floorDiv(needed + (1 << 20) - 1, 1 << 20) + " MiB and its disk has only " + (available >> 20)
+                    + " MiB available. The state is unchanged. Free some space or enlarge the disk, and retry");
+        }
+        // The replica creates a reserve that suits the new size.
+        reserve.delete();
+    }
+
+    private static void copy(LmdbEnvironment old, StateTables tables, PartSize part) {
+        Path target = old.file(FOLDER);
+        try (LmdbEnvironment fresh = open(target, new StateCheck());
+                Txn<ByteBuffer> txn = old.read()) {
+            Versions versions = tables.versions(txn);
+            StoredTree tree = tables.tree(txn);
+            List<CheckpointId> ids = versions.all().stream().map(Version::id).toList();
+            StateSetup.fill(
+                    fresh,
+                    part,
+                    ids,
+                    (id, unused) -> tree.source(
+                            Objects.requireNonNull(versions.find(id)).root()));
+        }
+        StateCheck check = new StateCheck();
+        try (LmdbEnvironment fresh = open(target, check)) {
+            check.verifyTree(StateTables.Databases.open(fresh));
+        }
+    }
+
+    /** Runs while the old environment still locks the directory. */
+    private static void replace(LmdbEnvironment old) {
+        try {
+            // A backup may still be reading the old file, and would keep that file's transaction ID in the lock file.
+            for (String name : List.of(LmdbEnvironment.LOCK_FILE, LmdbEnvironment.DATA_FILE)) {
+                Files.move(old.file(FOLDER).resolve(name), old.file(name), StandardCopyOption.ATOMIC_MOVE);
+            }
+            Folders.forceFolder(old.folder());
+        } catch (IOException e) {
+            throw new StorageFailure(
+                    "cannot replace " + old.data().toAbsolutePath() + " with its compacted copy (" + IoErrors.reason(e)
+                            + "). No data is lost. Check the permissions and the health of the disk, and retry",
+                    e);
+        }
+    }
+
+    /** Deletes the remains of a compaction. The caller must have locked the state. */
+    static void deleteUnfinished(Path folder) {
+        try {
+            Folders.delete(folder.resolve(FOLDER));
+        } catch (IOException e) {
+            LOG.warn("Cannot delete {} ({}). Delete it by hand", folder.resolve(FOLDER), IoErrors.reason(e));
+        }
+    }
+}

@@ -1,0 +1,69 @@
+package io.pbft.checkpoint.nodelog;
+
+import io.pbft.checkpoint.tree.StateTree;
+import io.pbft.crypto.Bytes;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Moves several trees out of the oldest blocks without changing their content. Records that the trees share are moved
+ * once. If these are all retained trees, the blocks can be deleted immediately, whereas the blocks that a {@link
+ * TreeUpdate} leaves remain until the earlier checkpoints expire. Corrupt records stay in place. Single use.
+ */
+public final class TreeMove {
+    private final StoredTree tree;
+    private final LogWriter log;
+    private final long before;
+    private final Map<NodeRef, NodeRef> nodes = new HashMap<>();
+    private final Map<Long, Long> values = new HashMap<>();
+
+    /** @param before the first block whose records stay */
+    public TreeMove(StoredTree tree, LogWriter log, long before) {
+        this.tree = tree;
+        this.log = log;
+        this.before = before;
+    }
+
+    /** Returns the new location of a subtree. */
+    public NodeRef move(NodeRef ref) {
+        NodeRef known = ref.oldestBlock() >= before ? ref : nodes.get(ref);
+        if (known != null) {
+            return known;
+        }
+        StoredNode node = tree.log().node(ref.address(), ref.digest());
+        if (node == null) {
+            return ref;
+        }
+        StoredNode.Base base = Objects.requireNonNull(node.base());
+        NodeRef moved = log.append(
+                node.isLeaf() ? moveValues(node) : moveChildren(node),
+                NodeLog.block(base.address()) >= before ? base : null);
+        nodes.put(ref, moved);
+        return moved;
+    }
+
+    private StoredNode moveChildren(StoredNode node) {
+        @Nullable NodeRef[] children = new NodeRef[StateTree.FANOUT];
+        for (int step = 0; step < StateTree.FANOUT; step++) {
+            NodeRef child = node.child(step);
+            children[step] = child == null ? null : move(child);
+        }
+        return StoredNode.inner(children);
+    }
+
+    private StoredNode moveValues(StoredNode leaf) {
+        List<LeafItem> items = leaf.items();
+        items.replaceAll(item -> item.isLarge() && NodeLog.block(item.valueAddress()) < before
+                ? item.at(values.computeIfAbsent(item.valueAddress(), address -> moveValue(item)))
+                : item);
+        return StoredNode.leaf(items);
+    }
+
+    private long moveValue(LeafItem item) {
+        Bytes value = tree.log().value(item.valueAddress(), item.valueDigest());
+        return value == null ? item.valueAddress() : log.appendValue(value, item.valueDigest());
+    }
+}

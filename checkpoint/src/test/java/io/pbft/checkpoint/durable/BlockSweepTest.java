@@ -1,0 +1,118 @@
+package io.pbft.checkpoint.durable;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.pbft.checkpoint.lmdb.LmdbEnvironment;
+import io.pbft.checkpoint.lmdb.LmdbEnvironment.PartSize;
+import io.pbft.checkpoint.nodelog.BlockSweep;
+import io.pbft.checkpoint.nodelog.Change;
+import io.pbft.checkpoint.nodelog.NodeRef;
+import io.pbft.checkpoint.nodelog.TreeScan;
+import io.pbft.checkpoint.tree.StateTree;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Random;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Tests that a sweep deletes no block that a retained checkpoint needs. */
+class BlockSweepTest {
+    @TempDir
+    private Path folder;
+
+    private LmdbEnvironment env;
+    private StateTables tables;
+    private CheckpointWriter writer;
+    private long seq;
+
+    @BeforeEach
+    void open() {
+        StateCheck check = new StateCheck();
+        PartSize part = new PartSize(LmdbStateStore.PART_BYTES, () -> {});
+        env = LmdbEnvironment.open(folder, "the state", 1 << 30, StateTables.TABLES_MAX, check);
+        tables = new StateTables(StateSetup.prepare(env, check, part));
+        writer = new CheckpointWriter(
+                env,
+                tables,
+                new StateInstalls(env, tables, part, Runnable::run, () -> {}),
+                new Reclaimer(env, tables, Runnable::run, () -> {}),
+                part.bytes(),
+                Runnable::run);
+    }
+
+    @AfterEach
+    void close() {
+        env.close();
+    }
+
+    /** Changes so few keys that most blocks hold a single used record. The last three checkpoints are retained. */
+    private void checkpoint(Random random, int deletePercent) {
+        List<Change> changes = new ArrayList<>();
+        random.ints(0, 60).distinct().limit(1 + random.nextInt(4)).forEach(key -> {
+            Bytes value = BulkLoad.value(random, random.nextBoolean() ? 100 : 400);
+            changes.add(new Change(
+                    StateTree.APPLICATION, BulkLoad.key(key), random.nextInt(100) < deletePercent ? null : value));
+        });
+        seq++;
+        writer.write(seq, changes, seq - 2, corrupt -> {
+            throw corrupt;
+        });
+    }
+
+    private List<NodeRef> roots() {
+        return env.read(tables::versions).all().stream().map(Version::root).toList();
+    }
+
+    private void advance(BlockSweep sweep, List<NodeRef> roots, long bytes) {
+        env.write(txn -> env.read(old -> sweep.advance(tables.tree(old), roots, tables.log(), txn, bytes)));
+    }
+
+    private BlockSweep newSweep() {
+        return new BlockSweep(env.read(tables::versions).lastAddress());
+    }
+
+    /** The root splits and collapses repeatedly, so values change their paths during a sweep. */
+    @ParameterizedTest
+    @ValueSource(longs = {1, 2, 3})
+    void smallStepsBetweenCheckpointsKeepEveryRetainedTree(long seed) {
+        Random random = new Random(seed);
+        BlockSweep sweep = newSweep();
+        int sweeps = 0;
+        for (int round = 0; round < 200; round++) {
+            checkpoint(random, round / 25 % 2 == 0 ? 50 : 95);
+            advance(sweep, roots(), random.nextInt(6_000));
+            if (sweep.isDone()) {
+                sweeps++;
+                sweep = newSweep();
+            }
+            for (NodeRef root : roots()) {
+                env.read(txn -> new TreeScan(tables.tree(txn), key -> {}, corrupt -> {
+                            throw corrupt;
+                        })
+                        .run(root, Bytes.EMPTY, Long.MAX_VALUE));
+            }
+        }
+        assertThat(sweeps).isGreaterThan(10);
+    }
+
+    @Test
+    void unreadableNodeEndsTheSweepWithoutDeleting() {
+        Random random = new Random(1);
+        for (int round = 0; round < 20; round++) {
+            checkpoint(random, 0);
+        }
+        long before = env.read(tables.log()::bytes);
+        NodeRef root = roots().get(0);
+        BlockSweep sweep = newSweep();
+        advance(sweep, List.of(new NodeRef(root.address(), root.oldestBlock(), 1, Digest.ZERO)), Long.MAX_VALUE);
+        assertThat(sweep.isDone()).isTrue();
+        assertThat(env.read(tables.log()::bytes)).isEqualTo(before);
+    }
+}
