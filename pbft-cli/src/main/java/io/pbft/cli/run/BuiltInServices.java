@@ -30,7 +30,7 @@ public final class BuiltInServices {
     /** Like {@link #of(ClusterConfig)}, with a different implementation of the guest service for fault injection. */
     public static Services of(ClusterConfig cluster, Function<KernelVersion, StateMachine> guests) {
         return Services.of(new KvStateMachine())
-                .with(TreeRequest.SERVICE, new TreeMachine())
+                .with(TreeRequest.SERVICE, treeVersions(cluster))
                 .with(EtcdMachine.SERVICE, etcd(cluster))
                 .with(GuestRequest.SERVICE, guestVersions(cluster, guests));
     }
@@ -51,6 +51,16 @@ public final class BuiltInServices {
                 ? Releases.of(EtcdMachine.SERVICE, 3, new EtcdMachine())
                 : added(cluster, 1, EtcdMachine.SERVICE, EtcdMachine.version2())
                         .with(3, new EtcdMachine(), state -> {});
+    }
+
+    /**
+     * In a cluster of generation 2 or later, version 1 already behaves like version 2. Such a cluster cannot omit version
+     * 1, because an imported or restored tree may have no version.
+     */
+    private static Releases treeVersions(ClusterConfig cluster) {
+        TreeMachine latest = TreeMachine.version2();
+        TreeMachine initial = ClusterIds.generation(cluster.clusterId()) >= 2 ? latest : new TreeMachine();
+        return Releases.of(TreeRequest.SERVICE, 1, initial).with(2, latest, state -> {});
     }
 
     /**

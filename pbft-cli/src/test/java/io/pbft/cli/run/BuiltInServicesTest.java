@@ -22,8 +22,18 @@ import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.VersionedService;
 import io.pbft.replica.server.NewCluster;
+import io.pbft.replica.service.Services;
+import io.pbft.zookeeper.tree.Acl;
+import io.pbft.zookeeper.tree.Sessions;
+import io.pbft.zookeeper.tree.TreeEvent;
+import io.pbft.zookeeper.tree.TreeMachine;
+import io.pbft.zookeeper.tree.TreeRequest;
+import io.pbft.zookeeper.tree.TreeResult;
+import io.pbft.zookeeper.tree.Write;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Optional;
+import java.util.function.BiFunction;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -95,6 +105,45 @@ class BuiltInServicesTest {
         public Bytes query(Operation operation, StateView state) {
             return Bytes.utf8(kernel.name());
         }
+    }
+
+    @Test
+    void olderClusterKeepsTheTreeOfRelease030UntilItIsActivated() {
+        byte[] id = created.clusterId().toBytes().toByteArray();
+        id[Digest.SIZE - 1] = 1;
+        StateMachine machine = BuiltInServices.of(new ClusterConfig(
+                Digest.copyOf(id, 0, Digest.SIZE), created.replicas(), created.clients(), created.parameters()));
+        State released = new MemoryStateStore(new MemoryStateStore.Disk()).state();
+        assertThat(ttlNodeOutlivesAHeartbeat(machine, state, "/a")).isFalse();
+        ttlNodeOutlivesAHeartbeat(Services.of(machine).with(TreeRequest.SERVICE, new TreeMachine()), released, "/a");
+        assertThat(state.scan(Bytes.EMPTY, Bytes.EMPTY, 100)).isEqualTo(released.scan(Bytes.EMPTY, Bytes.EMPTY, 100));
+
+        VersionedService.find(machine, TreeRequest.SERVICE).activation().activate(1, 2, state);
+        assertThat(ttlNodeOutlivesAHeartbeat(machine, state, "/b")).isTrue();
+        // A restore gives either state the ID of a new cluster.
+        assertThat(ttlNodeOutlivesAHeartbeat(BuiltInServices.of(created), state, "/c"))
+                .isTrue();
+        assertThat(ttlNodeOutlivesAHeartbeat(BuiltInServices.of(created), released, "/c"))
+                .isTrue();
+    }
+
+    private static boolean ttlNodeOutlivesAHeartbeat(StateMachine machine, State state, String path) {
+        BiFunction<TreeRequest, Integer, List<TreeEvent>> run = (request, timeMillis) -> {
+            Bytes payload = Service.prefix(TreeRequest.SERVICE).concat(request.encode());
+            Operation operation = new Operation(payload, 0, 1, timeMillis, Digest.ZERO);
+            return TreeResult.Written.decode(machine.apply(operation, state)).events();
+        };
+        BiFunction<Long, Write, TreeEvent> write = (session, change) -> run.apply(
+                        new TreeRequest.Writes(
+                                7, List.of(new TreeRequest.SessionWrite(1, session, 1, List.of(), change))),
+                        0)
+                .get(0);
+        assertThat(run.apply(new TreeRequest.Beat(7, 0), 0)).isEmpty();
+        Bytes key = Sessions.key(Bytes.EMPTY).publicKey().encoded();
+        long session = write.apply(0L, new Write.OpenSession(4_000, key)).session();
+        Write create = new Write.Create(Write.CREATE, path, Optional.empty(), Acl.OPEN, 5, 1);
+        assertThat(write.apply(session, create).error()).isZero();
+        return run.apply(new TreeRequest.Beat(7, 1_000), 1_000).isEmpty();
     }
 
     private List<StateView.Entry> entries() {

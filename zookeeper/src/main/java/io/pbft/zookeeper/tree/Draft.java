@@ -86,14 +86,15 @@ final class Draft implements State {
         Bytes next = from;
         int untouched = 0;
         while (untouched < limit) {
-            List<StateView.Entry> chunk = state.scan(prefix, next, SCAN_ENTRIES);
+            int wanted = Math.min(SCAN_ENTRIES, limit - untouched);
+            List<StateView.Entry> chunk = state.scan(prefix, next, wanted);
             for (StateView.Entry entry : chunk) {
                 if (!drafted.containsKey(entry.key())) {
                     found.add(entry.key());
                     untouched++;
                 }
             }
-            if (chunk.size() < SCAN_ENTRIES) {
+            if (chunk.size() < wanted) {
                 break;
             }
             next = successor(chunk.get(chunk.size() - 1).key());

@@ -134,14 +134,20 @@ public final class Sessions {
     List<Long> expired(int limit) {
         List<Long> expired = new ArrayList<>();
         for (SessionClock.Idle idle : clock.speakers()) {
-            Bytes timeouts = Keys.timeouts(idle.speaker());
-            List<Bytes> sessions = idle.millis() <= LEASE_MILLIS ? List.of() : draft.keys(timeouts, timeouts, limit);
-            for (Bytes session : sessions) {
-                if (expired.size() < limit && idle.millis() > Keys.number(session, 1) + LEASE_MILLIS) {
-                    expired.add(Keys.number(session, 2));
-                }
+            if (idle.millis() <= LEASE_MILLIS) {
+                continue;
             }
-            if (idle.millis() > SessionClock.EVICTION_MILLIS && sessions.isEmpty()) {
+            Bytes timeouts = Keys.timeouts(idle.speaker());
+            List<Bytes> next = draft.keys(timeouts, timeouts, 1);
+            boolean hasSessions = !next.isEmpty();
+            // The shortest timeout sorts first, so the first session that has not expired ends the search.
+            while (!next.isEmpty()
+                    && expired.size() < limit
+                    && idle.millis() > Keys.number(next.get(0), 1) + LEASE_MILLIS) {
+                expired.add(Keys.number(next.get(0), 2));
+                next = draft.keys(timeouts, Draft.successor(next.get(0)), 1);
+            }
+            if (idle.millis() > SessionClock.EVICTION_MILLIS && !hasSessions) {
                 clock.evict(idle.speaker());
                 new Upload(draft, Keys.UPLOADS, idle.speaker()).discard();
             }

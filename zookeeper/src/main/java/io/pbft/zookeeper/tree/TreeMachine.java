@@ -25,6 +25,29 @@ public final class TreeMachine implements StateMachine {
 
     private static final int EXPIRY_CHECKS_MAX = 100;
 
+    /** ZooKeeper's default for {@code znode.container.checkIntervalMs}, which also applies to TTL nodes. */
+    private static final int EXPIRY_INTERVAL_MILLIS = 60_000;
+
+    private final boolean expiresNodesOnceAMinute;
+
+    /** Creates version 1, which checks for empty containers and expired TTL nodes at every heartbeat. */
+    public TreeMachine() {
+        this(false);
+    }
+
+    private TreeMachine(boolean expiresNodesOnceAMinute) {
+        this.expiresNodesOnceAMinute = expiresNodesOnceAMinute;
+    }
+
+    /**
+     * Returns version 2, which checks for empty containers and expired TTL nodes once a minute, as ZooKeeper does. It reads
+     * the state of version 1 without a migration, but all replicas must switch at the same operation. Use {@link
+     * io.pbft.replica.Releases} for that in an existing cluster.
+     */
+    public static TreeMachine version2() {
+        return new TreeMachine(true);
+    }
+
     @Override
     public Bytes apply(Operation operation, State state) {
         TreeRequest request = request(operation);
@@ -45,7 +68,7 @@ public final class TreeMachine implements StateMachine {
         }
         if (request instanceof TreeRequest.Beat beat) {
             Run run = new Run(operation, state);
-            run.beat(beat);
+            run.beat(beat, expiresNodesOnceAMinute);
             return run.end(state, beat.speaker());
         }
         return read(request, state);
@@ -198,17 +221,26 @@ public final class TreeMachine implements StateMachine {
         }
 
         /** Advances the session clock, and then deletes expired sessions, containers and TTL nodes. */
-        void beat(TreeRequest.Beat beat) {
+        void beat(TreeRequest.Beat beat, boolean onceAMinute) {
+            long minuteBefore = counters.clock.millis() / EXPIRY_INTERVAL_MILLIS;
             clock.beat(beat.speaker(), beat.clockMillis(), operation.client(), operation.timeMillis());
             for (long session : sessions.expired(EXPIRED_SESSIONS_MAX)) {
                 Tree.Now now = next();
                 emit(now, 0, 0, session, Write.CLOSE_SESSION, Errors.OK, sessions.end(session, now));
             }
+            // A check of all nodes starts with each minute of the clock, and may need several heartbeats.
+            boolean inProgress = !counters.expiring.isEmpty();
+            if (!onceAMinute || inProgress || counters.clock.millis() / EXPIRY_INTERVAL_MILLIS > minuteBefore) {
+                expireNodes();
+            }
+            draft.keep();
+        }
+
+        private void expireNodes() {
             for (String path : tree.due(counters, operation.timeMillis(), EXPIRY_CHECKS_MAX)) {
                 Tree.Now now = next();
                 emit(now, 0, 0, 0, Write.DELETE, Errors.OK, List.of(tree.remove(path, tree.node(path), now)));
             }
-            draft.keep();
         }
 
         private Tree.Now next() {

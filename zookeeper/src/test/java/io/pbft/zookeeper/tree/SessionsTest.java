@@ -8,6 +8,7 @@ import io.pbft.crypto.Digest;
 import io.pbft.crypto.Signer;
 import io.pbft.protocol.Rights;
 import io.pbft.replica.Operation;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
@@ -46,6 +47,25 @@ class SessionsTest {
         }
         assertThat(isLocked()).isFalse();
         assertThat(tree.write(session, LOCK).error()).isEqualTo(Errors.SESSION_EXPIRED);
+    }
+
+    @Test
+    void heartbeatReadsOnlyTheSessionsThatItExpires() {
+        beatBoth(3);
+        for (int i = 0; i < 500; i++) {
+            tree.open(TreeDriver.SPEAKER, i < 50 ? 10_000 : 20_000);
+        }
+        List<Integer> expirations = new ArrayList<>();
+        for (int second = 0; second < 30; second++) {
+            tree.timeMillis += 1_000;
+            tree.entriesScanned = 0;
+            int expired = tree.beat(OTHER, tree.timeMillis).events().size();
+            assertThat(tree.entriesScanned)
+                    .as("two front ends and one more session")
+                    .isLessThanOrEqualTo(expired + 3);
+            expirations.add(expired);
+        }
+        assertThat(expirations).filteredOn(count -> count > 0).containsExactly(50, 200, 200, 50);
     }
 
     @Test

@@ -22,7 +22,7 @@ public final class TreeDriver {
 
     public static final long SPEAKER = 7;
 
-    public final TreeMachine machine = new TreeMachine();
+    public final TreeMachine machine;
     public final State state = new MemoryStateStore(new MemoryStateStore.Disk()).state();
 
     /** The notice that the last operation emitted. */
@@ -31,6 +31,17 @@ public final class TreeDriver {
     public long timeMillis = 1_000_000;
     private long seq;
     private long number;
+
+    /** The number of entries that the scans of operations have returned. */
+    int entriesScanned;
+
+    public TreeDriver() {
+        this(TreeMachine.version2());
+    }
+
+    TreeDriver(TreeMachine machine) {
+        this.machine = machine;
+    }
 
     public Bytes apply(int client, Bytes payload) {
         seq++;
@@ -51,7 +62,9 @@ public final class TreeDriver {
 
         @Override
         public List<Entry> scan(Bytes prefix, Bytes from, int limit) {
-            return state.scan(prefix, from, limit);
+            List<Entry> entries = state.scan(prefix, from, limit);
+            entriesScanned += entries.size();
+            return entries;
         }
 
         @Override
