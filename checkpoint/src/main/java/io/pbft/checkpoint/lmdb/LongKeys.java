@@ -4,9 +4,9 @@ import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 
 /**
- * Maps state keys to LMDB keys as releases up to 0.3.0 did. LMDB limits keys to 511 bytes. A key of more than {@link #PREFIX_BYTES} bytes is
- * stored under a prefix of that length plus 16 bytes of its hash. Such keys sort directly after their common prefix,
- * but in hash order among themselves.
+ * Maps state keys to LMDB keys as releases up to 0.3.0 did. LMDB limits keys to 511 bytes. A key of more than {@link
+ * #PREFIX_BYTES} bytes is stored under a prefix of that length plus 16 bytes of its hash. Such keys sort directly after
+ * their common prefix, but in hash order among themselves.
  */
 public final class LongKeys {
     public static final int PREFIX_BYTES = 480;
