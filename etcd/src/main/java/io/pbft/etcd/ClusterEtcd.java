@@ -69,6 +69,12 @@ public final class ClusterEtcd implements Etcd, AutoCloseable {
      * @throws ConfigException if the cluster has not activated protocol version 2
      */
     public static ClusterEtcd start(ClientConfig config, ScheduledExecutorService loop, Options options) {
+        return start(config, loop, options, 0);
+    }
+
+    /** Starts a front end whose response headers have a member ID, or an ID derived from the client's if it is 0. */
+    public static ClusterEtcd start(
+            ClientConfig config, ScheduledExecutorService loop, Options options, long memberId) {
         if (!config.cluster().administrators().exist()) {
             // Release 0.1.0 rejects unknown services with a different result, so one request would split the replicas.
             throw new ConfigException(
@@ -77,7 +83,7 @@ public final class ClusterEtcd implements Etcd, AutoCloseable {
                     "the etcd service needs protocol version 2. Upgrade all replicas, run 'pbft upgrade activate' and"
                             + " 'pbft upgrade activate --service etcd=2', and use the updated cluster.json");
         }
-        Driver driver = new Driver(config, loop, options);
+        Driver driver = new Driver(config, loop, options, memberId);
         driver.start();
         return new ClusterEtcd(driver);
     }

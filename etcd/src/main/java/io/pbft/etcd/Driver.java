@@ -80,11 +80,11 @@ final class Driver {
     private String loggedFailure = "";
     private boolean watched;
 
-    Driver(ClientConfig config, ScheduledExecutorService loop, ClusterEtcd.Options options) {
+    Driver(ClientConfig config, ScheduledExecutorService loop, ClusterEtcd.Options options, long memberId) {
         long clusterId = (config.cluster().clusterId().toBytes().getLong(0) >>> 2) + 1;
         FrontEnd.Settings settings = new FrontEnd.Settings(
                 clusterId,
-                clusterId + 1 + config.clientId(),
+                memberId != 0 ? memberId : clusterId + 1 + config.clientId(),
                 new SecureRandom().nextLong() & Long.MAX_VALUE,
                 options.progressInterval().toMillis(),
                 options.autoCompactionRevisions(),

@@ -33,6 +33,9 @@ class EtcdCommandTest {
             --listen :2379 --allow-plaintext       | cluster.json
             --cert-file a --key-file b             | TLS requires all of
             --advertise-url localhost:2379         | --advertise-url: expected a URL
+            --members http://127.0.0.1:2379,b:2379 | --members: expected a URL
+            --members http://127.0.0.1:2380        | does not contain this front end, http://127.0.0.1:2379
+            --members http://127.0.0.1:2379        | cluster.json
             --auto-compaction 5                    | such as 30m, 1h or 10000rev, found "5"
             --watch-progress-interval 0s           | such as 5s or 10m, found "0s"
             """)

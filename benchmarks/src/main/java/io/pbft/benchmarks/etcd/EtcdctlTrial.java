@@ -49,7 +49,7 @@ final class EtcdctlTrial implements Trial {
 
     private static void administration(Etcdctl ctl) throws Exception {
         ctl.expect("endpoint health", "is healthy");
-        ctl.expect("endpoint status", ", 3.5.16, .*, true, false,");
+        ctl.expect("endpoint status", ", 3.5.24, .*, true, false,");
         ctl.expect("member list", "^\\p{XDigit}+, started, pbft, , http://127.0.0.1:\\d+, false$");
         ctl.expect("defrag", "^Finished defragmenting");
         ctl.expect("auth status", "Authentication Status: false");

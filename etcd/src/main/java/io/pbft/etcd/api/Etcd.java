@@ -50,7 +50,7 @@ public interface Etcd {
 
     CompletableFuture<LeaseLeasesResponse> leaseLeases();
 
-    /** Reads the state of the store from the cluster. */
+    /** Reads the state of the store from the cluster, or returns the last known state if the cluster is silent. */
     CompletableFuture<Status> status();
 
     /** Opens a watch stream. */

@@ -56,6 +56,7 @@ public final class FrontEnd {
     private final Transaction.Context context;
     private final Heartbeats heartbeats;
     private final AutoCompaction autoCompaction;
+    private final StatusCalls statuses;
     private final LeaseCalls leases;
     private final Watches watches;
 
@@ -66,6 +67,7 @@ public final class FrontEnd {
         context = new Transaction.Context(dispatcher, headers, new Counts(), memory);
         heartbeats = new Heartbeats(dispatcher, headers);
         autoCompaction = new AutoCompaction(dispatcher, settings.retainedRevisions(), settings.retainedMillis());
+        statuses = new StatusCalls(dispatcher, headers, heartbeats);
         leases = new LeaseCalls(dispatcher, headers);
         watches = new Watches(dispatcher, headers, memory, settings);
     }
@@ -74,9 +76,10 @@ public final class FrontEnd {
     public void tick(long nowMillis) {
         dispatcher.setTime(nowMillis);
         heartbeats.tick();
+        statuses.tick();
         watches.tick();
         if (heartbeats.isRegistered()) {
-            autoCompaction.tick(headers.latest(), heartbeats.compacted());
+            autoCompaction.tick(headers.latest(), heartbeats.last().compactRevision());
         }
     }
 
@@ -148,10 +151,7 @@ public final class FrontEnd {
     }
 
     public void status(Callback<Status> callback) {
-        dispatcher.call(new Call.Status(), callback.after(result -> {
-            Result.Store store = (Result.Store) result;
-            callback.succeed(new Status(headers.at(store.revision()), store.compactRevision(), store.bytes()));
-        }));
+        statuses.read(callback);
     }
 
     public LeaseCalls leases() {

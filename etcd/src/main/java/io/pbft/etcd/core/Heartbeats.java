@@ -30,7 +30,7 @@ final class Heartbeats {
     /** The time for which the front end has run since the last heartbeat was executed, or since its start. */
     private long silentMillis;
 
-    private long compacted = -1;
+    private Result.Store last = new Result.Store(1, -1, 0, false);
     private @Nullable EtcdException failure;
 
     Heartbeats(Dispatcher dispatcher, Headers headers) {
@@ -58,7 +58,7 @@ final class Heartbeats {
         registered = true;
         failure = null;
         silentMillis = 0;
-        compacted = store.compactRevision();
+        last = store;
         headers.observe(store.revision());
         if (store.backlog()) {
             dueMillis = dispatcher.nowMillis() + BACKLOG_INTERVAL_MILLIS;
@@ -70,7 +70,11 @@ final class Heartbeats {
     }
 
     boolean hasLeader() {
-        return registered && silentMillis < LEADER_MILLIS;
+        return registered && !isOverdue();
+    }
+
+    boolean isOverdue() {
+        return silentMillis >= LEADER_MILLIS;
     }
 
     /**
@@ -89,9 +93,9 @@ final class Heartbeats {
         return (registered || failure != null) && silentMillis >= Math.max(LEADER_MILLIS, limit);
     }
 
-    /** Returns the compacted revision at the last heartbeat. */
-    long compacted() {
-        return compacted;
+    /** Returns the state of the store at the last heartbeat. */
+    Result.Store last() {
+        return last;
     }
 
     /** Returns why the last heartbeat failed, or null if it succeeded. */

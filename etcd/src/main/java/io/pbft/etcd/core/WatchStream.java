@@ -202,8 +202,11 @@ final class WatchStream implements Watch.Stream {
         return nextId++;
     }
 
-    /** Returns why a watcher cannot be created, or null if it can. The first two texts are etcd's. */
+    /** Returns why a watcher cannot be created, or null if it can. All but the last text are etcd's. */
     private @Nullable String rejection(WatchCreateRequest request) {
+        if (request.startRevision() < 0) {
+            return EtcdError.COMPACTED.text();
+        }
         KeyRange range = Watcher.range(request);
         if (!request.rangeEnd().isEmpty() && !range.endsAfter(range.from())) {
             return "mvcc: watcher range is empty";

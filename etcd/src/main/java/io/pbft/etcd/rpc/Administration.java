@@ -4,19 +4,20 @@ import static java.util.concurrent.CompletableFuture.completedFuture;
 import static java.util.concurrent.CompletableFuture.failedFuture;
 
 import io.pbft.etcd.api.Etcd;
+import io.pbft.etcd.api.EtcdError;
 import io.pbft.etcd.api.ResponseHeader;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 
-/**
- * etcd's Cluster, Maintenance and Auth services. They describe this front end as the only member and the leader,
- * because a client that discovers endpoints must not move to a front end that it has no reason to trust.
- */
+/** etcd's Cluster, Maintenance and Auth services. */
 public final class Administration {
-    /** The etcd release whose behavior the front end follows. Kubernetes enables features according to it. */
-    public static final String VERSION = "3.5.16";
+    /** The etcd release whose behavior the front end follows. Kubernetes enables features according to it, and kubeadm requires at least this one. */
+    public static final String VERSION = "3.5.24";
 
     public static final String CLUSTER_VERSION = "3.5.0";
+
+    /** etcd's database is never empty, and etcdctl 3.6 divides by its size. */
+    private static final long DB_BYTES_MIN = 4_096;
 
     /** A request whose fields do not affect the response. */
     record Empty() {}
@@ -24,9 +25,7 @@ public final class Administration {
     /** A response whose other fields are all empty. */
     record HeaderOnly(ResponseHeader header) {}
 
-    record Member(long id, String name, List<String> peerUrls, List<String> clientUrls) {}
-
-    record MemberListResponse(ResponseHeader header, List<Member> members) {}
+    record MemberListResponse(ResponseHeader header, List<Members.Member> members) {}
 
     record StatusResponse(
             ResponseHeader header,
@@ -51,37 +50,38 @@ public final class Administration {
 
     enum ServingStatus {
         UNKNOWN,
-        SERVING,
-        NOT_SERVING
+        SERVING
     }
 
     record HealthCheckResponse(ServingStatus status) {}
 
     private final Etcd etcd;
+    private final Members members;
 
-    Administration(Etcd etcd) {
+    Administration(Etcd etcd, Members members) {
         this.etcd = etcd;
+        this.members = members;
     }
 
     CompletableFuture<MemberListResponse> members(String clientUrl) {
         ResponseHeader header = etcd.header();
-        Member self = new Member(header.memberId(), "pbft", List.of(), List.of(clientUrl));
-        return completedFuture(new MemberListResponse(header, List.of(self)));
+        return completedFuture(new MemberListResponse(header, members.list(header.memberId(), clientUrl)));
     }
 
     CompletableFuture<StatusResponse> status() {
         return etcd.status().thenApply(status -> {
             ResponseHeader header = status.header();
+            long size = Math.max(DB_BYTES_MIN, status.dbSize());
             return new StatusResponse(
                     header,
                     VERSION,
-                    status.dbSize(),
-                    header.memberId(),
+                    size,
+                    status.hasLeader() ? members.leader(header.memberId()) : 0,
                     header.revision(),
                     header.raftTerm(),
                     header.revision(),
-                    List.of(),
-                    status.dbSize());
+                    status.hasLeader() ? List.of() : List.of(EtcdError.NO_LEADER.text()),
+                    size);
         });
     }
 
@@ -104,8 +104,8 @@ public final class Administration {
         return failedFuture(new RpcException(Code.FAILED_PRECONDITION, "etcdserver: authentication is not enabled"));
     }
 
+    /** As in etcd, the response does not depend on the quorum, so that a liveness probe does not restart the server. */
     CompletableFuture<HealthCheckResponse> health() {
-        return completedFuture(
-                new HealthCheckResponse(etcd.hasLeader() ? ServingStatus.SERVING : ServingStatus.NOT_SERVING));
+        return completedFuture(new HealthCheckResponse(ServingStatus.SERVING));
     }
 }

@@ -31,10 +31,10 @@ public final class Methods {
     private final Map<String, Method> grpc = new HashMap<>();
     private final Map<String, Method> gateway = new HashMap<>();
 
-    public Methods(Etcd etcd) {
+    public Methods(Etcd etcd, Members members) {
         addStore(etcd);
         addRecipes(new Locks(etcd), new Elections(etcd));
-        addAdministration(new Administration(etcd));
+        addAdministration(new Administration(etcd, members));
     }
 
     /** Returns the method for a path such as {@code /etcdserverpb.KV/Put}. */

@@ -13,6 +13,7 @@ import io.pbft.etcd.ClusterEtcd;
 import io.pbft.etcd.api.Etcd;
 import io.pbft.etcd.api.EtcdError;
 import io.pbft.etcd.api.EtcdException;
+import io.pbft.etcd.rpc.Members;
 import io.pbft.etcd.rpc.Methods;
 import io.pbft.protocol.wire.Addresses;
 import java.io.IOException;
@@ -65,7 +66,8 @@ public final class EtcdServer implements AutoCloseable {
         EventLoopGroup loops = eventLoops();
         ClusterEtcd etcd = null;
         try {
-            etcd = ClusterEtcd.start(cluster, loops.next(), options);
+            long memberId = listen.members().isEmpty() ? 0 : Members.id(listen.ownUrl());
+            etcd = ClusterEtcd.start(cluster, loops.next(), options, memberId);
             return new EtcdServer(loops, etcd, bind(loops, etcd, listen, tls, buffers));
         } catch (IOException | RuntimeException e) {
             stop(loops, etcd);
@@ -76,7 +78,8 @@ public final class EtcdServer implements AutoCloseable {
     private static InetSocketAddress bind(
             EventLoopGroup loops, Etcd etcd, ListenOptions listen, @Nullable ServerTls tls, BufferLimit buffers)
             throws IOException {
-        Endpoint endpoint = new Endpoint(etcd, new Methods(etcd), listen, ConcurrentHashMap.newKeySet());
+        Endpoint endpoint = new Endpoint(
+                etcd, new Methods(etcd, new Members(listen.members())), listen, ConcurrentHashMap.newKeySet());
         etcd.onLeaderLost(
                 () -> endpoint.leaderStreams().forEach(call -> call.fail(new EtcdException(EtcdError.NO_LEADER))));
         ChannelFuture bound = new ServerBootstrap()

@@ -1,7 +1,6 @@
 package io.pbft.etcd.server;
 
 import io.netty.buffer.ByteBufUtil;
-import io.netty.buffer.Unpooled;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandler;
 import io.netty.channel.ChannelHandlerContext;
@@ -18,16 +17,13 @@ import io.netty.handler.codec.http.HttpHeaders;
 import io.netty.handler.codec.http.HttpMessage;
 import io.netty.handler.codec.http.HttpMethod;
 import io.netty.handler.codec.http.HttpObjectAggregator;
-import io.netty.handler.codec.http.HttpResponseStatus;
 import io.netty.handler.codec.http.HttpServerCodec;
 import io.netty.handler.codec.http.HttpServerKeepAliveHandler;
 import io.netty.handler.codec.http.HttpUtil;
 import io.netty.util.ReferenceCountUtil;
-import io.pbft.etcd.rpc.Administration;
 import io.pbft.etcd.rpc.Code;
 import io.pbft.etcd.rpc.Method;
 import io.pbft.etcd.rpc.RpcException;
-import java.nio.charset.StandardCharsets;
 import java.util.ArrayDeque;
 import java.util.List;
 import java.util.Queue;
@@ -50,6 +46,7 @@ final class GatewayConnection extends SimpleChannelInboundHandler<FullHttpReques
     private record Request(
             HttpMethod method,
             String path,
+            String query,
             HttpHeaders headers,
             byte[] body,
             @Nullable Throwable failure) {}
@@ -80,9 +77,11 @@ final class GatewayConnection extends SimpleChannelInboundHandler<FullHttpReques
             return;
         }
         account.add(request.content().readableBytes());
+        String[] uri = request.uri().split("\\?", 2);
         waiting.add(new Request(
                 request.method(),
-                request.uri().split("\\?", 2)[0],
+                uri[0],
+                uri.length > 1 ? uri[1] : "",
                 request.headers(),
                 ByteBufUtil.getBytes(request.content()),
                 request.decoderResult().cause()));
@@ -134,7 +133,8 @@ final class GatewayConnection extends SimpleChannelInboundHandler<FullHttpReques
         }
         Matcher api = API_PATH.matcher(request.path());
         if (!api.matches()) {
-            return status(request.path());
+            return StatusRoutes.respond(
+                    request.path(), request.query(), endpoint.etcd().hasLeader());
         }
         Method method = endpoint.methods().gateway(api.group("method"));
         if (method == null) {
@@ -152,33 +152,6 @@ final class GatewayConnection extends SimpleChannelInboundHandler<FullHttpReques
         }
         started.advance();
         return null;
-    }
-
-    private FullHttpResponse status(String path) {
-        boolean ready = endpoint.etcd().hasLeader();
-        HttpResponseStatus readiness = ready ? HttpResponseStatus.OK : HttpResponseStatus.SERVICE_UNAVAILABLE;
-        return switch (path) {
-            case "/version" ->
-                text(
-                        HttpResponseStatus.OK,
-                        "{\"etcdserver\":\"" + Administration.VERSION + "\",\"etcdcluster\":\""
-                                + Administration.CLUSTER_VERSION + "\"}");
-            case "/health" ->
-                text(
-                        readiness,
-                        "{\"health\":\"" + ready + "\",\"reason\":\"" + (ready ? "" : "RAFT NO LEADER") + "\"}");
-            case "/livez" -> text(HttpResponseStatus.OK, "ok\n");
-            case "/readyz" -> text(readiness, ready ? "ok\n" : "the cluster is unavailable\n");
-            default -> text(HttpResponseStatus.NOT_FOUND, "404 page not found\n");
-        };
-    }
-
-    private static FullHttpResponse text(HttpResponseStatus status, String body) {
-        FullHttpResponse response = GatewayCall.response(status, Unpooled.copiedBuffer(body, StandardCharsets.UTF_8));
-        if (!body.startsWith("{")) {
-            response.headers().set(HttpHeaderNames.CONTENT_TYPE, "text/plain; charset=utf-8");
-        }
-        return response;
     }
 
     private static FullHttpResponse closing(RpcException error) {

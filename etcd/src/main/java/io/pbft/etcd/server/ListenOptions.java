@@ -1,8 +1,10 @@
 package io.pbft.etcd.server;
 
+import io.pbft.protocol.wire.Addresses;
 import java.net.InetSocketAddress;
 import java.net.URI;
 import java.nio.file.Path;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -12,12 +14,14 @@ import org.jspecify.annotations.Nullable;
  * @param tls the files for TLS, or null for plaintext
  * @param insecure whether to allow plaintext on an address other than loopback
  * @param advertisedUrl the URL in the member list, or null for the address that the client connected to
+ * @param members the URLs of all front ends in the member list, including this one, or none to list only this one
  */
 public record ListenOptions(
         InetSocketAddress address,
         @Nullable Tls tls,
         boolean insecure,
-        @Nullable URI advertisedUrl) {
+        @Nullable URI advertisedUrl,
+        List<URI> members) {
     /**
      * The PEM files for TLS. Clients must present a certificate.
      *
@@ -36,6 +40,20 @@ public record ListenOptions(
             throw new IllegalArgumentException(address.getHostString()
                     + " is not a loopback address, so other machines could read and write all keys without TLS");
         }
+        members = List.copyOf(members);
+    }
+
+    /** Creates the options for a server that is the only one in its member list. */
+    public ListenOptions(InetSocketAddress address, @Nullable Tls tls, boolean insecure, @Nullable URI advertisedUrl) {
+        this(address, tls, insecure, advertisedUrl, List.of());
+    }
+
+    /** Returns the URL that identifies this server among the {@link #members}. */
+    public URI ownUrl() {
+        return advertisedUrl != null
+                ? advertisedUrl
+                : URI.create((tls == null ? "http://" : "https://")
+                        + Addresses.format(address.getHostString(), address.getPort()));
     }
 
     /** Returns the options for plaintext connections on a loopback address. */

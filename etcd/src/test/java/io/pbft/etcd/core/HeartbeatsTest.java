@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.etcd.api.EtcdError;
 import io.pbft.etcd.api.EtcdException;
+import io.pbft.etcd.api.Status;
 import io.pbft.protocol.ProtocolParameters;
 import java.util.ArrayList;
 import java.util.List;
@@ -33,6 +34,24 @@ class HeartbeatsTest {
         cluster.held = command -> false;
         cluster.settle();
         assertThat(cluster.core.isLeaderLost(parameters, faulty)).isFalse();
+    }
+
+    @Test
+    void statusWithoutALeaderReportsTheLastHeartbeatOnce() {
+        cluster.put("k", "v");
+        cluster.advance(500);
+        Status last = cluster.status();
+        Status leaderless = new Status(last.header(), last.compactRevision(), last.dbSize(), false);
+        assertThat(last.hasLeader()).isTrue();
+        cluster.held = command -> true;
+        List<Object> early = cluster.start(cluster.core::status);
+        cluster.advance(2_000);
+        assertThat(early).containsExactly(leaderless);
+        assertThat(cluster.status()).isEqualTo(leaderless);
+        cluster.held = command -> false;
+        cluster.settle();
+        assertThat(early).hasSize(1);
+        assertThat(cluster.status()).isEqualTo(last);
     }
 
     @Test

@@ -100,6 +100,7 @@ class WatchTest {
         client.stream.send(ALL);
         client.stream.send(create(2, false, false, false));
         client.stream.send(WatchCreateRequest.of(utf8("b"), utf8("a"), 0));
+        client.stream.send(WatchCreateRequest.of(utf8("a"), Bytes.EMPTY, -1));
         client.stream.send(new WatchCancelRequest(9));
         assertThat(client.send(new WatchCancelRequest(1)))
                 .extracting(
@@ -113,6 +114,7 @@ class WatchTest {
                         tuple(2L, true, false, ""),
                         tuple(-1L, true, true, "mvcc: duplicate watch ID provided on the WatchStream"),
                         tuple(-1L, true, true, "mvcc: watcher range is empty"),
+                        tuple(-1L, true, true, "etcdserver: mvcc: required revision has been compacted"),
                         tuple(1L, false, true, ""));
         cluster.put("k", "v");
         assertThat(client.drain()).extracting(WatchResponse::watchId).containsExactly(0L, 2L);

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.etcd.ClusterEtcd;
+import io.pbft.etcd.api.ResponseHeader;
 import io.pbft.etcd.api.Watch.WatchCreateRequest;
 import io.pbft.etcd.api.Watch.WatchResponse;
 import io.pbft.etcd.server.EtcdServerTest.Create;
@@ -18,9 +19,13 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 class AvailabilityTest {
+    record Empty() {}
+
+    record Status(ResponseHeader header, String version, long dbSize, long leader) {}
+
     @Test
     @Tag("slow")
-    void watchThatRequiresALeaderWaitsForTheFirstHeartbeat() throws Exception {
+    void beforeTheFirstHeartbeatStatusAnswersAndAWatchThatRequiresALeaderWaits() throws Exception {
         ListenOptions listen = ListenOptions.loopback(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0));
         try (TestCluster cluster = TestCluster.start(
                 () -> Services.of(new KvStateMachine()).with(EtcdMachine.SERVICE, new EtcdMachine()))) {
@@ -32,6 +37,10 @@ class AvailabilityTest {
                         .send(new Create(WatchCreateRequest.of(Bytes.utf8("k"), Bytes.EMPTY, 0)));
                 // The server handles frames in order, so it has received the watch when it answers this.
                 grpc.ping(1);
+                Status status = grpc.call("etcdserverpb.Maintenance/Status", new Empty(), Status.class);
+                assertThat(status.leader()).isZero();
+                // etcdctl 3.6 divides by the size.
+                assertThat(status.dbSize()).isPositive();
                 cluster.resume(2);
                 cluster.resume(3);
                 assertThat(watch.next(WatchResponse.class).created()).isTrue();

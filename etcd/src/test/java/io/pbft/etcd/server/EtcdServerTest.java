@@ -88,6 +88,8 @@ class EtcdServerTest {
 
     record Key(Bytes key) {}
 
+    record Serving(long status) {}
+
     record Leader(ResponseHeader header, KeyValue kv) {}
 
     @BeforeAll
@@ -367,9 +369,11 @@ class EtcdServerTest {
 
     @ParameterizedTest
     @CsvSource(delimiter = '|', textBlock = """
-            /version                  |                           | 200 | "etcdserver":"3.5.16"
+            /version                  |                           | 200 | "etcdserver":"3.5.24"
+            /livez?verbose            |                           | 200 | [+]serializable_read ok
+            /livez/linearizable_read  |                           | 404 | 404 page not found
             /v3beta/auth/status       | {}                        | 200 | "authRevision":"1"
-            /v3/maintenance/status    | {}                        | 200 | "version":"3.5.16"
+            /v3/maintenance/status    | {}                        | 200 | "version":"3.5.24"
             /v3/maintenance/alarm     | {}                        | 200 | "header"
             /v3/kv/range              |                           | 400 | "error":"etcdserver: key is not provided"
             /v3/kv/put                | {"key":"!"}               | 400 | invalid value for the field key
@@ -414,8 +418,40 @@ class EtcdServerTest {
         JsonNode members = post("cluster/member/list", "{}").get("members");
         assertThat(members).hasSize(1);
         assertThat(members.at("/0/clientURLs").toString()).isEqualTo("[\"" + url("") + "\"]");
-        assertThat(members.at("/0/ID"))
-                .isEqualTo(post("maintenance/status", "{}").get("leader"));
+        assertThat(members.at("/0/ID")).isEqualTo(statusWithLeader(url("/v3/")).get("leader"));
+    }
+
+    /** The status has no leader while a heartbeat is overdue, which can happen on a busy machine. */
+    private static JsonNode statusWithLeader(String api) throws Exception {
+        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(PATIENCE_SECONDS);
+        JsonNode status;
+        do {
+            status = fetch(api + "maintenance/status");
+        } while (!status.has("leader") && System.nanoTime() - deadline < 0);
+        return status;
+    }
+
+    private static JsonNode fetch(String url) throws Exception {
+        return JSON.readTree(
+                HTTP.send(http(url, "{}"), HttpResponse.BodyHandlers.ofString()).body());
+    }
+
+    @Test
+    void frontEndsWithAMemberListAgreeOnMembersAndLeader() throws Exception {
+        List<URI> urls = List.of(URI.create("http://b.invalid:2379"), URI.create("http://a.invalid:2379"));
+        for (URI self : urls) {
+            try (EtcdServer member = start(new ListenOptions(ANY_PORT, null, false, self, urls))) {
+                String api = "http://127.0.0.1:" + member.address().getPort() + "/v3/";
+                JsonNode list = fetch(api + "cluster/member/list");
+                JsonNode status = statusWithLeader(api);
+
+                assertThat(list.findValuesAsText("name")).containsExactly("a.invalid:2379", "b.invalid:2379");
+                assertThat(list.at("/members/1/clientURLs/0").asText()).isEqualTo("http://b.invalid:2379");
+                assertThat(status.get("leader")).isEqualTo(list.at("/members/0/ID"));
+                assertThat(status.at("/header/member_id"))
+                        .isEqualTo(list.at("/members/" + (1 - urls.indexOf(self)) + "/ID"));
+            }
+        }
     }
 
     @Test
@@ -462,7 +498,21 @@ class EtcdServerTest {
         assertThat(strict.status()).isEqualTo("14 etcdserver: no leader");
         assertThat(grpc.open(RANGE, "hasleader", "true").status()).isEqualTo("14 etcdserver: no leader");
         assertThat(send("/health", "").statusCode()).isEqualTo(503);
-        assertThat(send("/livez", "").statusCode()).isEqualTo(200);
+        for (String route : List.of("/readyz", "/readyz?exclude=data_corruption", "/readyz/linearizable_read")) {
+            assertThat(send(route, "").statusCode()).as(route).isEqualTo(503);
+        }
+        for (String route : List.of(
+                "/livez",
+                "/health?exclude=NOSPACE&serializable=true",
+                "/readyz?exclude=linearizable_read",
+                "/readyz/serializable_read")) {
+            assertThat(send(route, "").statusCode()).as(route).isEqualTo(200);
+        }
+        assertThat(grpc.call("grpc.health.v1.Health/Check", new Key(Bytes.EMPTY), Serving.class))
+                .isEqualTo(new Serving(1));
+        JsonNode status = post("maintenance/status", "{}");
+        assertThat(status.has("leader")).isFalse();
+        assertThat(status.get("errors").toString()).isEqualTo("[\"etcdserver: no leader\"]");
     }
 
     private static long put(String key, Bytes value) throws Exception {

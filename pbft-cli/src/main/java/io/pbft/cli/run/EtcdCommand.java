@@ -17,6 +17,8 @@ import java.net.InetSocketAddress;
 import java.net.URI;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
 import java.util.concurrent.Callable;
@@ -87,6 +89,15 @@ public final class EtcdCommand implements Callable<Integer> {
     private @Nullable URI advertisedUrl;
 
     @Option(
+            names = "--members",
+            paramLabel = "URL",
+            split = ",",
+            description = "List these front ends as the members, for clients that replace their endpoints with the"
+                    + " member list. Include this front end. Default: only this front end.")
+    @SuppressWarnings("FieldCanBeFinal") // picocli assigns it.
+    private List<URI> members = new ArrayList<>();
+
+    @Option(
             names = "--auto-compaction",
             paramLabel = "RETENTION",
             description = "Discard older history. Give a duration, such as 30m or 1h, or a number of revisions,"
@@ -104,6 +115,10 @@ public final class EtcdCommand implements Callable<Integer> {
     public Integer call() throws Exception {
         NativeProvider.register();
         ListenOptions listenOptions = listenOptions();
+        if (!members.isEmpty() && !members.contains(listenOptions.ownUrl())) {
+            throw CliException.usage("--members: the list does not contain this front end, " + listenOptions.ownUrl()
+                    + ". Add that URL, or set --advertise-url to the listed URL of this front end");
+        }
         ClusterEtcd.Options options = options();
         ClientConfig config = identity.config();
         CompletableFuture<Integer> end = new CompletableFuture<>();
@@ -141,17 +156,23 @@ public final class EtcdCommand implements Callable<Integer> {
         if (address.isUnresolved()) {
             throw CliException.usage("--listen: cannot resolve the host " + typed.getHostString());
         }
-        if (advertisedUrl != null && !advertisedUrl.toString().matches("https?://[^/]+")) {
-            throw CliException.usage(
-                    "--advertise-url: expected a URL such as https://10.0.0.1:2379, found \"" + advertisedUrl + "\"");
+        if (advertisedUrl != null) {
+            checkUrl("--advertise-url", advertisedUrl);
         }
+        members.forEach(url -> checkUrl("--members", url));
         ListenOptions.Tls tls = tls();
         try {
-            return new ListenOptions(address, tls, allowPlaintext, advertisedUrl);
+            return new ListenOptions(address, tls, allowPlaintext, advertisedUrl, members);
         } catch (IllegalArgumentException e) {
             throw CliException.usage(
                     "--listen: " + e.getMessage() + ". Add " + TLS_OPTIONS + ", or accept this with --allow-plaintext",
                     e);
+        }
+    }
+
+    private static void checkUrl(String option, URI url) {
+        if (!url.toString().matches("https?://[^/?#]+")) {
+            throw CliException.usage(option + ": expected a URL such as https://10.0.0.1:2379, found \"" + url + "\"");
         }
     }
 

@@ -1,0 +1,73 @@
+package io.pbft.etcd.server;
+
+import io.netty.buffer.Unpooled;
+import io.netty.handler.codec.http.FullHttpResponse;
+import io.netty.handler.codec.http.HttpHeaderNames;
+import io.netty.handler.codec.http.HttpResponseStatus;
+import io.pbft.etcd.api.EtcdError;
+import io.pbft.etcd.rpc.Administration;
+import java.nio.charset.StandardCharsets;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+
+/** etcd's routes for its version and for health probes. Only the linearizable read depends on the cluster. */
+final class StatusRoutes {
+    private static final String LINEARIZABLE = "linearizable_read";
+    private static final Map<String, List<String>> CHECKS = Map.of(
+            "/livez", List.of("serializable_read"),
+            "/readyz", List.of("data_corruption", "serializable_read", LINEARIZABLE));
+
+    private StatusRoutes() {}
+
+    /** @param query the part of the URI after the question mark */
+    static FullHttpResponse respond(String path, String query, boolean hasLeader) {
+        List<String> parameters = Arrays.asList(query.split("&", -1));
+        if (path.equals("/version")) {
+            return text(
+                    true,
+                    "{\"etcdserver\":\"" + Administration.VERSION + "\",\"etcdcluster\":\""
+                            + Administration.CLUSTER_VERSION + "\"}");
+        }
+        if (path.equals("/health")) {
+            boolean healthy = hasLeader || parameters.contains("serializable=true");
+            return text(
+                    healthy,
+                    "{\"health\":\"" + healthy + "\",\"reason\":\"" + (healthy ? "" : "RAFT NO LEADER") + "\"}");
+        }
+        for (Map.Entry<String, List<String>> probe : CHECKS.entrySet()) {
+            List<String> checks = probe.getValue().stream()
+                    .filter(check -> path.equals(probe.getKey()) || path.equals(probe.getKey() + "/" + check))
+                    .toList();
+            if (!checks.isEmpty()) {
+                return run(checks, parameters, hasLeader);
+            }
+        }
+        return text(true, "404 page not found\n").setStatus(HttpResponseStatus.NOT_FOUND);
+    }
+
+    private static FullHttpResponse run(List<String> checks, List<String> parameters, boolean hasLeader) {
+        StringBuilder report = new StringBuilder();
+        for (String check : checks) {
+            if (parameters.contains("exclude=" + check)) {
+                continue;
+            }
+            if (check.equals(LINEARIZABLE) && !hasLeader) {
+                return text(false, report + "[-]" + check + " failed: " + EtcdError.NO_LEADER.text() + "\n");
+            }
+            report.append("[+]").append(check).append(" ok\n");
+        }
+        boolean verbose = parameters.stream().anyMatch(parameter -> parameter.matches("verbose(=.*)?"));
+        return text(true, (verbose ? report.toString() : "") + "ok\n");
+    }
+
+    private static FullHttpResponse text(boolean success, String body) {
+        FullHttpResponse response = GatewayCall.response(
+                success ? HttpResponseStatus.OK : HttpResponseStatus.SERVICE_UNAVAILABLE,
+                Unpooled.copiedBuffer(body, StandardCharsets.UTF_8));
+        if (!body.startsWith("{")) {
+            response.headers().set(HttpHeaderNames.CONTENT_TYPE, "text/plain; charset=utf-8");
+        }
+        return response;
+    }
+}
