@@ -25,6 +25,7 @@ public final class EtcdCommand implements Callable<Integer> {
     enum Name {
         DIFFERENTIAL,
         ETCDCTL,
+        MIGRATION,
         JETCD,
         NODE,
         PYTHON,
@@ -46,7 +47,11 @@ public final class EtcdCommand implements Callable<Integer> {
     @SuppressWarnings("FieldCanBeFinal") // picocli assigns it.
     private List<Long> seeds = new ArrayList<>();
 
-    @Option(names = "--rounds", paramLabel = "N", description = "Rounds of the differential trial (${DEFAULT-VALUE}).")
+    @Option(
+            names = "--rounds",
+            paramLabel = "N",
+            description =
+                    "Rounds of random requests in the differential trial (${DEFAULT-VALUE}). With 0, compare only metadata and outages.")
     private int rounds = 20;
 
     @Option(
@@ -85,11 +90,14 @@ public final class EtcdCommand implements Callable<Integer> {
         return switch (name) {
             case DIFFERENTIAL -> {
                 EtcdCluster.binaries();
-                yield seeds.stream()
-                        .<Trial>map(seed -> new DifferentialTrial(seed, rounds))
-                        .toList();
+                List<Trial> trials = new ArrayList<>(List.of(new OutageTrial()));
+                if (rounds > 0) {
+                    seeds.forEach(seed -> trials.add(new DifferentialTrial(seed, rounds)));
+                }
+                yield trials;
             }
             case ETCDCTL -> List.of(new EtcdctlTrial());
+            case MIGRATION -> List.of(new MigrationTrial());
             case JETCD -> List.of(LibraryTrial.jetcd());
             case NODE -> List.of(LibraryTrial.node());
             case PYTHON -> List.of(LibraryTrial.python());

@@ -9,6 +9,7 @@ import java.net.HttpURLConnection;
 import java.net.Proxy;
 import java.net.URI;
 import java.nio.charset.StandardCharsets;
+import java.util.Map;
 
 /** A blocking client for JSON over HTTP. */
 final class Http {
@@ -38,19 +39,28 @@ final class Http {
     /** Returns whether a server listens at the URL and responds with the status 200. */
     static boolean isOk(String url) {
         try {
-            HttpURLConnection connection = connect(url);
-            int status = connection.getResponseCode();
-            connection.disconnect();
-            return status == HttpURLConnection.HTTP_OK;
+            return status(url) == HttpURLConnection.HTTP_OK;
         } catch (IOException notListening) {
             return false;
         }
     }
 
+    static int status(String url) throws IOException {
+        HttpURLConnection connection = connect(url);
+        int status = connection.getResponseCode();
+        connection.disconnect();
+        return status;
+    }
+
     /** Sends a request and waits for the headers of the response. */
     static HttpURLConnection startPost(String url, Object body) throws IOException {
+        return startPost(url, body, Map.of());
+    }
+
+    static HttpURLConnection startPost(String url, Object body, Map<String, String> headers) throws IOException {
         byte[] bytes = body.toString().getBytes(StandardCharsets.UTF_8);
         HttpURLConnection connection = connect(url);
+        headers.forEach(connection::setRequestProperty);
         connection.setDoOutput(true);
         connection.getOutputStream().write(bytes);
         connection.getResponseCode();
@@ -66,9 +76,14 @@ final class Http {
     }
 
     private static JsonNode read(HttpURLConnection connection) throws IOException {
-        boolean failed = connection.getResponseCode() >= HttpURLConnection.HTTP_BAD_REQUEST;
-        try (InputStream in = failed ? connection.getErrorStream() : connection.getInputStream()) {
+        try (InputStream in = body(connection)) {
             return JSON.readTree(in);
         }
+    }
+
+    /** Returns the response body, also if the status is an error. */
+    static InputStream body(HttpURLConnection connection) throws IOException {
+        boolean failed = connection.getResponseCode() >= HttpURLConnection.HTTP_BAD_REQUEST;
+        return failed ? connection.getErrorStream() : connection.getInputStream();
     }
 }

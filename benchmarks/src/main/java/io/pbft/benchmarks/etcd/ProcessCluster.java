@@ -33,6 +33,16 @@ final class ProcessCluster implements AutoCloseable {
      * @param liar whether the last replica falsifies its results, reads and events
      */
     String start(int size, boolean liar) throws Exception {
+        startReplicas(size, liar);
+        String url = "http://" + startFrontEnd();
+        steps.await(
+                size + " replicas run" + (liar ? ", and the last one falsifies its results, reads and events" : ""),
+                () -> Http.isOk(url + "/health")
+                        && PbftService.status(directory, size - 1).isPresent());
+        return url;
+    }
+
+    void startReplicas(int size, boolean liar) throws Exception {
         Services.initCluster(directory, size, 1);
         for (int id = 0; id < size; id++) {
             List<String> options = new ArrayList<>(List.of("--id=" + id, "--end-with-input"));
@@ -41,12 +51,6 @@ final class ProcessCluster implements AutoCloseable {
             }
             replicas.add(pbft("replica", options, steps.file("replica-" + id + ".log")));
         }
-        String url = "http://" + startFrontEnd();
-        steps.await(
-                size + " replicas run" + (liar ? ", and the last one falsifies its results, reads and events" : ""),
-                () -> Http.isOk(url + "/health")
-                        && PbftService.status(directory, size - 1).isPresent());
-        return url;
     }
 
     /** Like {@link #start}, but through {@code pbft up}, which tunes the JVMs for sharing one machine. */
@@ -61,6 +65,11 @@ final class ProcessCluster implements AutoCloseable {
     /** Starts a further front end, and returns its host and port when it listens. */
     String startFrontEnd(String... options) throws Exception {
         String address = "127.0.0.1:" + Ports.free(1).get(0);
+        startFrontEndAt(address, options);
+        return address;
+    }
+
+    Child startFrontEndAt(String address, String... options) throws Exception {
         Path log = steps.file("front-end-" + frontEnds.size() + ".log");
         Child frontEnd = pbft(
                 "etcd",
@@ -72,7 +81,7 @@ final class ProcessCluster implements AutoCloseable {
             frontEnd.checkAlive();
             return Files.readString(log).contains("listening for etcd clients");
         });
-        return address;
+        return frontEnd;
     }
 
     private Child pbft(String command, List<String> options, Path log) throws IOException {
@@ -88,6 +97,14 @@ final class ProcessCluster implements AutoCloseable {
         replicas.get(primary).kill();
         steps.report("killed replica " + primary + ", the primary");
         steps.await("the replicas have changed the view", () -> view(primary == 1 ? 2 : 1) > view);
+    }
+
+    Child primary() throws IOException {
+        return replica((int) (view(0) % replicas.size()));
+    }
+
+    Child replica(int id) {
+        return replicas.get(id);
     }
 
     private long view(int replica) throws IOException {

@@ -100,6 +100,11 @@ public final class EtcdCluster implements AutoCloseable {
         members.get(member).kill();
     }
 
+    /** Sends a signal such as {@code STOP} to a member. */
+    public void signal(int member, String name) throws IOException, InterruptedException {
+        members.get(member).signal(name);
+    }
+
     /** Kills a member if it is running, starts it with its existing data, and waits until it is healthy. */
     public void restart(int member) throws IOException, InterruptedException {
         kill(member);
