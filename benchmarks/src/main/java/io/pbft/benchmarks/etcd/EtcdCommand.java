@@ -50,8 +50,8 @@ public final class EtcdCommand implements Callable<Integer> {
     @Option(
             names = "--rounds",
             paramLabel = "N",
-            description =
-                    "Rounds of random requests in the differential trial (${DEFAULT-VALUE}). With 0, compare only metadata and outages.")
+            description = "Rounds of random requests in the differential trial (${DEFAULT-VALUE})."
+                    + " With 0, compare only metadata and outages.")
     private int rounds = 20;
 
     @Option(

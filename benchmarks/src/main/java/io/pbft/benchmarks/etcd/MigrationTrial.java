@@ -37,7 +37,7 @@ final class MigrationTrial implements Trial {
         }
     }
 
-    /** Writes binary keys and values, including an empty value and one that needs several operations of pbft. */
+    /** Writes binary keys and values, including an empty value and a value of 1 MB. */
     private static void fill(String url) throws IOException {
         Random random = new Random(1);
         for (int first = 0; first < KEYS; first += KEYS_PER_TRANSACTION) {

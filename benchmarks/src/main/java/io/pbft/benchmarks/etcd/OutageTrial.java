@@ -42,7 +42,7 @@ final class OutageTrial implements Trial {
         Map<String, Object> expected = etcd(steps);
         Map<String, Object> actual = pbft(steps);
         for (Map.Entry<String, Object> entry : expected.entrySet()) {
-            Object found = actual.get(entry.getKey());
+            Object found = actual.getOrDefault(entry.getKey(), "nothing");
             steps.check(
                     entry.getKey() + " is " + entry.getValue() + " in both",
                     entry.getValue().equals(found),

@@ -11,7 +11,10 @@ import java.util.concurrent.CompletableFuture;
 
 /** etcd's Cluster, Maintenance and Auth services. */
 public final class Administration {
-    /** The etcd release whose behavior the front end follows. Kubernetes enables features according to it, and kubeadm requires at least this one. */
+    /**
+     * The etcd release whose behavior the front end follows. Kubernetes enables features according to it, and kubeadm
+     * requires at least this release.
+     */
     public static final String VERSION = "3.5.24";
 
     public static final String CLUSTER_VERSION = "3.5.0";

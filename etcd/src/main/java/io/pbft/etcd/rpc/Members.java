@@ -11,7 +11,7 @@ import java.util.Locale;
  * in it, so the operator configures it. IDs and the leader follow from the URLs, so all front ends with the same list
  * report the same values.
  *
- * @param urls the URLs of the front ends, including this one, or an empty list if this one is the only member
+ * @param urls the URLs of all members, including this front end, or an empty list if it is the only member
  */
 public record Members(List<URI> urls) {
     record Member(long id, String name, List<String> peerUrls, List<String> clientUrls) {}

@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
  * @param tls the files for TLS, or null for plaintext
  * @param insecure whether to allow plaintext on an address other than loopback
  * @param advertisedUrl the URL in the member list, or null for the address that the client connected to
- * @param members the URLs of all front ends in the member list, including this one, or none to list only this one
+ * @param members the URLs in the member list, including this server's, or none to list only this server
  */
 public record ListenOptions(
         InetSocketAddress address,
