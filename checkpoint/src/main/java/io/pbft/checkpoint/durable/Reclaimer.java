@@ -28,6 +28,9 @@ final class Reclaimer {
     /** A move also rewrites the ancestors of its records, so it uses only this fraction of the free space. */
     private static final int MOVES_IN_HEADROOM = 4;
 
+    /** Scattered overwrites leave no block unused, so a sweep gets only this fraction of their work. */
+    private static final int SWEEP_DIVISOR = 4;
+
     /** On a nearly full disk, a sweep reads up to this multiple of the space that is needed. */
     private static final int SWEEP_FACTOR = 16;
 
@@ -68,14 +71,14 @@ final class Reclaimer {
 
     /**
      * Discards the checkpoints before {@code firstKept}, and continues the sweep if the log is too large. The sweep
-     * reads about as much as {@code workBytes} and the deleted data that only the discarded checkpoints contained.
+     * reads a fraction of {@code workBytes}, plus the size of the data that only the discarded checkpoints contained.
      */
     void discard(Txn<ByteBuffer> txn, long firstKept, long workBytes) {
         Versions before = tables.versions(txn);
         Versions retained = before.from(firstKept);
         tables.putVersions(txn, retained);
         if (Cleaning.isDue(tables.log().bytes(txn), retained.liveBytes())) {
-            sweep(txn, retained, workBytes + before.liveBytes() - retained.liveBytes());
+            sweep(txn, retained, workBytes / SWEEP_DIVISOR + before.liveBytes() - retained.liveBytes());
         }
     }
 

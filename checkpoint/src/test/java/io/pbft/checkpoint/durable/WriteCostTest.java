@@ -21,6 +21,7 @@ import java.util.Set;
 import java.util.concurrent.LinkedBlockingQueue;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -199,6 +200,7 @@ class WriteCostTest {
     /** The first seed replaces whole blocks, and the second leaves some live data in every block. */
     @ParameterizedTest
     @ValueSource(longs = {1, 2})
+    @Tag("slow")
     void repeatedTransfersBoundTheFile(long seed) throws Exception {
         Random random = new Random(seed);
         load("cold/", 1 << 20, random, 2_000);
