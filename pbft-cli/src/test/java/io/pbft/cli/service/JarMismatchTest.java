@@ -157,7 +157,57 @@ class JarMismatchTest {
         assertRejoinsWithVersion2();
     }
 
+    /** The peers would run version 1 on the empty service, and the rejoining replica version 2. */
+    @Test
+    @Tag("slow")
+    void replicaThatRejoinsWithoutTheVersionOfAnUnusedServiceHalts() throws IOException {
+        for (int id = 0; id < 4; id++) {
+            start(id, both);
+        }
+        rejoinWithVersion2();
+        Eventually.holds("replica 3 halts", halted::isDone);
+        assertThat(halted.join()).hasMessageContainingAll("this replica has echo [2]", "has not activated version 2");
+        assertThat(call()).isEqualTo("one");
+    }
+
+    @Test
+    @Tag("slow")
+    void replicaRejoinsWithTheSameJarWhileTheServiceIsUnused() throws IOException {
+        for (int id = 0; id < 4; id++) {
+            start(id, second);
+        }
+        assertRejoinsWithVersion2();
+    }
+
+    /** Connections outlive an era, so the new era must inherit their greetings. */
+    @Test
+    @Tag("slow")
+    void clusterWithAnUnusedServiceContinuesAfterAReconfiguration() {
+        for (int id = 0; id < 4; id++) {
+            start(id, both);
+        }
+        try (AdminClient admin = AdminClient.fromDirectory(dir)) {
+            admin.setParameters(admin.config().parameters().toBuilder()
+                    .resultBytesMax(32 << 20)
+                    .build());
+        }
+        assertThat(call()).isEqualTo("one");
+    }
+
+    @Test
+    void jarThatWouldStartAnUnusedServiceEarlierIsRejectedAtStartup() {
+        start(0, second);
+        assertThatThrownBy(() -> start(0, both)).hasMessageContaining("would start it at version 1");
+    }
+
     private void assertRejoinsWithVersion2() throws IOException {
+        rejoinWithVersion2();
+        assertThat(halted).isNotDone();
+        running.remove(2).close();
+        assertThat(call()).isEqualTo("two");
+    }
+
+    private void rejoinWithVersion2() throws IOException {
         running.remove(3).close();
         Path lost = Files.move(dir.resolve("replica-3"), dir.resolve("lost"));
         Files.move(
@@ -169,9 +219,6 @@ class JarMismatchTest {
         Eventually.holds(
                 "replica 3 votes",
                 () -> halted.isDone() || running.get(3).status().state().equals("NORMAL"));
-        assertThat(halted).isNotDone();
-        running.remove(2).close();
-        assertThat(call()).isEqualTo("two");
     }
 
     private void assertHalts(List<String> options, String reason) {

@@ -72,8 +72,7 @@ public record JarServices(StateMachine machine, List<ServiceBuild> builds, boole
 
     private void requireActiveVersion(ServiceBuild build, List<ServiceBuild> before, State state) {
         int active = VersionedService.find(machine, build.name()).activeVersion(state);
-        Bytes prefix = Service.prefix(build.name());
-        if (state.scan(prefix, prefix, 1).isEmpty()) {
+        if (isEmpty(build, state)) {
             // An empty service starts at the earliest version, and the journal may contain operations for that version.
             if (changeAllowed) {
                 return;
@@ -84,6 +83,15 @@ public record JarServices(StateMachine machine, List<ServiceBuild> builds, boole
                     .orElse(build)
                     .versions()
                     .get(0);
+            if (build.versions().get(0) < active) {
+                throw new ConfigException(
+                        "--service",
+                        "",
+                        "the service \"" + build.name() + "\" is empty and starts at version " + active
+                                + ", but this jar would start it at version "
+                                + build.versions().get(0)
+                                + ". Use a jar whose earliest version is " + active);
+            }
         }
         if (!build.versions().contains(active)) {
             throw new ConfigException(
@@ -93,6 +101,22 @@ public record JarServices(StateMachine machine, List<ServiceBuild> builds, boole
                             + " checkpoint, but the jar has only " + build.versions()
                             + ". Use a jar that also contains version " + active);
         }
+    }
+
+    private static boolean isEmpty(ServiceBuild build, State state) {
+        Bytes prefix = Service.prefix(build.name());
+        return state.scan(prefix, prefix, 1).isEmpty();
+    }
+
+    /**
+     * Returns the builds whose earliest version could become active in this state. A state that stores no version
+     * counts as version 1 only while the service has keys, and a state transfer can remove those.
+     */
+    public List<ServiceBuild> undetermined(State state) {
+        return builds.stream()
+                .filter(build -> VersionedService.find(machine, build.name()).activeVersion(state) == 1
+                        && (build.versions().get(0) > 1 || isEmpty(build, state)))
+                .toList();
     }
 
     private static Optional<List<ServiceBuild>> recorded(ReplicaFolder folder) {

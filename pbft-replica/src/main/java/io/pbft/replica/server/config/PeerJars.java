@@ -27,6 +27,11 @@ import org.slf4j.LoggerFactory;
  * <p>Greetings do not show which jars the cluster started with, so a replica with jars that has lost its state always
  * waits for a checkpoint. It needs one to rejoin anyway, and an idle primary creates one for it.
  *
+ * <p>A checkpoint does not determine the version of a service that is still empty and was never activated. The replica
+ * therefore executes nothing until more than f peers start that service at the same version. If more than f start it
+ * earlier, the replica halts. If they start it later, they may have activated that version since, so the replica waits
+ * for a newer checkpoint.
+ *
  * <p>Thread-safe.
  */
 public final class PeerJars {
@@ -38,6 +43,16 @@ public final class PeerJars {
     private final BooleanSupplier emptyState;
     private final boolean lostState;
     private final Set<Integer> greeted = new TreeSet<>();
+
+    private final Map<Integer, List<ServiceBuild>> compatiblePeers = new TreeMap<>();
+
+    /** The services whose version depends on the jar, as of the replica's last checkpoint. */
+    private List<ServiceBuild> undetermined = List.of();
+
+    private boolean stateIsCurrent;
+
+    /** Whether too few peers start one of the {@link #undetermined} services at this replica's version. */
+    private volatile boolean versionInDoubt;
 
     /** Whether the cluster may have started at other versions than this replica would on an empty state. */
     private volatile boolean startInDoubt;
@@ -88,6 +103,8 @@ public final class PeerJars {
         }
         conflicts = next;
         greeted.add(peer);
+        compatiblePeers.compute(peer, (id, old) -> compatible ? theirs.orElseThrow() : null);
+        Optional<String> dropped = compareStarts();
         startInDoubt = isStartInDoubt();
         if (ignores(peer) && !Objects.equals(before, next.get(peer))) {
             LOG.warn(
@@ -103,10 +120,55 @@ public final class PeerJars {
                         "replica " + entry.getKey() + " has " + entry.getValue().jars())
                 .toList();
         if (ignored.size() <= faulty) {
-            return Optional.empty();
+            return dropped;
         }
         return Optional.of("this replica has " + ServiceBuild.describe(own) + ", but " + String.join(", and ", ignored)
                 + ". Copy the jars from a peer, and start once with --service FILE.jar --allow-service-change");
+    }
+
+    /**
+     * Records the services whose version the replica's state does not determine. Call it before executing anything on a
+     * recovered or fetched state.
+     *
+     * @param current whether the state contains every activation from before this replica received its jars
+     * @return the reason to halt, as for {@link #heard}
+     */
+    public synchronized Optional<String> stateChanged(List<ServiceBuild> undeterminedServices, boolean current) {
+        stateIsCurrent = current;
+        undetermined = List.copyOf(undeterminedServices);
+        return compareStarts();
+    }
+
+    private Optional<String> compareStarts() {
+        versionInDoubt = undetermined.stream().anyMatch(build -> peersStarting(build, 0) <= faulty);
+        for (ServiceBuild build : undetermined) {
+            if (stateIsCurrent && peersStarting(build, 1) > faulty) {
+                LOG.warn(
+                        "replica {}: its peers have dropped version {} of the service \"{}\", so it waits for a"
+                                + " checkpoint with a later version. If the service is unused, install their jar",
+                        self,
+                        build.versions().get(0),
+                        build.name());
+            }
+        }
+        return undetermined.stream()
+                .filter(build -> stateIsCurrent && peersStarting(build, -1) > faulty)
+                .findFirst()
+                .map(build -> "this replica has " + ServiceBuild.describe(List.of(build)) + ", but its peers run an"
+                        + " earlier version, because the cluster has not activated version "
+                        + build.versions().get(0) + ". Copy the jar from a peer, and start once with --service"
+                        + " FILE.jar --allow-service-change");
+    }
+
+    /** Counts the peers that start a service earlier (-1) than this build, at the same version (0) or later (1). */
+    private long peersStarting(ServiceBuild build, int order) {
+        return compatiblePeers.values().stream()
+                .flatMap(List::stream)
+                .filter(theirs -> theirs.name().equals(build.name())
+                        && Integer.signum(theirs.versions().get(0)
+                                        - build.versions().get(0))
+                                == order)
+                .count();
     }
 
     private static Set<String> starts(List<ServiceBuild> builds) {
@@ -124,7 +186,7 @@ public final class PeerJars {
         if (conflict != null && conflict.always()) {
             return true;
         }
-        return (conflict != null || startInDoubt) && decides(frame) && emptyState.getAsBoolean();
+        return decides(frame) && (versionInDoubt || ((conflict != null || startInDoubt) && emptyState.getAsBoolean()));
     }
 
     private static boolean decides(Bytes frame) {

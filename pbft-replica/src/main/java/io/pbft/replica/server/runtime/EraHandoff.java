@@ -12,6 +12,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.TreeMap;
 import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 
@@ -30,6 +31,11 @@ public final class EraHandoff implements FrameHandler {
 
     private final Transport transport;
     private final Map<Integer, PublicKey> served;
+    private final Map<NodeId, Bytes> greetings;
+
+    /** The greetings of the connections that were opened during the switch. */
+    @GuardedBy("this")
+    private final Map<NodeId, Bytes> newGreetings = new TreeMap<>();
 
     @GuardedBy("this")
     private final List<Waiting> waiting = new ArrayList<>();
@@ -47,10 +53,12 @@ public final class EraHandoff implements FrameHandler {
      * Creates a handoff, which buffers frames once {@link #begin} is called.
      *
      * @param served the clients of the previous era and their keys, which carry over to the next
+     * @param greetings the last greeting of each replica, which an open connection does not repeat
      */
-    EraHandoff(Transport transport, Map<Integer, PublicKey> served) {
+    EraHandoff(Transport transport, Map<Integer, PublicKey> served, Map<NodeId, Bytes> greetings) {
         this.transport = transport;
         this.served = served;
+        this.greetings = greetings;
     }
 
     EraHandoff begin() {
@@ -64,6 +72,10 @@ public final class EraHandoff implements FrameHandler {
 
     Map<Integer, PublicKey> served() {
         return served;
+    }
+
+    Map<NodeId, Bytes> greetings() {
+        return greetings;
     }
 
     /** Returns the open storage if it is at the next era's initial state. Otherwise, that era must reopen it. */
@@ -91,6 +103,15 @@ public final class EraHandoff implements FrameHandler {
     }
 
     @Override
+    public synchronized void onGreeting(NodeId peer, Bytes greeting) {
+        if (next != null) {
+            next.onGreeting(peer, greeting);
+        } else if (peer.isReplica()) {
+            newGreetings.put(peer, greeting);
+        }
+    }
+
+    @Override
     public void onPeer(NodeId peer, boolean up) {
         // The next handler is notified of the connected peers when it takes over.
     }
@@ -109,6 +130,7 @@ public final class EraHandoff implements FrameHandler {
      */
     void end(FrameHandler handler, BiConsumer<NodeId, Bytes> before) {
         synchronized (this) {
+            newGreetings.forEach(handler::onGreeting);
             waiting.forEach(each -> before.accept(each.from(), each.frame()));
             waiting.clear();
             next = handler;

@@ -45,8 +45,10 @@ import io.pbft.replica.server.ServerOptions;
 import io.pbft.replica.server.admin.AdminEndpoint;
 import io.pbft.replica.server.admin.RecentEvents;
 import io.pbft.replica.server.admin.ServerMetrics;
+import io.pbft.replica.server.config.JarServices;
 import io.pbft.replica.server.config.PeerConfigTracker;
 import io.pbft.replica.server.config.PeerJars;
+import io.pbft.replica.server.config.ServiceBuild;
 import io.pbft.replica.server.disk.CertifiedCheckpoint;
 import io.pbft.replica.server.disk.EvidenceFolder;
 import io.pbft.replica.server.disk.OwnVotes;
@@ -78,6 +80,7 @@ import java.util.Deque;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentSkipListSet;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -117,6 +120,8 @@ public final class EraServer implements AutoCloseable {
     private final OwnStatus ownStatus;
     private final PeerConfigTracker neighbours;
     private final PeerJars peerJars;
+    private final JarServices jars;
+    private final Map<NodeId, Bytes> greetings = new ConcurrentHashMap<>();
     private final EvidenceFolder evidence;
     private final Journal journal;
     private final EraStorage eraStorage;
@@ -140,6 +145,9 @@ public final class EraServer implements AutoCloseable {
 
     /** The last stable checkpoint whose state this replica has. */
     private volatile CheckpointCertificate stable = CheckpointCertificate.GENESIS;
+
+    /** Whether the state determines the version of every service in the jars, which then remains true. */
+    private boolean versionsDetermined;
 
     private volatile boolean closing;
 
@@ -171,6 +179,7 @@ public final class EraServer implements AutoCloseable {
         this.folder = folder;
         this.name = "pbft-replica-" + id;
         this.options = options;
+        this.jars = JarServices.of(stateMachine);
         this.quorum = cluster.quorum();
         this.evidence = new EvidenceFolder(folder.evidence());
         try {
@@ -207,11 +216,7 @@ public final class EraServer implements AutoCloseable {
             this.sources = sources(cluster, watch, metrics);
             this.transfers = new TransferLog(id);
             this.coreThread = coreThread();
-            if (before == null) {
-                transport.start();
-            } else {
-                before.end(frames, (from, frame) -> verifiers.submit(from, frame, ConnectionFlow.NONE));
-            }
+            receive(before);
             coreThread.start();
             metrics.register(admission, inbox);
             metrics.add(cluster, id, watch);
@@ -221,6 +226,34 @@ public final class EraServer implements AutoCloseable {
             closeOpened();
             throw e;
         }
+    }
+
+    private void receive(@Nullable EraHandoff before) {
+        checkJarVersions();
+        if (before == null) {
+            transport.start();
+        } else {
+            before.greetings().forEach(frames::compareJars);
+            before.end(frames, (from, frame) -> verifiers.submit(from, frame, ConnectionFlow.NONE));
+        }
+    }
+
+    /** Reads the state, so it runs on the core's thread or before that thread starts. */
+    private void checkJarVersions() {
+        if (versionsDetermined) {
+            return;
+        }
+        List<ServiceBuild> undetermined =
+                jars.undetermined(eraStorage.disk().store().state());
+        versionsDetermined = undetermined.isEmpty();
+        ReplicaReport report = driver.report();
+        // The checkpoint of a rejoining replica may precede an activation.
+        boolean current = report.lastExecuted() > 0 && report.status() != ReplicaReport.Status.REJOINING;
+        peerJars.stateChanged(undetermined, current).ifPresent(this::jarsConflict);
+    }
+
+    private void jarsConflict(String reason) {
+        failed(new ConfigException("--service", "", reason));
     }
 
     private Sealer sealer(Ed25519 scheme, Bytes privateKey) {
@@ -398,7 +431,7 @@ public final class EraServer implements AutoCloseable {
      */
     public EraHandoff leave(CheckpointCertificate base) {
         leaves = true;
-        EraHandoff crossing = new EraHandoff(transport, served).begin();
+        EraHandoff crossing = new EraHandoff(transport, served, greetings).begin();
         try {
             leaveTo(crossing, base);
             return crossing;
@@ -559,12 +592,18 @@ public final class EraServer implements AutoCloseable {
             return peer.isReplica() && cluster.era().members().has(peer.index());
         }
 
+        void compareJars(NodeId peer, Bytes greeting) {
+            if (peer.isReplica()) {
+                greetings.put(peer, greeting);
+            }
+            if (isMember(peer)) {
+                peerJars.heard(peer.index(), greeting).ifPresent(EraServer.this::jarsConflict);
+            }
+        }
+
         @Override
         public void onGreeting(NodeId peer, Bytes greeting) {
-            if (isMember(peer)) {
-                peerJars.heard(peer.index(), greeting)
-                        .ifPresent(why -> failed(new ConfigException("--service", "", why)));
-            }
+            compareJars(peer, greeting);
             // A learner gets its initial parameters from the replicated state, so its greeting is not comparable.
             if (!learns && isMember(peer)) {
                 neighbours.heard(peer.index(), greeting);
@@ -605,6 +644,9 @@ public final class EraServer implements AutoCloseable {
             if (note.event() == CoreEvent.STATUS_CHANGED
                     && driver.report().status() != ReplicaReport.Status.REJOINING) {
                 eraStorage.finishRejoin(journal);
+                if (driver.transfer().isEmpty()) {
+                    checkJarVersions();
+                }
             }
         }
 
@@ -635,6 +677,7 @@ public final class EraServer implements AutoCloseable {
 
         @Override
         public void stable(CheckpointCertificate checkpoint) {
+            checkJarVersions();
             stable = checkpoint;
         }
 

@@ -47,6 +47,31 @@ class PeerJarsTest {
     }
 
     @Test
+    void replicaWithACheckpointExecutesOnlyAfterMoreThanFPeersStartAnEmptyServiceAtItsVersion() {
+        PeerJars peers = new PeerJars(0, 1, 1, WITHOUT_FIRST, () -> false, false);
+        assertThat(peers.stateChanged(WITHOUT_FIRST, true)).isEmpty();
+        assertThat(peers.heard(1, greeting("jars=bank SAME 2"))).isEmpty();
+        assertThat(peers.heard(2, greeting("jars=bank OTHER 1 2"))).isEmpty();
+        assertThat(peers.drops(1, frame(MessageType.DECISION))).isTrue();
+        assertThat(peers.heard(3, greeting("jars=bank SAME 2"))).isEmpty();
+        assertThat(peers.drops(1, frame(MessageType.DECISION))).isFalse();
+        assertThat(peers.heard(3, greeting("jars=bank OTHER 1 2")).orElseThrow())
+                .contains("has not activated");
+    }
+
+    @Test
+    void laggingReplicaWaitsForTheActivationIfItsPeersHaveDroppedItsVersion() {
+        PeerJars peers = new PeerJars(0, 1, 0, OWN, () -> false, false);
+        assertThat(peers.stateChanged(OWN, true)).isEmpty();
+        for (int peer = 1; peer <= 3; peer++) {
+            assertThat(peers.heard(peer, greeting("jars=bank OTHER 2"))).isEmpty();
+        }
+        assertThat(peers.drops(1, frame(MessageType.COMMIT))).isTrue();
+        assertThat(peers.stateChanged(List.of(), true)).isEmpty();
+        assertThat(peers.drops(1, frame(MessageType.COMMIT))).isFalse();
+    }
+
+    @Test
     void replicaWithoutJarsAcceptsAPeerOfAnEarlierRelease() {
         PeerJars peers = new PeerJars(0, 1, 0, List.of(), () -> true, false);
         assertThat(peers.heard(1, Bytes.EMPTY)).isEmpty();

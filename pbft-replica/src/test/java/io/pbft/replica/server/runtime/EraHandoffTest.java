@@ -61,7 +61,7 @@ class EraHandoffTest {
                 Map.of(),
                 Map.of(SELF, DriverBench.key(SELF)));
         try (Transport transport = new Transport(config, busy)) {
-            EraHandoff crossing = new EraHandoff(transport, Map.of()).begin();
+            EraHandoff crossing = new EraHandoff(transport, Map.of(), Map.of()).begin();
             crossing.add(PEER, Bytes.utf8("waited"));
             crossing.onFrame(connection, Bytes.utf8("held"));
             crossing.end(busy, (from, frame) -> seen.add(frame.toUtf8()));
