@@ -29,4 +29,9 @@ public interface State extends StateView {
      * @param body the content of the event, 0 to {@link io.pbft.protocol.Limits#VALUE_BYTES_MAX} bytes
      */
     default void emit(Bytes key, Bytes body) {}
+
+    /** Returns the limit on the state's size. A layer that wraps the state should pass this call on. */
+    default SizeLimit sizeLimit() {
+        return SizeLimit.NONE;
+    }
 }

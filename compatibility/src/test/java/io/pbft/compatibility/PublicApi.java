@@ -32,11 +32,13 @@ final class PublicApi {
                             "ReplicaServer",
                             "ReplicaStatus",
                             "ServerOptions")),
-            Map.entry("io.pbft.checkpoint", Set.of("State", "StateView", "StorageFailure")),
+            Map.entry("io.pbft.checkpoint", Set.of("SizeLimit", "State", "StateView", "StorageFailure")),
             Map.entry(
                     "io.pbft.protocol",
                     Set.of(
+                            "BuiltInService",
                             "ClusterConfig",
+                            "ClusterSettings",
                             "ConfigException",
                             "Emitted",
                             "Limits",

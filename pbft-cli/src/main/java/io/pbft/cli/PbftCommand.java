@@ -4,8 +4,10 @@ import ch.qos.logback.classic.Level;
 import io.pbft.cli.admin.ClientCommand;
 import io.pbft.cli.admin.ConfigCommand;
 import io.pbft.cli.admin.KeyCommand;
+import io.pbft.cli.admin.LimitCommand;
 import io.pbft.cli.admin.MemberCommand;
 import io.pbft.cli.admin.ParamsCommand;
+import io.pbft.cli.admin.ServiceCommand;
 import io.pbft.cli.admin.TimerCommand;
 import io.pbft.cli.admin.UpgradeCommand;
 import io.pbft.cli.backup.BackupCommand;
@@ -70,6 +72,8 @@ import picocli.CommandLine.Spec;
             ParamsCommand.class,
             ClientCommand.class,
             TimerCommand.class,
+            LimitCommand.class,
+            ServiceCommand.class,
             MemberCommand.class,
             KeyCommand.class,
             RecoverCommand.class,

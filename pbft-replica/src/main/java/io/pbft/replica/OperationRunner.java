@@ -31,6 +31,7 @@ final class OperationRunner {
 
     private final StateMachine stateMachine;
     private final StateStore store;
+    private final ActiveSettings settings;
     private final Consumer<OperationFailure> failures;
 
     /** The sequence number of the current batch or query. */
@@ -41,6 +42,12 @@ final class OperationRunner {
     }
 
     OperationRunner(StateMachine stateMachine, StateStore store, Consumer<OperationFailure> failures) {
+        this(stateMachine, store, new ActiveSettings(store, Digest.ZERO), failures);
+    }
+
+    OperationRunner(
+            StateMachine stateMachine, StateStore store, ActiveSettings settings, Consumer<OperationFailure> failures) {
+        this.settings = settings;
         this.failures = failures;
         this.stateMachine = stateMachine;
         this.store = store;
@@ -49,6 +56,7 @@ final class OperationRunner {
     /** Runs the operations of a batch in order. */
     List<Input.Result> run(Effect.Execute batch) {
         seq = batch.seq();
+        settings.measure();
         List<Input.Result> results = new ArrayList<>(batch.calls().size());
         ResultBudget.Meter room = batch.room().meter();
         OperationView.EventRoom events = new OperationView.EventRoom();
@@ -76,7 +84,15 @@ final class OperationRunner {
         if (asked instanceof AdminOperation.Serve) {
             return activate(call, room, events);
         }
-        OperationView view = new OperationView(store, true, events);
+        // The results of these two operations are too short to count against the result budget.
+        if (asked instanceof AdminOperation.ReadSettings) {
+            return new Input.Result(Outcome.EXECUTED, new AdminResult.Settings(settings.get()).encode());
+        }
+        if (asked instanceof AdminOperation.ChangeSettings change) {
+            return new Input.Result(
+                    Outcome.EXECUTED, settings.change(change.change().change()).encode());
+        }
+        OperationView view = begin(events);
         TimerAdministration timers = new TimerAdministration(stateMachine, view);
         Input.Result result = outcome(OperationFailure.Kind.OPERATION, call.client(), () -> {
             if (asked instanceof AdminOperation.CancelTimers cancel) {
@@ -92,7 +108,7 @@ final class OperationRunner {
 
     /** Activates a version of a service for an administrator, or reads the active version. */
     private Input.Result activate(Effect.Call call, ResultBudget.Meter room, OperationView.EventRoom events) {
-        OperationView view = new OperationView(store, true, events);
+        OperationView view = begin(events);
         Input.Result result = outcome(OperationFailure.Kind.ACTIVATION, call.client(), () -> {
             AdminOperation.Serve asked = (AdminOperation.Serve) AdminOperation.decode(call.operation());
             ServiceChange change = asked.change().change();
@@ -122,19 +138,28 @@ final class OperationRunner {
     }
 
     private Input.Result apply(Operation operation, ResultBudget.Meter room, OperationView.EventRoom events) {
-        OperationView view = new OperationView(store, true, events);
-        Input.Result result =
-                outcome(OperationFailure.Kind.OPERATION, operation.client(), () -> stateMachine.apply(operation, view));
+        OperationView view = begin(events);
+        Input.Result result = outcome(OperationFailure.Kind.OPERATION, operation.client(), () -> {
+            settings.requireEnabled(operation.payloadView());
+            return view.sizeLimit().enforce(() -> stateMachine.apply(operation, view));
+        });
         if (!room.take(operation.client(), result.content().size())) {
             result = NO_ROOM;
         }
         return ended(view, result);
     }
 
+    private OperationView begin(OperationView.EventRoom events) {
+        return new OperationView(store, true, events, settings.meter());
+    }
+
     /** Ends the view. The writes and events of a failed operation are discarded. */
-    private static Input.Result ended(OperationView view, Input.Result result) {
+    private Input.Result ended(OperationView view, Input.Result result) {
         boolean keep = result.outcome() == Outcome.EXECUTED;
         view.end(keep);
+        if (keep && view.sizeLimit() instanceof GrowthMeter meter) {
+            settings.keep(meter);
+        }
         return keep && !view.events().isEmpty()
                 ? new Input.Result(result.outcome(), result.content(), view.events())
                 : result;
@@ -146,8 +171,10 @@ final class OperationRunner {
         Operation operation = new Operation(
                 query.operation(), query.client(), query.seq(), query.timeMillis(), Digest.ZERO, query.rights());
         OperationView view = new OperationView(store, false, new OperationView.EventRoom());
-        Input.Result result =
-                outcome(OperationFailure.Kind.QUERY, query.client(), () -> stateMachine.query(operation, view));
+        Input.Result result = outcome(OperationFailure.Kind.QUERY, query.client(), () -> {
+            settings.requireEnabled(operation.payloadView());
+            return stateMachine.query(operation, view);
+        });
         view.end(result.outcome() == Outcome.EXECUTED);
         return result;
     }

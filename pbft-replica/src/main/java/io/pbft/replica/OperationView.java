@@ -1,5 +1,6 @@
 package io.pbft.replica;
 
+import io.pbft.checkpoint.SizeLimit;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.store.StateStore;
 import io.pbft.crypto.Bytes;
@@ -27,6 +28,7 @@ public final class OperationView implements State {
     private final boolean writable;
     private final List<Input.Event> events = new ArrayList<>(1);
     private final EventRoom room;
+    private final @Nullable GrowthMeter meter;
     private int emittedBytes;
     private @Nullable RuntimeException storeFailure;
     private boolean ended;
@@ -39,6 +41,12 @@ public final class OperationView implements State {
     }
 
     public OperationView(StateStore store, boolean writable, EventRoom room) {
+        this(store, writable, room, null);
+    }
+
+    /** @param meter records every write; null if the state's size is not tracked */
+    OperationView(StateStore store, boolean writable, EventRoom room, @Nullable GrowthMeter meter) {
+        this.meter = meter;
         this.store = store;
         this.state = store.state();
         this.writable = writable;
@@ -82,6 +90,9 @@ public final class OperationView implements State {
     public void put(Bytes key, Bytes value) {
         requireWritable(key);
         WriteLimits.requireValue(value);
+        if (meter != null) {
+            meter.record(key, get(key), Optional.of(value));
+        }
         ask(() -> {
             state.put(key, value);
             return true;
@@ -91,7 +102,15 @@ public final class OperationView implements State {
     @Override
     public boolean delete(Bytes key) {
         requireWritable(key);
+        if (meter != null) {
+            meter.record(key, get(key), Optional.empty());
+        }
         return ask(() -> state.delete(key));
+    }
+
+    @Override
+    public SizeLimit sizeLimit() {
+        return meter == null ? SizeLimit.NONE : meter;
     }
 
     @Override

@@ -1,5 +1,6 @@
 package io.pbft.replica;
 
+import io.pbft.checkpoint.SizeLimit;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
@@ -105,7 +106,8 @@ public final class Releases implements StateMachine {
     @Override
     public Bytes apply(Operation operation, State state) {
         if (startsAtLaterVersion(state)) {
-            store(releases.firstKey(), state);
+            // Even a read stores the version, and the size limit must not reject reads.
+            state.sizeLimit().exempt(() -> store(releases.firstKey(), state));
         }
         return release(inForce(state)).machine().apply(operation, new Own(state, state));
     }
@@ -128,10 +130,11 @@ public final class Releases implements StateMachine {
                 && state.scan(Bytes.EMPTY, Bytes.EMPTY, 1).isEmpty();
     }
 
-    private static void store(int version, State state) {
+    private static int store(int version, State state) {
         state.put(
                 IN_FORCE,
                 Bytes.wrap(ByteBuffer.allocate(Integer.BYTES).putInt(version).array()));
+        return version;
     }
 
     private static int inForce(StateView state) {
@@ -162,8 +165,7 @@ public final class Releases implements StateMachine {
         for (int next = from + 1; next <= to; next++) {
             release(next).migration().accept(new Own(state, state));
         }
-        store(to, state);
-        return to;
+        return store(to, state);
     }
 
     /** A view of the state that hides the key of the active version. */
@@ -198,6 +200,11 @@ public final class Releases implements StateMachine {
         @Override
         public void emit(Bytes key, Bytes body) {
             writable(key).emit(key, body);
+        }
+
+        @Override
+        public SizeLimit sizeLimit() {
+            return writable == null ? SizeLimit.NONE : writable.sizeLimit();
         }
 
         private State writable(Bytes key) {

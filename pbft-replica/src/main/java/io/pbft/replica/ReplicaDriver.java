@@ -5,6 +5,7 @@ import io.pbft.checkpoint.journal.JournalEntry;
 import io.pbft.checkpoint.store.StateStore;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
+import io.pbft.protocol.ClusterSettings;
 import io.pbft.protocol.Link;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Sealer;
@@ -88,6 +89,7 @@ public final class ReplicaDriver {
     private final PromiseSealer promises;
     private final ReplySealer replies;
     private final Sealer learner;
+    private final ActiveSettings settings;
     private final OperationRunner operations;
     private final QueryMeter queryMeter;
     private final OperationRunner queries;
@@ -133,9 +135,10 @@ public final class ReplicaDriver {
         this.promises = new PromiseSealer(config.self(), seams.sealer().in(config.era()));
         this.replies = new ReplySealer(config.self(), seams.sealer());
         this.learner = seams.sealer().asLearner();
-        this.operations = new OperationRunner(seams.stateMachine(), seams.store(), seams.listener()::failed);
+        this.settings = new ActiveSettings(seams.store(), seams.sealer().clusterId());
+        this.operations = new OperationRunner(seams.stateMachine(), seams.store(), settings, seams.listener()::failed);
         this.queryMeter = new QueryMeter(seams.stateMachine());
-        this.queries = new OperationRunner(queryMeter, seams.store(), seams.listener()::failed);
+        this.queries = new OperationRunner(queryMeter, seams.store(), settings, seams.listener()::failed);
         this.readRoom = new ReadRoom(config.parameters(), readBytes);
         this.reserved = new ReservedVotes(found);
         this.spentVotes = new SpentVotes(config.parameters().window());
@@ -150,7 +153,7 @@ public final class ReplicaDriver {
                 seams.store(),
                 seams.outbox(),
                 notes,
-                this::handle,
+                this::installed,
                 pace);
         seams.store().pauses(pace::await);
         this.stateServer = new StateServer(seams.store(), seams.outbox(), tickMillis);
@@ -215,6 +218,16 @@ public final class ReplicaDriver {
     /** Returns the progress of the current state transfer, if any. Must be called on the driver's thread. */
     public Optional<TransferReport> transfer() {
         return stateSync.report();
+    }
+
+    /** Returns the settings as of the last executed operation. Thread-safe. */
+    public ClusterSettings settings() {
+        return settings.get();
+    }
+
+    private void installed(Input.StateInstalled state) {
+        settings.reload(state.system());
+        handle(state);
     }
 
     private void work() {
@@ -298,7 +311,10 @@ public final class ReplicaDriver {
             query(e);
         } else if (effect instanceof Effect.TakeSnapshot e) {
             seams.store()
-                    .checkpoint(e.seq(), e.systemChanges(), root -> handle(new Input.SnapshotTaken(e.seq(), root)));
+                    .checkpoint(
+                            e.seq(),
+                            settings.addTo(e.systemChanges()),
+                            root -> handle(new Input.SnapshotTaken(e.seq(), root)));
         } else if (effect instanceof Effect.InstallState e) {
             readRoom.drop();
             stateSync.start(e.checkpoint());

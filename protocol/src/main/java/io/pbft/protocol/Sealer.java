@@ -43,6 +43,10 @@ public final class Sealer {
         return era.number() == 0 ? this : new Sealer(clusterId, era.id(), self, signer);
     }
 
+    public Digest clusterId() {
+        return clusterId;
+    }
+
     public NodeId self() {
         return self;
     }

@@ -545,6 +545,9 @@ public final class Verifier {
         if (asked instanceof AdminOperation.Await await) {
             return await.plan().isSigned(context.clusterId(), scheme, true);
         }
+        if (asked instanceof AdminOperation.ChangeSettings settings) {
+            return settings.change().isSigned(context.clusterId(), scheme);
+        }
         if (asked instanceof AdminOperation.CancelTimers cancel) {
             return cancel.cancellation().isSigned(context.clusterId(), scheme);
         }

@@ -323,6 +323,11 @@ public final class LmdbStateStore implements StateStore {
     }
 
     @Override
+    public Optional<Bytes> systemEntry(Bytes key) {
+        return current.get(StateTree.key(StateTree.SYSTEM, key));
+    }
+
+    @Override
     public void checkpoint(long seq, Map<Bytes, Optional<Bytes>> systemChanges, Consumer<Digest> onDurable) {
         requireHealthy();
         if (install != null && !install.isFetching() && !install.isOver()) {

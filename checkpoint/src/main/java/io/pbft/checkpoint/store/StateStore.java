@@ -49,6 +49,14 @@ public interface StateStore extends AutoCloseable {
     /** Returns the system entries of the last durable checkpoint in ascending key order. */
     List<StateView.Entry> systemEntries();
 
+    /** Returns the value of one of the {@link #systemEntries}. */
+    default Optional<Bytes> systemEntry(Bytes key) {
+        return systemEntries().stream()
+                .filter(entry -> entry.key().equals(key))
+                .map(StateView.Entry::value)
+                .findFirst();
+    }
+
     /**
      * Takes the checkpoint at {@code seq}, which contains all writes to {@link #state} so far and the system changes.
      * Execution may continue immediately, and later writes belong to the next checkpoint.

@@ -93,8 +93,15 @@ public final class EtcdMachine implements StateMachine {
 
     @Override
     public Bytes apply(Operation operation, State state) {
+        // Deletes, compactions and heartbeats write too, so the cluster's size limit only lowers the quota.
+        return state.sizeLimit().exempt(() -> execute(operation, state));
+    }
+
+    private Bytes execute(Operation operation, State state) {
         Command command = command(operation);
         Meta meta = Meta.read(state, hasIndex);
+        long quota =
+                meta.bytes + Math.min(quotaBytes - meta.bytes, state.sizeLimit().availableBytes());
         long before = meta.revision;
         // Only one heartbeat in a batch cleans up. Its result is too small to be rejected and rolled back.
         boolean cleans = isHeartbeat(command) && meta.cleanupSeq != operation.seq();
@@ -102,7 +109,7 @@ public final class EtcdMachine implements StateMachine {
             meta.cleanupSeq = operation.seq();
         }
         int units = cleans ? Budget.BULK_UNITS : Budget.OPERATION_UNITS;
-        Bytes result = new Execution(operation, state, meta, quotaBytes, units).run(command, cleans);
+        Bytes result = new Execution(operation, state, meta, quota, units).run(command, cleans);
         if (!isReadOnly(command)) {
             state.put(Keys.META, meta.encode());
         }

@@ -78,7 +78,11 @@ public final class GuestMachine implements StateMachine {
         Permissions.requireUser(operation);
         GuestRequest request = GuestRequest.decode(operation.payloadView());
         try {
-            return execute(request, operation, state);
+            // A guest's reads and deletes also extend its log, so the size limit must not stop a running guest. Its
+            // memory bounds its growth, and that memory must fit when it starts.
+            return request instanceof GuestRequest.Prepare || request instanceof GuestRequest.Upload
+                    ? execute(request, operation, state)
+                    : state.sizeLimit().exempt(() -> execute(request, operation, state));
         } finally {
             detach();
         }
@@ -182,6 +186,7 @@ public final class GuestMachine implements StateMachine {
     private void restart(
             GuestRequest.Restart restart, Definition old, Operation operation, State state, Images images) {
         Definition changed = define(operation, old.space(), restart.changes().or(old.launch()), images);
+        state.sizeLimit().require(changed.launch().memoryBytes() - old.launch().memoryBytes());
         supervisor(restart.name(), operation, state).start(changed);
         images.release(old.launch().image());
     }
@@ -200,6 +205,7 @@ public final class GuestMachine implements StateMachine {
         }
         Definition definition =
                 define(operation, Spaces.allocate(state), start.launch().or(DEFAULTS), images);
+        state.sizeLimit().require(definition.launch().memoryBytes());
         supervisor(start.name(), new Head(), operation, state).start(definition);
     }
 

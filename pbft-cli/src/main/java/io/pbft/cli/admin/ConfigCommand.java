@@ -8,11 +8,13 @@ import io.pbft.cli.support.Failures;
 import io.pbft.cli.support.Json;
 import io.pbft.client.admin.internal.Configuration;
 import io.pbft.client.admin.internal.PendingPlan;
+import io.pbft.client.admin.internal.SettingsChanges;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.Ed25519;
 import io.pbft.protocol.Administrators;
 import io.pbft.protocol.ClusterConfig.ReplicaInfo;
+import io.pbft.protocol.ClusterSettings;
 import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.Change;
 import io.pbft.protocol.membership.Plan;
@@ -32,7 +34,7 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "config",
         description = {
-            "Show the active replicas, clients, administrators, keys and permissions.",
+            "Show the active replicas, clients, administrators, keys, permissions and settings.",
             "The configuration is replicated, and each change increments its number."
         },
         footer = {"Examples:", "  pbft config --dir D", "  pbft config --dir D --at 7     show configuration number 7"})
@@ -72,12 +74,16 @@ public final class ConfigCommand implements Callable<Integer> {
             Optional<PendingPlan> pending = standing.awaited()
                     .filter(approved -> at == 0)
                     .map(approved -> new PendingPlan(approved, session.inForce(standing)));
+            Optional<ClusterSettings> settings =
+                    at == 0 ? Optional.of(new SettingsChanges(session).read()) : Optional.empty();
             if (options.json()) {
                 ObjectNode document = document(shown, standing, replicas, made);
                 pending.ifPresent(plan -> document.set("pending", document(plan, shown)));
+                settings.ifPresent(current -> document.set("settings", SettingsReport.document(current)));
                 Json.print(out, document);
             } else {
                 print(shown, standing, replicas, made, out);
+                settings.ifPresent(current -> SettingsReport.print(current, out));
                 pending.ifPresent(plan -> print(plan, shown, out));
             }
         }

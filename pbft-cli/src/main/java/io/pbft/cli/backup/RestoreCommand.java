@@ -12,6 +12,7 @@ import io.pbft.cli.support.Failures;
 import io.pbft.cli.support.InputFile;
 import io.pbft.cli.support.Json;
 import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.membership.ClusterIds;
 import io.pbft.replica.server.disk.BackupFile;
 import io.pbft.replica.server.disk.RestoredReplicas;
 import java.io.BufferedInputStream;
@@ -100,10 +101,12 @@ public final class RestoreCommand implements Callable<Integer> {
             ClusterFolder.Plan planned = plan.plan();
             // The backup is read twice, so that nothing is created before all of it has been verified.
             try (FileChannel copy = input.isRegularFile() ? FileChannel.open(file) : spool(in, folder.path())) {
-                read(copy, known, "checked", entry -> {});
+                ClusterConfig source =
+                        read(copy, known, "checked", entry -> {}).head().cluster();
                 Restored[] restored = new Restored[1];
-                ClusterConfig cluster =
-                        folder.create(planned, made -> restored[0] = restore(copy, folder, made, known));
+                ClusterConfig cluster = folder.create(
+                        planned.without(ClusterIds.disabledServices(source.clusterId())),
+                        made -> restored[0] = restore(copy, folder, made, known));
                 print(folder, cluster, restored[0]);
             }
         } catch (IOException e) {

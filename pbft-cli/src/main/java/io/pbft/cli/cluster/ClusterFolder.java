@@ -6,6 +6,7 @@ import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.KeyFiles;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.Administrators;
+import io.pbft.protocol.BuiltInService;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ClusterConfig.ClientInfo;
 import io.pbft.protocol.ClusterConfig.ReplicaInfo;
@@ -26,6 +27,7 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.security.SecureRandom;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
 import java.util.UUID;
 import java.util.function.Consumer;
 import org.slf4j.Logger;
@@ -39,10 +41,18 @@ public record ClusterFolder(Path path) {
     private static final Logger LOG = LoggerFactory.getLogger(ClusterFolder.class);
     private static final int PORT_MAX = 65_535;
 
-    /** The replica addresses and client count of a new cluster. */
-    public record Plan(List<InetSocketAddress> replicas, int clients) {
+    /** The replica addresses, client count and disabled services of a new cluster. */
+    public record Plan(List<InetSocketAddress> replicas, int clients, Set<BuiltInService> disabled) {
         public Plan {
             replicas = List.copyOf(replicas);
+        }
+
+        public Plan(List<InetSocketAddress> replicas, int clients) {
+            this(replicas, clients, Set.of());
+        }
+
+        public Plan without(Set<BuiltInService> services) {
+            return new Plan(replicas, clients, services);
         }
 
         /** Places all replicas on one host. */
@@ -194,7 +204,11 @@ public record ClusterFolder(Path path) {
             }
             Administrators administrators = new Administrators(1, List.of(newKey(admin(0), random)));
             ClusterConfig config = new ClusterConfig(
-                    ClusterIds.create(random), replicas, clients, ProtocolParameters.NEW_CLUSTER, administrators);
+                    ClusterIds.create(random, plan.disabled()),
+                    replicas,
+                    clients,
+                    ProtocolParameters.NEW_CLUSTER,
+                    administrators);
             for (ReplicaInfo replica : replicas) {
                 if (replicaKeys.isEmpty()) {
                     ReplicaFolder.of(path, replica.id()).markNew();

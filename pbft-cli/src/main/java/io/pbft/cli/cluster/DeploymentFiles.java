@@ -21,7 +21,8 @@ final class DeploymentFiles {
     private DeploymentFiles() {}
 
     /** Creates the cluster and its deployment files, which then contain the only copy of each replica's key. */
-    static ClusterConfig create(ClusterFolder folder, Deployment deployment, int replicas, int clients) {
+    static ClusterConfig create(ClusterFolder folder, Deployment deployment, ClusterFolder.Plan plan) {
+        int replicas = plan.replicas().size();
         Path directory = folder.path().resolve(deployment.directory());
         if (Files.exists(directory)) {
             throw CliException.usage(directory + " exists and is not overwritten. Choose a different --dir");
@@ -29,7 +30,7 @@ final class DeploymentFiles {
         List<InetSocketAddress> addresses = IntStream.range(0, replicas)
                 .mapToObj(id -> InetSocketAddress.createUnresolved(deployment.host(id), Deployment.PORT))
                 .toList();
-        return folder.create(ClusterFolder.Plan.of(addresses, clients), cluster -> {
+        return folder.create(ClusterFolder.Plan.of(addresses, plan.clients()).without(plan.disabled()), cluster -> {
             try {
                 write(directory, deployment.files(content(folder, cluster)));
                 for (int id = 0; id < replicas; id++) {

@@ -27,6 +27,7 @@ import picocli.CommandLine.Spec;
             "Examples:",
             "  pbft init --dir my-cluster",
             "  pbft init --dir my-cluster --replicas 7 --clients 3 --base-port 9000",
+            "  pbft init --dir my-cluster --services kv,etcd",
             "  pbft init --dir my-cluster --compose --image pbft:1",
             "  pbft init --dir my-cluster --kubernetes bank --image example.com/pbft:1",
             "",
@@ -56,6 +57,15 @@ public final class InitCommand implements Callable<Integer> {
                     + " it. Repeat it for each replica, in order. By default, the private keys are generated in D.")
     private List<PublicKey> replicaKeys = List.of();
 
+    @Option(
+            names = "--services",
+            paramLabel = "NAME",
+            split = ",",
+            defaultValue = "kv,zookeeper,etcd,guest",
+            description = "The built-in services to enable (${DEFAULT-VALUE}). The key-value service is always enabled."
+                    + " 'pbft service' changes the choice later.")
+    private List<String> services;
+
     @Mixin
     private ContainerOptions containers;
 
@@ -65,12 +75,12 @@ public final class InitCommand implements Callable<Integer> {
     @Override
     public Integer call() {
         ClusterFolder folder = dir.folder();
-        ClusterFolder.Plan planned = plan.plan();
+        ClusterFolder.Plan planned = plan.plan().without(ServiceNames.allExcept("--services", services));
         Optional<Deployment> deployment = containers.deployment();
         int replicas = planned.replicas().size();
         requireOneKeyPerReplica(replicas);
         ClusterConfig config = deployment
-                .map(target -> DeploymentFiles.create(folder, target, replicas, planned.clients()))
+                .map(target -> DeploymentFiles.create(folder, target, planned))
                 .orElseGet(() -> folder.create(planned, replicaKeys, created -> {}));
         Quorum quorum = config.quorum();
         if (json) {

@@ -84,12 +84,19 @@ class GuestCommandsTest {
         assertThat(success("cat", "web", "/notes", "--client", owner)).isEqualTo("text");
         assertThat(failure("cat", "web", "/missing", "--client", owner)).contains("has no regular file /missing");
 
+        // At the size limit, a guest keeps running and can be inspected and restarted, but no guest can start.
+        succeed(CommandRun.of("limit", "--dir", dir, 1));
+        assertThat(failure("start", "second", "--client", owner, "--image", image, "--", "/server"))
+                .contains("size limit is exceeded");
+        assertThat(failure("restart", "web", "--client", owner, "--memory", 512))
+                .contains("size limit is exceeded");
         success("restart", "web", "--client", owner, "--memory", 16);
         JsonNode status = Json.parse(success("status", "--json")).path("guests").path(0);
         assertThat(status.path("phase").asText()).isEqualTo("RUNNING");
         assertThat(status.path("starts").asInt()).isEqualTo(2);
         assertThat(status.path("memoryBytesMax").asInt()).isEqualTo(16 << 20);
 
+        succeed(CommandRun.of("limit", "--dir", dir, "1GiB"));
         assertThat(failure("start", "short", "--image", image, "--", "/exits"))
                 .containsOnlyOnce("status 3")
                 .contains("hello", "The guest was removed")
@@ -98,6 +105,7 @@ class GuestCommandsTest {
         assertThat(failure("restart", "web", "--client", owner, "--", "/forks")).contains("number 220", "cannot fork");
         assertThat(failure("restart", "web", "--client", owner, "--", "/exits")).doesNotContain("220", "fork");
         assertThat(success("status")).containsOnlyOnce("status 3");
+        succeed(CommandRun.of("limit", "--dir", dir, 1));
         success("remove", "web");
         assertThat(success("status")).contains("There are no guests.");
     }

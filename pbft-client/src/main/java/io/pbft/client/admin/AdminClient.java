@@ -6,12 +6,15 @@ import io.pbft.client.admin.internal.ClientChanges;
 import io.pbft.client.admin.internal.PendingPlan;
 import io.pbft.client.admin.internal.Reconfiguration;
 import io.pbft.client.admin.internal.ServiceActivation;
+import io.pbft.client.admin.internal.SettingsChanges;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.KeyFiles;
 import io.pbft.crypto.PublicKey;
+import io.pbft.protocol.BuiltInService;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ClusterConfig.ReplicaInfo;
+import io.pbft.protocol.ClusterSettings;
 import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.Rights;
 import io.pbft.protocol.membership.Plan;
@@ -119,6 +122,30 @@ public final class AdminClient implements AutoCloseable {
      */
     public void activateService(String service, int version) {
         new ServiceActivation(connection, service).activate(version, false);
+    }
+
+    /** Returns the limit on the state's size, the size itself, and the disabled services. */
+    public ClusterSettings settings() {
+        return new SettingsChanges(connection).read();
+    }
+
+    /**
+     * Limits the state's size, and waits until the replicas have measured it. Operations that would grow the state beyond the
+     * limit then fail. In a cluster that was created before 0.4.0, the first change of a setting needs every replica to be
+     * reachable and upgraded.
+     *
+     * @param limitBytes the limit, which may be below the current size, or 0 to remove it
+     */
+    public void setStateLimit(long limitBytes) {
+        new SettingsChanges(connection).setLimit(limitBytes, false);
+    }
+
+    /**
+     * Enables or disables a built-in service. A disabled service keeps its data and rejects all requests. This is a change of
+     * a setting, like {@link #setStateLimit}.
+     */
+    public void setServiceEnabled(BuiltInService service, boolean enabled) {
+        new SettingsChanges(connection).setEnabled(service, enabled, false);
     }
 
     /**

@@ -1,5 +1,6 @@
 package io.pbft.replica.service;
 
+import io.pbft.checkpoint.SizeLimit;
 import io.pbft.checkpoint.State;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Limits;
@@ -67,6 +68,11 @@ final class Attempt implements State {
             undo.push(new Before(key, before));
         }
         return existed;
+    }
+
+    @Override
+    public SizeLimit sizeLimit() {
+        return state.sizeLimit();
     }
 
     @Override

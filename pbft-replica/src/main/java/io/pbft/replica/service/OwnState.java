@@ -1,5 +1,6 @@
 package io.pbft.replica.service;
 
+import io.pbft.checkpoint.SizeLimit;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
@@ -105,6 +106,11 @@ final class OwnState implements State {
     @Override
     public void emit(Bytes key, Bytes body) {
         writable(key).emit(prefix.concat(key), body);
+    }
+
+    @Override
+    public SizeLimit sizeLimit() {
+        return writable == null ? SizeLimit.NONE : writable.sizeLimit();
     }
 
     private State writable(Bytes key) {

@@ -46,6 +46,15 @@ public final class Timers implements StateMachine {
 
     @Override
     public Bytes apply(Operation operation, State state) {
+        // Each timer is checked against the size limit separately. Otherwise a timer that grows the state would make
+        // every
+        // later operation fail, including the deletes that free space.
+        state.sizeLimit().exempt(() -> fireDue(operation, state));
+        return run(operation, state);
+    }
+
+    /** Returns the bytes that timers have emitted in this batch. */
+    private int fireDue(Operation operation, State state) {
         TimerTable table = new TimerTable(state);
         List<TimerTable.Due> all = table.due(operation.timeMillis(), DUE_MAX);
         int before = all.isEmpty() ? 0 : table.emitted(operation.seq());
@@ -62,7 +71,7 @@ public final class Timers implements StateMachine {
         if (emitted > before) {
             table.emitted(operation.seq(), emitted);
         }
-        return run(operation, state);
+        return emitted;
     }
 
     @Override
@@ -81,7 +90,7 @@ public final class Timers implements StateMachine {
                 .withRights(timer.rights())
                 .withResultBytesMax(Limits.RESULT_BYTES_MAX);
         try {
-            run(scheduled, attempt);
+            state.sizeLimit().enforce(() -> run(scheduled, attempt));
         } catch (Exception e) {
             attempt.undo();
             new TimerTable(state).failed(due, FailureText.describe(e));

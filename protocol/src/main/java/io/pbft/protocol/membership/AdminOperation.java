@@ -77,6 +77,12 @@ public sealed interface AdminOperation {
      */
     record CancelTimers(TimerCancellation.Approved cancellation) implements AdminOperation {}
 
+    /** Returns the cluster's settings as an {@link AdminResult.Settings}. */
+    record ReadSettings() implements AdminOperation {}
+
+    /** Replaces the cluster's settings, and returns {@link AdminResult.Made} with their revision. */
+    record ChangeSettings(SettingsChange.Approved change) implements AdminOperation {}
+
     default Bytes encode() {
         WireWriter out = new WireWriter();
         if (this instanceof Make make) {
@@ -113,6 +119,11 @@ public sealed interface AdminOperation {
         } else if (this instanceof CancelTimers cancel) {
             out.u8(12);
             cancel.cancellation().put(out);
+        } else if (this instanceof ReadSettings) {
+            out.u8(13);
+        } else if (this instanceof ChangeSettings settings) {
+            out.u8(14);
+            settings.change().put(out);
         }
         return out.toBytes();
     }
@@ -125,7 +136,7 @@ public sealed interface AdminOperation {
     static AdminOperation decode(Bytes encoding) {
         WireReader in = new WireReader(encoding);
         try {
-            int code = in.u8("code", 12);
+            int code = in.u8("code", 14);
             AdminOperation operation = switch (code) {
                 case 1 -> new Make(Change.read(in));
                 case 2 -> new Registered(in.u32("from", Integer.MAX_VALUE));
@@ -139,7 +150,9 @@ public sealed interface AdminOperation {
                 case 10 -> new Ready();
                 case 11 -> new ListTimers(in.bytes("from", Limits.KEY_BYTES_MAX));
                 case 12 -> new CancelTimers(TimerCancellation.Approved.read(in));
-                default -> throw in.malformed(Reason.UNKNOWN_CODE, "code", "1 to 12", code);
+                case 13 -> new ReadSettings();
+                case 14 -> new ChangeSettings(SettingsChange.Approved.read(in));
+                default -> throw in.malformed(Reason.UNKNOWN_CODE, "code", "1 to 14", code);
             };
             in.end();
             return operation;

@@ -3,6 +3,7 @@ package io.pbft.protocol.membership;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.Administrators;
+import io.pbft.protocol.ClusterSettings;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.MalformedMessage;
 import io.pbft.protocol.MalformedMessage.Reason;
@@ -115,6 +116,9 @@ public sealed interface AdminResult {
         }
     }
 
+    /** The result of {@link AdminOperation.ReadSettings}. */
+    record Settings(ClusterSettings settings) implements AdminResult {}
+
     default Bytes encode() {
         WireWriter out = new WireWriter();
         if (this instanceof Made made) {
@@ -154,6 +158,9 @@ public sealed interface AdminResult {
             out.u32(page.timers().size());
             page.timers().forEach(timer -> timer.put(out));
             out.bytes(page.next());
+        } else if (this instanceof Settings settings) {
+            out.u8(7);
+            settings.settings().put(out);
         }
         return out.toBytes();
     }
@@ -166,7 +173,7 @@ public sealed interface AdminResult {
     static AdminResult decode(Bytes encoding) {
         WireReader in = new WireReader(encoding);
         try {
-            int code = in.u8("code", 6);
+            int code = in.u8("code", 7);
             AdminResult result = switch (code) {
                 case 1 -> new Made(Verdict.of(in.u8("verdict", 255)), in.i64("number"));
                 case 2 -> page(in);
@@ -174,7 +181,8 @@ public sealed interface AdminResult {
                 case 4 -> new PlanProof(Plan.Approved.read(in));
                 case 5 -> standing(in);
                 case 6 -> timers(in);
-                default -> throw in.malformed(Reason.UNKNOWN_CODE, "code", "1 to 6", code);
+                case 7 -> new Settings(ClusterSettings.read(in));
+                default -> throw in.malformed(Reason.UNKNOWN_CODE, "code", "1 to 7", code);
             };
             in.end();
             return result;

@@ -2,7 +2,9 @@ package io.pbft.protocol.membership;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
+import io.pbft.protocol.BuiltInService;
 import java.security.SecureRandom;
+import java.util.Set;
 
 /**
  * Creates cluster IDs, which also record the <i>generation</i> of the software that created the cluster. A new cluster
@@ -11,6 +13,9 @@ import java.security.SecureRandom;
  * <p>The generation is part of the ID because the ID never changes and every signature covers it, so replicas cannot
  * disagree about it. A new field in {@code cluster.json} could differ between machines, and older clients would reject
  * it. An ID consists of 24 random bytes, a seven-byte marker and the generation.
+ *
+ * <p>For the same reason, the ID records the built-in services that are disabled at first. If there are any, a second
+ * marker and a mask of those services replace the last eight random bytes.
  */
 public final class ClusterIds {
     /** The generation of release 0.4.0. Generation 1 is release 0.3.0, which added the etcd and guest services. */
@@ -19,15 +24,35 @@ public final class ClusterIds {
     private static final Bytes MARKER = Bytes.utf8("pbftgen");
     private static final int RANDOM_BYTES = Digest.SIZE - MARKER.size() - 1;
 
+    private static final Bytes DISABLED_MARKER = Bytes.utf8("without");
+    private static final int MASK_AT = RANDOM_BYTES - 1;
+    private static final int DISABLED_MARKER_AT = MASK_AT - DISABLED_MARKER.size();
+
     private ClusterIds() {}
 
     /** Returns the ID for a new cluster. */
     public static Digest create(SecureRandom random) {
+        return create(random, Set.of());
+    }
+
+    /** Returns the ID for a new cluster in which the given services are disabled at first. */
+    public static Digest create(SecureRandom random, Set<BuiltInService> disabled) {
         byte[] id = new byte[Digest.SIZE];
         random.nextBytes(id);
+        if (!disabled.isEmpty()) {
+            DISABLED_MARKER.copyTo(id, DISABLED_MARKER_AT);
+            id[MASK_AT] = (byte) BuiltInService.toMask(disabled);
+        }
         MARKER.copyTo(id, RANDOM_BYTES);
         id[Digest.SIZE - 1] = GENERATION;
         return Digest.copyOf(id, 0, Digest.SIZE);
+    }
+
+    /** Returns the services that are disabled until an administrator changes the cluster's settings. */
+    public static Set<BuiltInService> disabledServices(Digest clusterId) {
+        Bytes id = clusterId.toBytes();
+        boolean marked = id.view(DISABLED_MARKER_AT, MASK_AT).equals(DISABLED_MARKER);
+        return BuiltInService.fromMask(marked ? id.get(MASK_AT) & 0xFF : 0);
     }
 
     /** Returns the generation of a cluster. It is 0 for the entirely random IDs of releases 0.1.0 and 0.2.0. */

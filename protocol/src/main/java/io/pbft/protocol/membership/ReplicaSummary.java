@@ -19,8 +19,12 @@ import java.util.TreeMap;
  * @param serving whether the replica is a member, has not halted and is connected to a quorum
  * @param services the installed versions of each versioned service, by name
  * @param managesTimers whether the replica's build can list and cancel timers
+ * @param settingsRevision the revision of the cluster's settings, or {@link #NO_SETTINGS} if the build lacks them
  */
-public record ReplicaSummary(boolean serving, Map<String, List<Integer>> services, boolean managesTimers) {
+public record ReplicaSummary(
+        boolean serving, Map<String, List<Integer>> services, boolean managesTimers, long settingsRevision) {
+    public static final long NO_SETTINGS = -1;
+
     /** The feature that a replica reports if it can list and cancel timers. */
     public static final String TIMER_ADMINISTRATION = "timer-administration";
 
@@ -38,6 +42,11 @@ public record ReplicaSummary(boolean serving, Map<String, List<Integer>> service
     /** Creates the summary of a replica that reports no optional features. */
     public ReplicaSummary(boolean serving, Map<String, List<Integer>> services) {
         this(serving, services, false);
+    }
+
+    /** Creates the summary of a replica of a release before 0.4.0. */
+    public ReplicaSummary(boolean serving, Map<String, List<Integer>> services, boolean managesTimers) {
+        this(serving, services, managesTimers, NO_SETTINGS);
     }
 
     /** Encodes a status query. */
@@ -70,7 +79,9 @@ public record ReplicaSummary(boolean serving, Map<String, List<Integer>> service
         for (JsonNode feature : reply.path("versions").path("features")) {
             managesTimers |= feature.asText().equals(TIMER_ADMINISTRATION);
         }
-        return Optional.of(new ReplicaSummary(serving, services(reply.path("versions")), managesTimers));
+        long settingsRevision = reply.path("settings").path("revision").asLong(NO_SETTINGS);
+        return Optional.of(
+                new ReplicaSummary(serving, services(reply.path("versions")), managesTimers, settingsRevision));
     }
 
     private static Map<String, List<Integer>> services(JsonNode versions) {

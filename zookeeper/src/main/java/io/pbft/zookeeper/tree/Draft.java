@@ -1,5 +1,6 @@
 package io.pbft.zookeeper.tree;
 
+import io.pbft.checkpoint.SizeLimit;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
@@ -23,8 +24,30 @@ final class Draft implements State {
     private final TreeMap<Bytes, Optional<Bytes>> kept = new TreeMap<>();
     private final TreeMap<Bytes, Optional<Bytes>> open = new TreeMap<>();
 
+    private final boolean measures;
+    private long keptGrowth;
+    private long openGrowth;
+
     Draft(StateView state) {
+        this(state, false);
+    }
+
+    /** @param measures whether to track the {@link #growth}, which costs a lookup for each change */
+    Draft(StateView state, boolean measures) {
         this.state = state;
+        this.measures = measures;
+    }
+
+    /** Returns the bytes by which all changes so far grow the state, or 0 if this draft does not measure them. */
+    long growth() {
+        return keptGrowth + openGrowth;
+    }
+
+    private void change(Bytes key, Optional<Bytes> value) {
+        if (measures) {
+            openGrowth += SizeLimit.growth(key, get(key), value);
+        }
+        open.put(key, value);
     }
 
     @Override
@@ -38,13 +61,13 @@ final class Draft implements State {
 
     @Override
     public void put(Bytes key, Bytes value) {
-        open.put(key, Optional.of(value));
+        change(key, Optional.of(value));
     }
 
     @Override
     public boolean delete(Bytes key) {
         boolean existed = get(key).isPresent();
-        open.put(key, Optional.empty());
+        change(key, Optional.empty());
         return existed;
     }
 
@@ -57,6 +80,7 @@ final class Draft implements State {
 
     /** Discards the changes of the current write. */
     void undo() {
+        openGrowth = 0;
         open.clear();
     }
 
@@ -65,6 +89,8 @@ final class Draft implements State {
         List<TreeEvent.Change> changes = new ArrayList<>(open.size());
         open.forEach((key, value) -> changes.add(new TreeEvent.Change(key, value)));
         kept.putAll(open);
+        keptGrowth += openGrowth;
+        openGrowth = 0;
         open.clear();
         return changes;
     }

@@ -20,6 +20,7 @@ public final class Errors {
     public static final int SESSION_MOVED = -118;
     public static final int NO_WATCHER = -121;
     public static final int RECONFIG_DISABLED = -123;
+    static final int QUOTA_EXCEEDED = -125;
 
     private Errors() {}
 }

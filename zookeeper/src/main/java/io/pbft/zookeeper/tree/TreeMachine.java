@@ -50,6 +50,11 @@ public final class TreeMachine implements StateMachine {
 
     @Override
     public Bytes apply(Operation operation, State state) {
+        // Sessions, heartbeats and the event log must work at the size limit, so only writes to nodes are checked.
+        return state.sizeLimit().exempt(() -> execute(operation, state));
+    }
+
+    private Bytes execute(Operation operation, State state) {
         TreeRequest request = request(operation);
         if (request instanceof TreeRequest.Writes writes) {
             Run run = new Run(operation, state);
@@ -135,6 +140,7 @@ public final class TreeMachine implements StateMachine {
     /** The execution of one ordered operation. */
     private static final class Run {
         private final Operation operation;
+        private final long availableBytes;
         private final Draft draft;
         private final TreeCounters counters;
         private final Tree tree;
@@ -142,9 +148,10 @@ public final class TreeMachine implements StateMachine {
         private final Sessions sessions;
         private final List<Bytes> events = new ArrayList<>();
 
-        Run(Operation operation, StateView state) {
+        Run(Operation operation, State state) {
             this.operation = operation;
-            this.draft = new Draft(state);
+            this.availableBytes = state.sizeLimit().availableBytes();
+            this.draft = new Draft(state, availableBytes != Long.MAX_VALUE);
             this.tree = new Tree(draft);
             Optional<Bytes> counted = draft.get(Keys.COUNTERS);
             this.counters = counted.map(TreeCounters::decode).orElseGet(TreeCounters::new);
@@ -193,8 +200,18 @@ public final class TreeMachine implements StateMachine {
             if (write.write() instanceof Write.Multi multi) {
                 return multi(multi.parts(), caller, write.session(), now);
             }
-            WriteOutcome outcome = tree.run(write.write(), caller, write.session(), now);
+            WriteOutcome outcome = change(write.write(), caller, write.session(), now);
             return List.of(new WriteOutcome(outcome.opcode(), outcome.error(), outcome.path(), Optional.empty()));
+        }
+
+        /** Executes a write to a node, which fails if it grows the state beyond the size limit. */
+        private WriteOutcome change(Write write, Caller caller, long session, Tree.Now now) {
+            long before = draft.growth();
+            WriteOutcome outcome = tree.run(write, caller, session, now);
+            if (draft.growth() > Math.max(before, availableBytes)) {
+                throw new TreeError(Errors.QUOTA_EXCEEDED);
+            }
+            return outcome;
         }
 
         /**
@@ -205,7 +222,7 @@ public final class TreeMachine implements StateMachine {
             List<WriteOutcome> outcomes = new ArrayList<>(parts.size());
             for (Write part : parts) {
                 try {
-                    outcomes.add(tree.run(part, caller, session, now));
+                    outcomes.add(change(part, caller, session, now));
                 } catch (TreeError e) {
                     draft.undo();
                     int failed = outcomes.size();

@@ -1,5 +1,6 @@
 package io.pbft.zookeeper.tree;
 
+import io.pbft.checkpoint.SizeLimit;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.checkpoint.store.MemoryStateStore;
@@ -29,6 +30,7 @@ public final class TreeDriver {
     public Optional<Notice> notice = Optional.empty();
 
     public long timeMillis = 1_000_000;
+    SizeLimit sizeLimit = SizeLimit.NONE;
     private long seq;
     private long number;
 
@@ -75,6 +77,11 @@ public final class TreeDriver {
         @Override
         public boolean delete(Bytes key) {
             return state.delete(key);
+        }
+
+        @Override
+        public SizeLimit sizeLimit() {
+            return sizeLimit;
         }
 
         @Override

@@ -28,6 +28,7 @@ import io.pbft.protocol.membership.Plan;
 import io.pbft.protocol.membership.Registration;
 import io.pbft.protocol.membership.ReplicaSummary;
 import io.pbft.protocol.membership.ServiceChange;
+import io.pbft.protocol.membership.SettingsChange;
 import io.pbft.protocol.membership.TimerCancellation;
 import io.pbft.protocol.message.CheckpointCertificate;
 import java.time.Duration;
@@ -317,6 +318,10 @@ public class AdminConnection implements AutoCloseable {
     /** Cancels as many matching timers as one operation may, and returns their number. */
     long cancelTimers(TimerCancellation order) {
         return submit(new AdminOperation.CancelTimers(order.approve(cluster.clusterId(), signers)));
+    }
+
+    void changeSettings(SettingsChange change) {
+        submit(new AdminOperation.ChangeSettings(change.approve(cluster.clusterId(), signers)));
     }
 
     private long submit(AdminOperation operation) {

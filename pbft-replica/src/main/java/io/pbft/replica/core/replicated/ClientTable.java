@@ -61,7 +61,7 @@ public final class ClientTable {
     /** No client takes this long to collect an available result. */
     static final long LONG_IDLE_MILLIS = 60_000;
 
-    private static final byte FLOOR = 'F';
+    static final byte FLOOR = 'F';
     private static final byte SESSION = 'S';
     private static final byte REPLY = 'R';
 
@@ -434,7 +434,7 @@ public final class ClientTable {
             ByteBuffer key = entry.key().asReadOnlyBuffer();
             ByteBuffer value = entry.value().asReadOnlyBuffer();
             byte kind = key.get();
-            if (kind == FLOOR) {
+            if (kind == FLOOR && !entry.key().equals(StoredSettings.KEY)) {
                 sessionsOf(key.getInt()).floor = value.getLong();
             } else if (kind == SESSION) {
                 Session session = session(key.getInt(), key.getLong());

@@ -374,7 +374,12 @@ public final class Registry {
             TimerCancellation.Approved approved = cancel.cancellation();
             return judge(approved.approvals(), approved.cancellation().validUntilMillis(), timeMillis);
         }
-        return asked instanceof AdminOperation.ListTimers ? AdminResult.Verdict.DONE : null;
+        if (asked instanceof AdminOperation.ChangeSettings settings) {
+            return judge(
+                    settings.change().approvals(), settings.change().change().validUntilMillis(), timeMillis);
+        }
+        boolean reads = asked instanceof AdminOperation.ListTimers || asked instanceof AdminOperation.ReadSettings;
+        return reads ? AdminResult.Verdict.DONE : null;
     }
 
     private AdminResult.Verdict judge(List<Change.Approval> approvals, long validUntilMillis, long timeMillis) {

@@ -10,6 +10,7 @@ import io.micrometer.prometheusmetrics.PrometheusMeterRegistry;
 import io.pbft.checkpoint.journal.Journal;
 import io.pbft.checkpoint.journal.SegmentJournal;
 import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.ClusterSettings;
 import io.pbft.protocol.Era;
 import io.pbft.protocol.Rejection;
 import io.pbft.protocol.message.Message;
@@ -63,8 +64,14 @@ public final class ServerMetrics implements AutoCloseable {
     }
 
     /** Registers the meters. This is slow, so the replica calls it after it has started serving. */
-    public void register(Admission admission, Inbox inbox) {
+    public void register(Admission admission, Inbox inbox, Supplier<ClusterSettings> settings) {
         registerProgress();
+        Gauge.builder("pbft.state.limit.bytes", () -> settings.get().limitBytes())
+                .description("Limit on the state's size, or 0 if there is none")
+                .register(registry);
+        Gauge.builder("pbft.state.size.bytes", () -> settings.get().stateBytes())
+                .description("Size of the state as counted against its limit, or 0 if there is no limit")
+                .register(registry);
         Gauge.builder("pbft.inbox.messages", inbox, Inbox::size)
                 .description("Messages queued for the core thread")
                 .register(registry);

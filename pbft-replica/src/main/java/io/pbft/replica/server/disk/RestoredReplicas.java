@@ -19,6 +19,7 @@ import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.Signed;
 import io.pbft.replica.core.GenesisRegistry;
 import io.pbft.replica.core.execution.FirstState;
+import io.pbft.replica.core.replicated.StoredSettings;
 import io.pbft.replica.server.FolderMarkers;
 import io.pbft.replica.server.ReplicaFolder;
 import java.io.IOException;
@@ -40,8 +41,8 @@ import org.jspecify.annotations.Nullable;
  * after a checkpoint: each has the state and a journaled certificate signed by a quorum. This requires the replicas'
  * private keys, which are in one place only while a cluster is being created. The protocol is not involved.
  *
- * <p>The application's entries and the agreed time are copied. The other system entries are created from scratch,
- * because registered clients and cached replies belong to the old cluster.
+ * <p>The application's entries, the agreed time and the settings are copied. The other system entries are created from
+ * scratch, because registered clients and cached replies belong to the old cluster.
  *
  * <p>Not thread-safe. Each instance is used once.
  */
@@ -60,6 +61,7 @@ public final class RestoredReplicas implements AutoCloseable {
     private final Completions completions = new Completions();
     private final LmdbStateStore store;
     private Bytes agreedTime = Bytes.wrap(new byte[Long.BYTES]);
+    private @Nullable StoredSettings settings;
     private long parts;
     private long partBytes;
 
@@ -85,6 +87,9 @@ public final class RestoredReplicas implements AutoCloseable {
             }
         } else if (FirstState.isAgreedTime(entry.key())) {
             agreedTime = entry.value();
+        } else if (entry.key().equals(StoredSettings.KEY)) {
+            // A restore may rewrite entries of a service, so the new cluster measures its state again.
+            settings = StoredSettings.decode(entry.value()).unmeasured();
         }
     }
 
@@ -112,7 +117,11 @@ public final class RestoredReplicas implements AutoCloseable {
         long interval = cluster.parameters().checkpointInterval();
         long begins = (Math.max(Math.max(former, parts + 1), beyondAllClusters()) + interval - 1) / interval * interval;
         completions.await();
-        checkpoint(begins, FirstState.entries(GenesisRegistry.of(cluster), agreedTime));
+        Map<Bytes, Optional<Bytes>> system = FirstState.entries(GenesisRegistry.of(cluster), agreedTime);
+        if (settings != null) {
+            system.put(StoredSettings.KEY, Optional.of(settings.encode()));
+        }
+        checkpoint(begins, system);
         completions.await();
         Digest root = store.root();
         store.close();

@@ -10,10 +10,12 @@ import io.pbft.replica.server.doctor.Finding.Kind;
 import io.pbft.replica.server.status.ProbeResult;
 import io.pbft.replica.server.status.Readiness;
 import io.pbft.replica.server.status.ReplicaNews;
+import io.pbft.replica.server.status.SettingsStatus;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.Predicate;
@@ -23,6 +25,9 @@ import java.util.stream.Stream;
 /** Derives the findings for {@code pbft doctor} and the status page from one round of probes. Not thread-safe. */
 public final class Diagnosis {
     private static final long FREE_BYTES_MIN = 1L << 30;
+
+    /** The fraction of the state's size limit from which its use is reported. */
+    private static final double NEAR_LIMIT = 0.9;
 
     /** The threshold for primary changes in ten minutes. A rolling restart of a small cluster causes fewer. */
     private static final int REPLACED_OFTEN = 5;
@@ -63,6 +68,7 @@ public final class Diagnosis {
         diagnosis.clocks();
         diagnosis.states();
         diagnosis.versionsOfTheState();
+        diagnosis.stateSize();
         diagnosis.newcomers();
         diagnosis.findings.addAll(Accusations.of(cluster, diagnosis.working));
         diagnosis.findings.sort((a, b) -> Boolean.compare(b.blocks(), a.blocks()));
@@ -251,6 +257,26 @@ public final class Diagnosis {
                         freeBytes / 1_000_000 + " MB are free on the file system of its data directory.",
                         "Free up disk space. In the data directory, delete only entries that end in"
                                 + " .aside, and only while all replicas are voting."));
+    }
+
+    /** Needs the reports of more than f replicas, so that a faulty or lagging one cannot cause the finding. */
+    private void stateSize() {
+        List<SettingsStatus> near = working.stream()
+                .map(ProbeResult::news)
+                .filter(Objects::nonNull)
+                .map(ReplicaNews::settings)
+                .filter(size -> size.limitBytes() > 0 && size.stateBytes() >= NEAR_LIMIT * size.limitBytes())
+                .sorted(Comparator.comparingLong(SettingsStatus::stateBytes))
+                .toList();
+        if (near.size() > quorum.faulty()) {
+            SettingsStatus median = near.get(near.size() / 2);
+            add(
+                    false,
+                    Kind.STATE_NEAR_LIMIT.about(),
+                    median.stateBytes() + " of " + median.limitBytes() + " bytes are in use.",
+                    "Delete data, and compact the history if you use etcd. If the disks have enough space, raise the"
+                            + " limit with pbft limit instead.");
+        }
     }
 
     private void disk(ProbeResult seen, ReplicaStatus status) {

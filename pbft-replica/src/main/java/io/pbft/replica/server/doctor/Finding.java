@@ -51,6 +51,7 @@ public record Finding(String code, boolean blocks, String what, String how, Stri
         DATA_CORRUPT("The data directory of replica I is corrupt."),
         DATA_DIRECTORY_UNUSABLE("The data directory of replica I cannot be checked."),
         DISK_SPACE_LOW("Replica I is low on disk space and will halt if the disk fills up."),
+        STATE_NEAR_LIMIT("The state is near or above its size limit, at which writes that add data fail."),
         DISK_FAILING("Replica I has a disk that corrupts data."),
         CLOCK_SKEW("Replica I has a skewed clock."),
         LOCAL_CLOCK_SKEW("This machine has a skewed clock."),

@@ -213,12 +213,13 @@ public final class EraServer implements AutoCloseable {
             this.loop = coreLoop(ownVotes, cluster.parameters().tickMillis());
             this.metrics = opened(metrics(disk.journal()));
             this.watch = opened(new ClusterWatch(id, cluster, transport::send, this::status, folder.path()));
+            watch.report(driver::settings);
             this.sources = sources(cluster, watch, metrics);
             this.transfers = new TransferLog(id);
             this.coreThread = coreThread();
             receive(before);
             coreThread.start();
-            metrics.register(admission, inbox);
+            metrics.register(admission, inbox, driver::settings);
             metrics.add(cluster, id, watch);
             startWatching();
             announce();

@@ -3,6 +3,7 @@ package io.pbft.replica.server.status;
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.ClusterSettings;
 import io.pbft.protocol.Link;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Quorum;
@@ -88,6 +89,8 @@ public final class ClusterWatch implements AutoCloseable {
 
     /** The key rotations of administrators. */
     private volatile List<Succession> successions = List.of();
+
+    private volatile Supplier<SettingsStatus> settings = () -> SettingsStatus.UNSUPPORTED;
 
     private volatile boolean isOver;
     private int ticks;
@@ -266,6 +269,11 @@ public final class ClusterWatch implements AutoCloseable {
         return terms.get(terms.size() - 1).after();
     }
 
+    /** Includes the cluster's settings in this replica's status. */
+    public void report(Supplier<ClusterSettings> source) {
+        settings = () -> SettingsStatus.of(source.get());
+    }
+
     /** Returns this replica's own status. */
     public ReplicaNews news() {
         ReplicaStatus status = own.get();
@@ -281,7 +289,8 @@ public final class ClusterWatch implements AutoCloseable {
                 Versions.of(cluster, administratorsAfter, status, service),
                 replaced.lately(nanoClock.getAsLong()),
                 nuisances.lately(),
-                ReplicaIdentity.nextPublicKey(new ReplicaFolder(folder)));
+                ReplicaIdentity.nextPublicKey(new ReplicaFolder(folder)),
+                settings.get());
     }
 
     private String missing(ReplicaStatus status) {

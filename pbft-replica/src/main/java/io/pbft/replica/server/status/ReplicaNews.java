@@ -18,6 +18,7 @@ import java.util.Objects;
  * @param versions the protocol and service versions that it supports
  * @param replacedPrimaries the replaced primary of each view that ended in the last ten minutes
  * @param nextKey the public half of {@code key.next.pem} in hexadecimal; empty if there is none or it is not reported
+ * @param settings the revision of the cluster's settings, and the state's size with its limit
  */
 @JsonIgnoreProperties(ignoreUnknown = true)
 public record ReplicaNews(
@@ -31,7 +32,8 @@ public record ReplicaNews(
         Versions versions,
         List<Integer> replacedPrimaries,
         AbuseReport nuisances,
-        String nextKey) {
+        String nextKey,
+        SettingsStatus settings) {
     /** Supplies defaults for the fields that older builds omit. */
     public ReplicaNews {
         // Release 0.2.0 reports the number 0.1.0. The real 0.1.0 sends no such status, so the number is unambiguous.
@@ -41,6 +43,7 @@ public record ReplicaNews(
         liars = List.copyOf(Objects.requireNonNullElse(liars, List.of()));
         nuisances = Objects.requireNonNullElse(nuisances, AbuseReport.NONE);
         nextKey = Objects.requireNonNullElse(nextKey, "");
+        settings = Objects.requireNonNullElse(settings, SettingsStatus.UNSUPPORTED);
         versions = Objects.requireNonNullElse(versions, Versions.FIRST);
         replacedPrimaries = List.copyOf(Objects.requireNonNullElse(replacedPrimaries, List.of()));
     }
@@ -68,7 +71,8 @@ public record ReplicaNews(
                 versions,
                 replacedPrimaries,
                 nuisances,
-                "");
+                "",
+                SettingsStatus.UNSUPPORTED);
     }
 
     /** Creates the status of a build that supports only protocol version 1. */
@@ -91,7 +95,8 @@ public record ReplicaNews(
                 Versions.FIRST,
                 List.of(),
                 AbuseReport.NONE,
-                "");
+                "",
+                SettingsStatus.UNSUPPORTED);
     }
 
     /** Returns whether a received status has all required fields. */

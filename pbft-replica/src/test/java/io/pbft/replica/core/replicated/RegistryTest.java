@@ -22,6 +22,7 @@ import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.AdminResult.Verdict;
 import io.pbft.protocol.membership.Change;
 import io.pbft.protocol.membership.Registration;
+import io.pbft.protocol.membership.SettingsChange;
 import io.pbft.protocol.membership.TimerCancellation;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.BatchBody;
@@ -43,6 +44,7 @@ import io.pbft.replica.core.Promise;
 import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
@@ -471,6 +473,28 @@ class RegistryTest {
                 new TimerCancellation.Approved(new TimerCancellation(1, "", 10), signed.approvals());
         Signed<Request> request = request(ADMIN, "key " + ADMIN, 1, new AdminOperation.CancelTimers(altered).encode());
         Batch batch = new Batch(1, List.of(request), List.of(key(world, "key " + ADMIN)));
+        assertThatThrownBy(() -> world.verified(NodeId.replica(0), new BatchBody(batch)))
+                .hasMessageContaining("not signed by whom it names");
+    }
+
+    @Test
+    void settingsChangeNeedsValidSignaturesOfAdministratorsInTime() {
+        SettingsChange change = new SettingsChange(0, 1_000, Set.of(), 10);
+        SettingsChange.Approved signed = change.approve(CoreWorld.CLUSTER, List.of(signer(world, "key " + ADMIN)));
+        SettingsChange.Approved byClient = change.approve(CoreWorld.CLUSTER, List.of(signer(world, "key 0")));
+        Registry registry = registry(founders());
+        assertThat(registry.isForService(1, new AdminOperation.ChangeSettings(signed).encode(), 10))
+                .isTrue();
+        assertThat(registry.isForService(1, new AdminOperation.ChangeSettings(signed).encode(), 11))
+                .isFalse();
+        assertThat(registry.isForService(1, new AdminOperation.ChangeSettings(byClient).encode(), 10))
+                .isFalse();
+
+        Bytes altered = new AdminOperation.ChangeSettings(
+                        new SettingsChange.Approved(new SettingsChange(0, 1, Set.of(), 10), signed.approvals()))
+                .encode();
+        Batch batch =
+                new Batch(1, List.of(request(ADMIN, "key " + ADMIN, 1, altered)), List.of(key(world, "key " + ADMIN)));
         assertThatThrownBy(() -> world.verified(NodeId.replica(0), new BatchBody(batch)))
                 .hasMessageContaining("not signed by whom it names");
     }

@@ -11,6 +11,7 @@ import io.pbft.replica.server.status.AbuseReport;
 import io.pbft.replica.server.status.ProbeResult;
 import io.pbft.replica.server.status.ReplacedPrimaries;
 import io.pbft.replica.server.status.ReplicaNews;
+import io.pbft.replica.server.status.SettingsStatus;
 import io.pbft.replica.server.status.Versions;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -82,6 +83,29 @@ class FindingTest {
                         id, "host" + id, new ReplicaNews(news.status(), true, "", "1", 0, bytes, List.of()), 0, 2));
     }
 
+    private void usesOfLimit(int id, long percent) {
+        ReplicaNews news = new ReplicaNews(
+                Diagnosis.status(seen.get(id)),
+                true,
+                "",
+                "1",
+                0,
+                1L << 40,
+                List.of(),
+                Versions.FIRST,
+                List.of(),
+                AbuseReport.NONE,
+                "",
+                new SettingsStatus(1, 100, percent));
+        seen.set(id, ProbeResult.of(id, "host" + id, news, 0, 2));
+    }
+
+    @Test
+    void oneReplicaCannotReportThatTheStateIsNearItsLimit() {
+        each(4, id -> usesOfLimit(id, id == 0 ? 100 : 89));
+        assertThat(Diagnosis.of(cluster, seen)).isEmpty();
+    }
+
     private void sawPrimariesReplaced(int id, int times) {
         ReplicaNews news = seen.get(id).news();
         assertThat(news).isNotNull();
@@ -150,6 +174,7 @@ class FindingTest {
         return kind.about(
                 switch (kind) {
                     case NO_QUORUM -> after(() -> each(2, this::away));
+                    case STATE_NEAR_LIMIT -> after(() -> each(2, id -> usesOfLimit(id, 90)));
                     case NO_FAULT_MARGIN -> after(() -> away(3));
                     case PROBES_TIMED_OUT ->
                         after(() -> each(4, id -> seen.set(id, ProbeResult.none(id, "", ProbeResult.HELD_UP))));

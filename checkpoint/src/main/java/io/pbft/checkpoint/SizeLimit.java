@@ -1,0 +1,78 @@
+package io.pbft.checkpoint;
+
+import io.pbft.crypto.Bytes;
+import java.util.Optional;
+import java.util.function.Supplier;
+
+/**
+ * The limit that administrators have set on the state's size, as one operation sees it. It is identical on all replicas.
+ *
+ * <p>By default, a replica rolls back an operation that increases the size and leaves it above the limit. A service needs
+ * this interface only if that rule is too coarse, for example because its deletes write tombstones:
+ *
+ * <pre>{@code
+ * return state.sizeLimit().exempt(() -> writeTombstone(key, state));
+ * }</pre>
+ */
+public interface SizeLimit {
+    /** The size of an entry in addition to its key and value. */
+    int ENTRY_BYTES = 64;
+
+    /** The absence of a limit. */
+    SizeLimit NONE = new SizeLimit() {
+        @Override
+        public long availableBytes() {
+            return Long.MAX_VALUE;
+        }
+
+        @Override
+        public void require(long bytes) {}
+
+        @Override
+        public <T> T enforce(Supplier<T> work) {
+            return work.get();
+        }
+
+        @Override
+        public <T> T exempt(Supplier<T> work) {
+            return work.get();
+        }
+    };
+
+    /** Returns the bytes that an entry counts against the limit. */
+    static long sizeOf(Bytes key, Bytes value) {
+        return (long) ENTRY_BYTES + key.size() + value.size();
+    }
+
+    /** Returns the bytes by which a write grows the state, which may be negative. Empty stands for an absent key. */
+    static long growth(Bytes key, Optional<Bytes> before, Optional<Bytes> after) {
+        return (after.isPresent() ? sizeOf(key, after.get()) : 0)
+                - (before.isPresent() ? sizeOf(key, before.get()) : 0);
+    }
+
+    /**
+     * Returns the bytes by which the state can still grow after the writes so far. The result is negative if the state
+     * exceeds the limit, and {@link Long#MAX_VALUE} if there is no limit.
+     */
+    long availableBytes();
+
+    /**
+     * Checks in advance that the state can grow, so that an operation can fail before it does expensive work.
+     *
+     * @throws IllegalStateException if {@code bytes} is positive and exceeds {@link #availableBytes}
+     */
+    void require(long bytes);
+
+    /**
+     * Applies the default rule to a part of the operation. If it throws, the caller must fail or undo that part's writes.
+     *
+     * @throws IllegalStateException if the part's writes, except for exempt ones, grew the state beyond the limit
+     */
+    <T> T enforce(Supplier<T> work);
+
+    /**
+     * Runs a part of the operation whose writes never make it fail. They still count toward the state's size, so the
+     * service must bound them in a different way.
+     */
+    <T> T exempt(Supplier<T> work);
+}

@@ -1,0 +1,58 @@
+package io.pbft.cli.admin;
+
+import com.fasterxml.jackson.databind.node.ArrayNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.pbft.cli.support.Exit;
+import io.pbft.cli.support.Json;
+import io.pbft.client.admin.internal.SettingsChanges;
+import io.pbft.protocol.BuiltInService;
+import io.pbft.protocol.ClusterSettings;
+import java.io.PrintWriter;
+import java.util.function.Function;
+import java.util.stream.Collectors;
+
+/** Prints the cluster's settings for {@code pbft config} and for the commands that change them. */
+final class SettingsReport {
+    private SettingsReport() {}
+
+    /** Applies a change with the administrators' keys, and prints the settings that it returns. */
+    static int after(Function<SettingsChanges, ClusterSettings> change, AdminOptions options, PrintWriter out) {
+        try (AdminSession session = options.connect()) {
+            session.requireSignatures(session.configuration());
+            ClusterSettings settings = change.apply(new SettingsChanges(session));
+            if (options.json()) {
+                Json.print(out, document(settings));
+                return Exit.OK;
+            }
+            if (options.dryRun()) {
+                out.println("The change is possible. Nothing was changed.");
+            }
+            print(settings, out);
+            out.flush();
+            return Exit.OK;
+        }
+    }
+
+    static ObjectNode document(ClusterSettings settings) {
+        ObjectNode document = Json.object()
+                .put("limitBytes", settings.limitBytes())
+                .put("stateBytes", settings.stateBytes())
+                .put("measuring", settings.measuring());
+        ArrayNode disabled = document.putArray("disabledServices");
+        settings.disabled().forEach(service -> disabled.add(service.serviceName()));
+        return document;
+    }
+
+    static void print(ClusterSettings settings, PrintWriter out) {
+        out.println("state size limit: " + (settings.limitBytes() == 0 ? "none" : usage(settings)));
+        String disabled =
+                settings.disabled().stream().map(BuiltInService::serviceName).collect(Collectors.joining(", "));
+        out.println("disabled services: " + (disabled.isEmpty() ? "none" : disabled));
+    }
+
+    private static String usage(ClusterSettings settings) {
+        return settings.limitBytes() + " bytes, with " + (settings.measuring() ? "at least " : "")
+                + settings.stateBytes() + " in use"
+                + (settings.stateBytes() >= settings.limitBytes() ? ", so writes that add data fail" : "");
+    }
+}

@@ -1,0 +1,193 @@
+package io.pbft.cli.admin;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.pbft.cli.CommandRun;
+import io.pbft.cli.Eventually;
+import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.cli.run.BuiltInServices;
+import io.pbft.cli.support.Exit;
+import io.pbft.client.ClientConfig;
+import io.pbft.client.admin.AdminClient;
+import io.pbft.crypto.Bytes;
+import io.pbft.etcd.ClusterEtcd;
+import io.pbft.etcd.api.Kv;
+import io.pbft.protocol.BuiltInService;
+import io.pbft.protocol.ClusterSettings;
+import io.pbft.replica.server.ReplicaServer;
+import io.pbft.replica.server.ServerOptions;
+import io.pbft.replica.server.net.FreePorts;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.concurrent.Executors;
+import java.util.concurrent.ScheduledExecutorService;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Runs {@code pbft limit} and {@code pbft service} against four replicas in this process. */
+@Timeout(120)
+class SettingsCommandsTest {
+    private final Map<Integer, ReplicaServer> running = new TreeMap<>();
+
+    @TempDir
+    private Path temp;
+
+    private Path dir;
+
+    @AfterEach
+    void stop() {
+        running.values().forEach(ReplicaServer::close);
+        running.clear();
+    }
+
+    /** Creates a cluster with {@code init} or {@code restore}, and starts it. */
+    private void create(String command, Object... options) {
+        stop();
+        dir = temp.resolve(command);
+        List<Object> words = new ArrayList<>(List.of(options));
+        FreePorts.on("127.0.0.1", 4).forEach(port -> words.add("--replica=127.0.0.1:" + port));
+        succeed(command, words.toArray());
+        for (int id = 0; id < 4; id++) {
+            start(id, ServerOptions.DEFAULT);
+        }
+    }
+
+    private void start(int id, ServerOptions options) {
+        running.put(
+                id, ReplicaServer.fromDirectory(dir, id, BuiltInServices.of(new ClusterFolder(dir).read()), options));
+    }
+
+    private CommandRun run(String command, Object... arguments) {
+        List<Object> words = new ArrayList<>(List.of(command.split(" ")));
+        words.add("--dir=" + dir);
+        words.addAll(List.of(arguments));
+        return CommandRun.of(words.toArray());
+    }
+
+    private String succeed(String command, Object... arguments) {
+        CommandRun run = run(command, arguments);
+        assertThat(run.exit()).as(run.err()).isZero();
+        return run.out();
+    }
+
+    private ClusterSettings settings() {
+        try (AdminClient admin = AdminClient.fromDirectory(dir)) {
+            return admin.settings();
+        }
+    }
+
+    @Test
+    void administratorLimitsTheStateAndChoosesServices() {
+        create("init", "--services", "kv,etcd");
+        assertThat(succeed("config")).contains("state size limit: none", "disabled services: zookeeper, guest");
+        assertThat(run("guest status").err()).contains("pbft service enable guest");
+        succeed("service enable", "guest");
+        assertThat(succeed("guest status")).contains("There are no guests");
+        assertThat(succeed("service disable", "guest", "--dry-run")).contains("disabled services: zookeeper\n");
+
+        succeed("put", "a", "x".repeat(2_000));
+        assertThat(succeed("limit", "2KiB")).contains("2048 bytes", "writes that add data fail");
+        assertThat(run("put", "b", "x").err()).contains("size limit is exceeded");
+        assertThat(run("doctor", "--json").out()).contains("STATE_NEAR_LIMIT");
+        succeed("delete", "a");
+        succeed("put", "b", "x");
+        assertThat(succeed("limit", "none")).contains("state size limit: none");
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"0", "1.5GiB", "20GB", "", "9999999TiB"})
+    void invalidSizeIsRejected(String size) {
+        dir = temp;
+        CommandRun run = run("limit", size);
+        assertThat(run.exit()).isEqualTo(Exit.USAGE);
+        assertThat(run.err()).contains("such as 500MiB");
+    }
+
+    @Test
+    void unknownServiceIsRejected() {
+        dir = temp.resolve("cluster");
+        assertThat(run("init", "--services", "kv,redis").err()).contains("no built-in service \"redis\"");
+        assertThat(dir).doesNotExist();
+        assertThat(run("service disable", "kv").err()).contains("always enabled");
+    }
+
+    @Test
+    @Tag("slow")
+    void settingsSurviveARestartAStateTransferAndARestore() throws IOException {
+        create("init", "--services", "etcd,guest");
+        succeed("put", "a", "x".repeat(900));
+        succeed("backup", temp.resolve("unchanged"));
+        try (AdminClient admin = AdminClient.fromDirectory(dir)) {
+            admin.setStateLimit(1_000);
+            admin.setServiceEnabled(BuiltInService.GUEST, false);
+        }
+        ClusterSettings expected = settings();
+        assertThat(expected.stateBytes()).isEqualTo(965);
+
+        running.remove(3).close();
+        Path lost = Files.move(dir.resolve("replica-3"), temp.resolve("lost"));
+        Files.move(
+                lost.resolve("key.pem"),
+                Files.createDirectory(dir.resolve("replica-3")).resolve("key.pem"));
+        start(3, ServerOptions.DEFAULT.withRejoin(true));
+        Eventually.holds(
+                "replica 3 votes", () -> running.get(3).status().state().equals("NORMAL"));
+        succeed("backup", temp.resolve("changed"));
+        // Replicas 1 and 3 are now part of every quorum, and a checkpoint is stable only if their states match.
+        running.remove(2).close();
+        running.remove(1).close();
+        start(1, ServerOptions.DEFAULT);
+        assertThat(run("put", "b", "x").err()).contains("965 of 1000");
+        succeed("backup", "--id", 3, temp.resolve("certified"));
+
+        create("restore", temp.resolve("changed"));
+        assertThat(settings()).isEqualTo(expected);
+        stop();
+        Files.move(dir, temp.resolve("first restore"));
+        create("restore", temp.resolve("unchanged"));
+        assertThat(settings().disabled()).containsExactly(BuiltInService.ZOOKEEPER);
+    }
+
+    @Test
+    @Tag("slow")
+    void etcdUserDeletesAndCompactsToGetBelowTheLimit() {
+        create("init");
+        Bytes key = Bytes.utf8("k");
+        Kv.PutRequest put = Kv.PutRequest.of(key, Bytes.wrap(new byte[100_000]), 0);
+        ScheduledExecutorService loop = Executors.newSingleThreadScheduledExecutor();
+        succeed("limit", 1);
+        try (ClusterEtcd etcd =
+                ClusterEtcd.start(ClientConfig.fromDirectory(dir, 0), loop, ClusterEtcd.Options.DEFAULT)) {
+            etcd.ready().join();
+            succeed("limit", 150_000);
+            etcd.put(put).join();
+            assertThatThrownBy(() -> etcd.put(put).join()).hasMessageContaining("mvcc: database space exceeded");
+
+            succeed("limit", 90_000);
+            assertThat(etcd.range(Kv.RangeRequest.of(key)).join().kvs()).hasSize(1);
+            long revision = etcd.deleteRange(new Kv.DeleteRangeRequest(key, Bytes.EMPTY, false))
+                    .join()
+                    .header()
+                    .revision();
+            etcd.compact(new Kv.CompactionRequest(revision, false)).join();
+            try (AdminClient admin = AdminClient.fromDirectory(dir)) {
+                Eventually.holds(
+                        "the history is removed", () -> admin.settings().stateBytes() < 10_000);
+            }
+            etcd.put(Kv.PutRequest.of(key, Bytes.wrap(new byte[50_000]), 0)).join();
+        } finally {
+            loop.shutdown();
+        }
+    }
+}

@@ -1,0 +1,112 @@
+package io.pbft.client.admin.internal;
+
+import io.pbft.client.admin.AdminException;
+import io.pbft.client.admin.AdminException.Reason;
+import io.pbft.protocol.BuiltInService;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.ClusterSettings;
+import io.pbft.protocol.membership.AdminOperation;
+import io.pbft.protocol.membership.AdminResult;
+import io.pbft.protocol.membership.ClusterIds;
+import io.pbft.protocol.membership.ReplicaSummary;
+import io.pbft.protocol.membership.SettingsChange;
+import java.util.EnumSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+
+/**
+ * Reads and changes the cluster's settings.
+ *
+ * <p>Replicas before 0.4.0 reject every batch with such an operation, and halt when they fetch a state with settings. The
+ * first change therefore requires every replica to report a later release. Subsequent changes do not, so that an offline
+ * or faulty replica cannot prevent administrators from raising the limit.
+ */
+public final class SettingsChanges {
+    /** The first generation of clusters that have never run a release without settings. */
+    private static final int GENERATION = 2;
+
+    private final AdminConnection connection;
+
+    /** The replicas that may run an earlier release. */
+    private final List<Integer> unconfirmed;
+
+    public SettingsChanges(AdminConnection connection) {
+        this.connection = connection;
+        if (ClusterIds.generation(connection.cluster().clusterId()) >= GENERATION) {
+            this.unconfirmed = List.of();
+        } else {
+            ClusterConfig active = connection.inForce(connection.standing());
+            this.unconfirmed = unconfirmed(
+                    active.era().members().ids(),
+                    connection.summaries(active),
+                    active.quorum().faulty());
+        }
+    }
+
+    static List<Integer> unconfirmed(List<Integer> members, Map<Integer, ReplicaSummary> summaries, int faulty) {
+        long inUse = summaries.values().stream()
+                .filter(summary -> summary.settingsRevision() > 0)
+                .count();
+        return inUse > faulty
+                ? List.of()
+                : members.stream()
+                        .filter(id ->
+                                summaries.get(id) == null || summaries.get(id).settingsRevision() < 0)
+                        .toList();
+    }
+
+    public ClusterSettings read() {
+        return unconfirmed.isEmpty()
+                ? connection
+                        .call(new AdminOperation.ReadSettings(), AdminResult.Settings.class)
+                        .settings()
+                : ClusterSettings.initial(Set.of());
+    }
+
+    /**
+     * Sets the limit on the state's size, and waits until the replicas have measured the state.
+     *
+     * @param limitBytes 0 to remove the limit
+     * @return the settings afterwards, which a dry run leaves unchanged
+     */
+    public ClusterSettings setLimit(long limitBytes, boolean dryRun) {
+        if (limitBytes < 0) {
+            throw new AdminException(Reason.INVALID_REQUEST, "the size limit must not be negative: " + limitBytes);
+        }
+        ClusterSettings before = read();
+        ClusterSettings after = change(before, limitBytes, before.disabled(), dryRun);
+        // Each batch measures a part of the state, so these requests also make an idle cluster finish.
+        while (after.measuring() && !dryRun) {
+            after = read();
+        }
+        return after;
+    }
+
+    /** Enables or disables a service, and returns the settings afterwards. */
+    public ClusterSettings setEnabled(BuiltInService service, boolean enabled, boolean dryRun) {
+        ClusterSettings before = read();
+        Set<BuiltInService> disabled = EnumSet.of(service);
+        disabled.addAll(before.disabled());
+        if (enabled) {
+            disabled.remove(service);
+        }
+        return change(before, before.limitBytes(), disabled, dryRun);
+    }
+
+    private ClusterSettings change(
+            ClusterSettings before, long limitBytes, Set<BuiltInService> disabled, boolean dryRun) {
+        if (!unconfirmed.isEmpty()) {
+            throw new AdminException(
+                    Reason.UNSAFE,
+                    "cannot change the settings: replicas " + unconfirmed + " are offline or run a release before"
+                            + " 0.4.0. Upgrade and start them, then retry. Nothing was changed");
+        }
+        if (dryRun || (limitBytes == before.limitBytes() && disabled.equals(before.disabled()))) {
+            return before;
+        }
+        connection.changeSettings(
+                new SettingsChange(before.revision(), limitBytes, disabled, AdminConnection.validUntilMillis()));
+        return read();
+    }
+}

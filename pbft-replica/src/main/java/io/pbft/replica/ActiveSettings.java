@@ -1,0 +1,131 @@
+package io.pbft.replica;
+
+import io.pbft.checkpoint.SizeLimit;
+import io.pbft.checkpoint.StateView;
+import io.pbft.checkpoint.store.StateStore;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.protocol.BuiltInService;
+import io.pbft.protocol.ClusterSettings;
+import io.pbft.protocol.membership.AdminResult;
+import io.pbft.protocol.membership.ClusterIds;
+import io.pbft.protocol.membership.SettingsChange;
+import io.pbft.protocol.service.Service;
+import io.pbft.replica.core.replicated.StoredSettings;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The cluster's settings and the state's size, as of the last executed operation. Checkpoints store them as a system
+ * entry, so a replica that restarts or fetches a state continues with the same values as its peers.
+ *
+ * <p>The size is tracked only while there is a limit, because tracking costs a lookup for each write. When a limit is
+ * first set, each batch measures a bounded part of the existing state. Until that ends, the size is too low.
+ *
+ * <p>Only {@link #get} is thread-safe.
+ */
+final class ActiveSettings {
+    /** The entries and bytes after which one batch stops measuring. They affect the replicated state. */
+    private static final int STEP_ENTRIES = 1_024;
+
+    private static final int STEP_BYTES = 4 << 20;
+
+    /** The entries per scan. It is small, because a scan loads the values. */
+    private static final int SCAN_ENTRIES = 16;
+
+    private final StateStore store;
+    private final StoredSettings initial;
+    private volatile StoredSettings current;
+
+    ActiveSettings(StateStore store, Digest clusterId) {
+        this.store = store;
+        this.initial = new StoredSettings(ClusterSettings.initial(ClusterIds.disabledServices(clusterId)), Bytes.EMPTY);
+        this.current = store.systemEntry(StoredSettings.KEY)
+                .map(StoredSettings::decode)
+                .orElse(initial);
+    }
+
+    /** Resets the settings after the store has installed a checkpoint. */
+    void reload(List<StateView.Entry> system) {
+        current = system.stream()
+                .filter(entry -> entry.key().equals(StoredSettings.KEY))
+                .map(entry -> StoredSettings.decode(entry.value()))
+                .findFirst()
+                .orElse(initial);
+    }
+
+    ClusterSettings get() {
+        return current.settings();
+    }
+
+    /** Adds the settings to the system changes of a checkpoint, unless administrators have never changed them. */
+    Map<Bytes, Optional<Bytes>> addTo(Map<Bytes, Optional<Bytes>> systemChanges) {
+        if (get().revision() == 0) {
+            return systemChanges;
+        }
+        Map<Bytes, Optional<Bytes>> all = new TreeMap<>(systemChanges);
+        all.put(StoredSettings.KEY, Optional.of(current.encode()));
+        return all;
+    }
+
+    /** Applies a change that enough administrators have signed. */
+    AdminResult.Made change(SettingsChange change) {
+        ClusterSettings old = get();
+        if (change.revision() != old.revision()) {
+            return new AdminResult.Made(AdminResult.Verdict.OUTDATED, old.revision());
+        }
+        StoredSettings next = new StoredSettings(
+                new ClusterSettings(
+                        old.revision() + 1, change.limitBytes(), old.stateBytes(), old.measuring(), change.disabled()),
+                current.cursor());
+        current = old.limitBytes() > 0 && change.limitBytes() > 0 ? next : next.unmeasured();
+        return new AdminResult.Made(AdminResult.Verdict.DONE, get().revision());
+    }
+
+    /** Measures the next part of the state, if any is left. Called once for each batch. */
+    void measure() {
+        if (!get().measuring()) {
+            return;
+        }
+        long bytes = 0;
+        Bytes next = current.cursor();
+        for (int entries = 0; entries < STEP_ENTRIES && bytes < STEP_BYTES; entries += SCAN_ENTRIES) {
+            // The additional entry supplies the next cursor.
+            List<StateView.Entry> chunk = store.state().scan(Bytes.EMPTY, next, SCAN_ENTRIES + 1);
+            for (StateView.Entry entry : chunk.subList(0, Math.min(SCAN_ENTRIES, chunk.size()))) {
+                bytes += SizeLimit.sizeOf(entry.key(), entry.value());
+            }
+            if (chunk.size() <= SCAN_ENTRIES) {
+                current = current.withSize(get().stateBytes() + bytes, false, Bytes.EMPTY);
+                return;
+            }
+            next = chunk.get(SCAN_ENTRIES).key();
+        }
+        current = current.withSize(get().stateBytes() + bytes, true, next);
+    }
+
+    /** Returns a meter for the next operation, or null if there is no limit. */
+    @Nullable
+    GrowthMeter meter() {
+        return get().limitBytes() == 0 ? null : new GrowthMeter(current);
+    }
+
+    /** Adds the growth of an operation whose writes are kept. */
+    void keep(GrowthMeter meter) {
+        current = meter.result();
+    }
+
+    /** Fails an operation or query for a disabled service, before any of that service's code runs. */
+    void requireEnabled(Bytes payload) {
+        for (BuiltInService service : get().disabled()) {
+            if (payload.startsWith(Service.prefix(service.serviceName()))) {
+                // This message becomes a replicated result, so it must not change.
+                throw new IllegalStateException("the service " + service.serviceName() + " is disabled in this cluster."
+                        + " An administrator can enable it with: pbft service enable " + service.serviceName());
+            }
+        }
+    }
+}

@@ -1,0 +1,51 @@
+package io.pbft.replica.core.replicated;
+
+import io.pbft.crypto.Bytes;
+import io.pbft.protocol.ClusterSettings;
+import io.pbft.protocol.Limits;
+import io.pbft.protocol.wire.WireReader;
+import io.pbft.protocol.wire.WireWriter;
+
+/**
+ * The system entry with the cluster's settings. It exists only after administrators have changed them.
+ *
+ * @param cursor while the state is being measured, the first key that the size does not include yet
+ */
+public record StoredSettings(ClusterSettings settings, Bytes cursor) {
+    /**
+     * The key of the entry. Releases before 0.4.0 skip unknown entries, so they would fetch this state and then ignore
+     * the settings. They cannot parse this key, which is a truncated key of the client table, so they halt instead.
+     */
+    public static final Bytes KEY = Bytes.wrap(new byte[] {ClientTable.FLOOR});
+
+    public static StoredSettings decode(Bytes value) {
+        WireReader in = new WireReader(value);
+        StoredSettings stored = new StoredSettings(ClusterSettings.read(in), in.bytes("cursor", Limits.KEY_BYTES_MAX));
+        in.end();
+        return stored;
+    }
+
+    /** Returns these settings without a size, which the replicas then measure again if there is a limit. */
+    public StoredSettings unmeasured() {
+        return withSize(0, settings.limitBytes() > 0, Bytes.EMPTY);
+    }
+
+    public StoredSettings withSize(long stateBytes, boolean measuring, Bytes nextKey) {
+        return new StoredSettings(
+                new ClusterSettings(
+                        settings.revision(), settings.limitBytes(), stateBytes, measuring, settings.disabled()),
+                nextKey);
+    }
+
+    /** Returns whether the size includes this key. */
+    public boolean covers(Bytes key) {
+        return !settings.measuring() || key.compareTo(cursor) < 0;
+    }
+
+    public Bytes encode() {
+        WireWriter out = new WireWriter();
+        settings.put(out);
+        out.bytes(cursor);
+        return out.toBytes();
+    }
+}

@@ -1,0 +1,44 @@
+package io.pbft.protocol;
+
+import java.util.Collections;
+import java.util.EnumSet;
+import java.util.Locale;
+import java.util.Set;
+
+/** A built-in service that a cluster can disable. The key-value service is always enabled. */
+public enum BuiltInService {
+    ZOOKEEPER(1),
+    ETCD(2),
+    GUEST(4);
+
+    /** The bit that represents the service in cluster IDs, in the state and on the wire. */
+    private final int bit;
+
+    BuiltInService(int bit) {
+        this.bit = bit;
+    }
+
+    /** Returns the name with which clients and commands address the service. */
+    public String serviceName() {
+        return name().toLowerCase(Locale.ROOT);
+    }
+
+    /** Internal. Encodes a set of services as one byte. */
+    public static int toMask(Set<BuiltInService> services) {
+        return services.stream().mapToInt(service -> service.bit).sum();
+    }
+
+    /**
+     * Internal. Decodes the result of {@link #toMask} as an unmodifiable set.
+     *
+     * @throws IllegalArgumentException if the mask names an unknown service
+     */
+    public static Set<BuiltInService> fromMask(int mask) {
+        Set<BuiltInService> services = EnumSet.allOf(BuiltInService.class);
+        services.removeIf(service -> (mask & service.bit) == 0);
+        if (toMask(services) != mask) {
+            throw new IllegalArgumentException("the mask " + mask + " names a service that this release lacks");
+        }
+        return Collections.unmodifiableSet(services);
+    }
+}
