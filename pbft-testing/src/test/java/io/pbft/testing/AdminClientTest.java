@@ -34,6 +34,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.concurrent.locks.LockSupport;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -152,6 +153,39 @@ class AdminClientTest {
             assertThat(new KvClient(client).increment(Bytes.utf8("after"), 1)).isEqualTo(1);
         }
         start(active, 2);
+    }
+
+    @Test
+    void memberMovesWithoutARestart(@TempDir Path spare) {
+        int before = admin.config().replica(0).orElseThrow().port();
+        int taken = admin.config().replica(1).orElseThrow().port();
+        int port = NewCluster.local(4).in(spare).replicas().get(0).port();
+        assertFails(Reason.INVALID_REQUEST, "an address of its own", () -> admin.moveMember(0, "127.0.0.1", taken));
+        SERVERS.remove(1).close();
+        assertFails(Reason.UNSAFE, "restoring replica 1", () -> admin.moveMember(0, "127.0.0.1", port));
+        start(admin.config(), 1);
+
+        whenAllServe(() -> admin.moveMember(0, "127.0.0.1", port));
+
+        // With replica 1 stopped, every quorum includes the moved member. The client's file has the old address.
+        ClusterConfig moved = admin.config();
+        assertThat(moved.replica(0).orElseThrow().port()).isEqualTo(port);
+        SERVERS.remove(1).close();
+        try (PbftClient client = connect()) {
+            assertThat(new KvClient(client).increment(Bytes.utf8("moved"), 1)).isEqualTo(1);
+        }
+        assertThat(SERVERS.get(0).listenAddress().getPort()).isEqualTo(port);
+        start(moved, 1);
+        whenAllServe(() -> admin.moveMember(0, "127.0.0.1", before));
+        whenAllServe(() -> {});
+    }
+
+    private static void whenAllServe(Runnable change) {
+        while (!SERVERS.values().stream()
+                .allMatch(server -> server.status().connectedReplicas().size() == 3)) {
+            LockSupport.parkNanos(10_000_000);
+        }
+        change.run();
     }
 
     @Test

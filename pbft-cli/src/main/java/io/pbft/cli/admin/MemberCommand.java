@@ -16,6 +16,7 @@ import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.ClusterConfig.ReplicaInfo;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.Quorum;
+import io.pbft.protocol.wire.Addresses;
 import io.pbft.replica.server.ReplicaFolder;
 import java.io.IOException;
 import java.io.PrintWriter;
@@ -38,10 +39,11 @@ import picocli.CommandLine.Spec;
 /** {@code pbft member}: changes the membership of a running cluster. */
 @Command(
         name = "member",
-        description = "Add, replace or remove replicas of a running cluster.",
+        description = "Add, replace, move or remove replicas of a running cluster.",
         subcommands = {
             MemberCommand.Add.class,
             MemberCommand.Replace.class,
+            MemberCommand.Move.class,
             MemberCommand.Remove.class,
             MemberCommand.Cancel.class,
             MemberWaitCommand.class
@@ -160,6 +162,12 @@ public final class MemberCommand extends CommandGroup {
                             .filter(member -> remaining.stream().anyMatch(one -> one.id() == member.id()))
                             .map(member -> ". Replica " + member.id() + " stays a member")
                             .collect(Collectors.joining()));
+        }
+
+        void move(int id, String host, int port) {
+            List<ReplicaInfo> replicas = change.moved(id, host, port);
+            make(id, replicas, () -> change.apply(replicas, change.before().parameters()));
+            say("replica " + id + " now has the address " + Addresses.format(host, port));
         }
 
         private void make(int id, List<ReplicaInfo> replicas, LongSupplier command) {
@@ -297,6 +305,45 @@ public final class MemberCommand extends CommandGroup {
                 int made = members.bring(
                         Optional.of(leaving), host.orElse(leaving.host()), port.orElse(leaving.port()), publicKey);
                 members.say(String.valueOf(made));
+            }
+            return Exit.OK;
+        }
+    }
+
+    /** {@code pbft member move}. */
+    @Command(
+            name = "move",
+            description = {
+                "Change the agreed address of a member, which keeps its key and data.",
+                "A running replica then listens there. To move it to another machine, stop it first.",
+                OLD_CLIENTS
+            },
+            footer = {"Example:", "  pbft member move --dir D 2 --host 10.0.0.9"})
+    static final class Move implements Callable<Integer> {
+        @Spec
+        private CommandSpec spec;
+
+        @Mixin
+        private AdminOptions options;
+
+        @Parameters(paramLabel = "I", description = "The ID of the replica.")
+        private int id;
+
+        @Option(names = "--host", paramLabel = "H", description = "The new host (default: the present one).")
+        private Optional<String> host = Optional.empty();
+
+        @Option(names = "--port", paramLabel = "P", description = "The new port (default: the present one).")
+        private Optional<Integer> port = Optional.empty();
+
+        @Override
+        public Integer call() {
+            if (host.isEmpty() && port.isEmpty()) {
+                throw CliException.usage("specify the new address with --host, --port or both");
+            }
+            try (AdminSession session = options.connect()) {
+                Members members = new Members(options, spec, session);
+                ReplicaInfo member = members.find(id);
+                members.move(id, host.orElse(member.host()), port.orElse(member.port()));
             }
             return Exit.OK;
         }

@@ -172,6 +172,17 @@ public final class AdminClient implements AutoCloseable {
         reconfiguration().remove(replicaId);
     }
 
+    /**
+     * Changes the agreed address of a member, and waits until the change is active. The other members must form a quorum. A
+     * running replica then listens on the new address, and its peers, recovery agents and clients connect to it there.
+     *
+     * <p>This client keeps the addresses with which it connected, so connect again with {@link #config} afterwards.
+     */
+    public void moveMember(int replicaId, String host, int port) {
+        Reconfiguration change = reconfiguration();
+        change.apply(change.moved(replicaId, host, port), change.before().parameters());
+    }
+
     /** Returns the members that the cluster will have after the pending membership change, if there is one. */
     public Optional<List<ReplicaInfo>> pendingMembers() {
         return reconfiguration().pending().map(PendingPlan::plan).map(Plan::replicas);

@@ -19,6 +19,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.Set;
+import java.util.TreeSet;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -51,6 +52,9 @@ public final class Reconfiguration {
 
     /** The settings of proactive recovery that the next plan carries. */
     private RecoveryPolicy recovery;
+
+    /** The member whose address changes, or -1. It counts as unavailable, because the new address may be unreachable. */
+    private int moving = -1;
 
     public Reconfiguration(AdminConnection connection, Listener listener) {
         this.connection = connection;
@@ -135,6 +139,23 @@ public final class Reconfiguration {
                         "cannot withdraw only replica " + id + ": the pending change does not record which member it"
                                 + " replaces (" + pending.describe()
                                 + ")" + connection.advice(Advice.AMBIGUOUS_WITHDRAWAL)));
+    }
+
+    /**
+     * Returns the current members, with a new address for one of them.
+     *
+     * @throws AdminException if the replica has not joined yet
+     */
+    public List<ReplicaInfo> moved(int id, String host, int port) {
+        ReplicaInfo member = before.replica(find(id).id())
+                .orElseThrow(() -> new AdminException(
+                        Reason.PENDING_CHANGE,
+                        "cannot move replica " + id + ", because it is not a member yet. Withdraw it, and add it"
+                                + " again with the new address"));
+        moving = id;
+        return before.replicas().stream()
+                .map(replica -> replica.id() == id ? new ReplicaInfo(id, host, port, member.publicKey()) : replica)
+                .toList();
     }
 
     /** Returns the settings of proactive recovery after this change. */
@@ -331,7 +352,8 @@ public final class Reconfiguration {
 
     /** New replicas have no state yet, so the retained replicas that are available now must form the next quorum. */
     private Plan plan(long era, List<ReplicaInfo> members, List<ReplicaInfo> replicas, ProtocolParameters parameters) {
-        Set<Integer> serving = connection.servingReplicas(before);
+        Set<Integer> serving = new TreeSet<>(connection.servingReplicas(before));
+        serving.remove(moving);
         Map<Boolean, List<Integer>> retained = replicas.stream()
                 .filter(replica -> members.stream()
                         .anyMatch(member -> member.id() == replica.id()
@@ -339,7 +361,9 @@ public final class Reconfiguration {
                 .map(ReplicaInfo::id)
                 .collect(Collectors.partitioningBy(serving::contains));
         List<Integer> available = retained.getOrDefault(true, List.of());
-        List<Integer> unavailable = retained.getOrDefault(false, List.of());
+        List<Integer> unavailable = retained.getOrDefault(false, List.of()).stream()
+                .filter(id -> id != moving)
+                .toList();
         try {
             int quorum = new Quorum(replicas.size()).quorum();
             if (available.size() < quorum) {
