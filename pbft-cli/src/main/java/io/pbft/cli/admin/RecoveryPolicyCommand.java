@@ -9,6 +9,7 @@ import io.pbft.client.admin.internal.Reconfiguration;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.membership.RecoveryAgents;
 import io.pbft.protocol.membership.RecoveryPolicy;
+import io.pbft.protocol.membership.Renewal;
 import io.pbft.replica.server.status.ProbeResult;
 import io.pbft.replica.server.status.ReplicaNews;
 import java.io.PrintWriter;
@@ -96,13 +97,28 @@ public final class RecoveryPolicyCommand {
                         + "0).")
         private @Nullable Integer lifetime;
 
+        @Option(
+                names = "--prune-history",
+                description = "Remove old key renewals from the replicated state from now on, as clusters created by "
+                        + "release 0.4.0 or later always do. Replicas cannot be downgraded afterwards.")
+        private boolean prunes;
+
         @Override
         public Integer call() {
             try (AdminSession session = options.connect()) {
                 Reconfiguration change =
                         session.reconfiguration(spec.commandLine().getErr());
                 RecoveryPolicy policy = policy(change.before(), change.recovery());
-                requireSupport(session, change.before());
+                // An earlier release cannot decode the change. Registered agents prove support.
+                if (!change.before().era().recovery().isEnabled()) {
+                    requireSupport(session, change.before(), RecoveryAgents.FEATURE, "enable proactive recovery");
+                }
+                if (prunes) {
+                    requireSupport(session, change.before(), Renewal.PRUNING_FEATURE, "prune the history");
+                    if (!options.dryRun()) {
+                        session.upgradeService(Renewal.PRUNING_SERVICE, 1, 2);
+                    }
+                }
                 return apply(change, policy, options, spec.commandLine().getOut());
             }
         }
@@ -148,15 +164,11 @@ public final class RecoveryPolicyCommand {
             }
         }
 
-        /** An earlier release cannot decode the change and would fall behind for good. Registered agents prove support. */
-        private static void requireSupport(AdminSession session, ClusterConfig cluster) {
-            if (cluster.era().recovery().isEnabled()) {
-                return;
-            }
+        private static void requireSupport(AdminSession session, ClusterConfig cluster, String feature, String action) {
             for (ProbeResult seen : session.probe(cluster)) {
                 ReplicaNews news = seen.news();
-                if (news == null || !news.versions().features().contains(RecoveryAgents.FEATURE)) {
-                    throw CliException.failed("cannot enable proactive recovery, because replica " + seen.id()
+                if (news == null || !news.versions().features().contains(feature)) {
+                    throw CliException.failed("cannot " + action + ", because replica " + seen.id()
                             + (news == null ? " does not respond. Start it" : " runs an earlier release. Upgrade it")
                             + " and retry. Nothing was changed");
                 }

@@ -5,7 +5,9 @@ import io.pbft.protocol.Administrators;
 import io.pbft.protocol.ClientKeys;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Rights;
+import io.pbft.protocol.membership.ClusterIds;
 import io.pbft.protocol.membership.Registration;
+import io.pbft.protocol.membership.Renewal;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.TreeMap;
@@ -21,8 +23,10 @@ import java.util.TreeMap;
  * @param after the sequence number after which the registry is active: 0 if it always was, or {@link #NOT_YET} if an
  *     administrator has yet to activate it. Before activation the clients are the same, but batches do not carry their
  *     keys
+ * @param prunesRenewals whether the cluster removes old renewals from its state without an activation
  */
-public record GenesisRegistry(int needed, List<Registration> registered, List<PublicKey> replicas, long after) {
+public record GenesisRegistry(
+        int needed, List<Registration> registered, List<PublicKey> replicas, long after, boolean prunesRenewals) {
     /** The empty registry of a cluster whose clients are listed in {@code cluster.json}. */
     public static final GenesisRegistry NONE = new GenesisRegistry(0, List.of(), List.of());
 
@@ -42,27 +46,30 @@ public record GenesisRegistry(int needed, List<Registration> registered, List<Pu
 
     /** Creates a registry that is active from the start. */
     public GenesisRegistry(int needed, List<Registration> registered, List<PublicKey> replicas) {
-        this(needed, registered, replicas, 0);
+        this(needed, registered, replicas, 0, false);
     }
 
     /** Returns a copy that becomes active after {@code seq}. */
     public GenesisRegistry after(long seq) {
-        return new GenesisRegistry(needed, registered, replicas, seq);
+        return new GenesisRegistry(needed, registered, replicas, seq, prunesRenewals);
     }
 
     public static GenesisRegistry of(ClusterConfig cluster) {
         Administrators administrators = cluster.administrators();
-        return administrators.exist()
-                ? of(
-                        administrators.needed(),
-                        cluster.clients().stream()
-                                .map(ClusterConfig.ClientInfo::publicKey)
-                                .toList(),
-                        administrators.keys(),
-                        cluster.replicas().stream()
-                                .map(ClusterConfig.ReplicaInfo::publicKey)
-                                .toList())
-                : NONE;
+        if (!administrators.exist()) {
+            return NONE;
+        }
+        GenesisRegistry founders = of(
+                administrators.needed(),
+                cluster.clients().stream()
+                        .map(ClusterConfig.ClientInfo::publicKey)
+                        .toList(),
+                administrators.keys(),
+                cluster.replicas().stream()
+                        .map(ClusterConfig.ReplicaInfo::publicKey)
+                        .toList());
+        boolean prunes = ClusterIds.generation(cluster.clusterId()) >= Renewal.PRUNING_GENERATION;
+        return new GenesisRegistry(founders.needed, founders.registered, founders.replicas, 0, prunes);
     }
 
     /**

@@ -11,7 +11,6 @@ import io.pbft.protocol.membership.Renewal;
 import io.pbft.protocol.message.Checkpoint.Border;
 import io.pbft.replica.core.Concern;
 import io.pbft.replica.core.Config;
-import io.pbft.replica.core.InvariantViolation;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
@@ -83,7 +82,7 @@ public final class ReconfigurationState {
     /** The keys of the cluster's initial replicas. Replicas that join later read them from the state. */
     private List<PublicKey> first;
 
-    /** The eras whose plans were adopted since the last checkpoint. */
+    /** The eras whose plans were adopted or removed since the last checkpoint. */
     private final TreeSet<Long> made = new TreeSet<>();
 
     /** The first era of the unbroken series that has the same members and keys as the current era. */
@@ -291,7 +290,13 @@ public final class ReconfigurationState {
         made.add(approved.plan().era());
     }
 
-    /** Returns whether a past, present or joining replica or a recovery agent has this key, which reserves it. */
+    /** Removes the plan of a past era; see {@link RenewalHistory}. */
+    void remove(long era) {
+        byEra.remove(era);
+        made.add(era);
+    }
+
+    /** Returns whether a replica or recovery agent has this key in a stored or waiting plan, which reserves it. */
     boolean hasReplica(PublicKey key) {
         return first.contains(key)
                 || byEra.values().stream()
@@ -342,7 +347,11 @@ public final class ReconfigurationState {
             changes.put(key(0), Optional.of(keys));
         }
         for (long era : made) {
-            Adopted adopted = InvariantViolation.present(byEra.get(era), "a plan that was made is there");
+            Adopted adopted = byEra.get(era);
+            if (adopted == null) {
+                changes.put(key(era), Optional.empty());
+                continue;
+            }
             Bytes plan = adopted.approved().encode();
             ByteBuffer value = ByteBuffer.allocate(2 * Long.BYTES + plan.size())
                     .putLong(adopted.at())

@@ -15,6 +15,7 @@ import io.pbft.protocol.membership.Plan;
 import io.pbft.protocol.membership.RecoveryAgents;
 import io.pbft.protocol.membership.RecoveryPolicy;
 import io.pbft.protocol.membership.Registration;
+import io.pbft.protocol.membership.Renewal;
 import io.pbft.protocol.membership.Succession;
 import io.pbft.protocol.membership.TimerCancellation;
 import io.pbft.protocol.message.Batch;
@@ -57,8 +58,9 @@ import org.jspecify.annotations.Nullable;
  * 'C' | id (4)       -&gt; a {@link Registration}
  * 'B' | id (4)       -&gt; the initial registration, if it has changed since
  * 'N'                -&gt; configuration number (8) | number of administrators that must sign a change (4)
- * 'H' | number (8)   -&gt; the signed change or plan that created this configuration
+ * 'H' | number (8)   -&gt; the signed change or plan that created this configuration, unless it is an old renewal
  * 'A'                -&gt; sequence number after which the registry is active (8), if {@code Begin} was executed
+ * 'K'                -&gt; see {@link RenewalHistory}
  * 'P', 'W'           -&gt; see {@link ReconfigurationState}
  * </pre>
  *
@@ -73,6 +75,7 @@ public final class Registry {
 
     private final GenesisRegistry founders;
     private final ReconfigurationState plans;
+    private final RenewalHistory renewals;
     private final TreeMap<Integer, Registration> byId = new TreeMap<>();
     private final TreeMap<Bytes, Integer> byKey = new TreeMap<>();
 
@@ -107,6 +110,7 @@ public final class Registry {
         this.after = founders.after();
         this.window = config.parameters().window();
         this.plans = new ReconfigurationState(config);
+        this.renewals = new RenewalHistory(founders.prunesRenewals());
         begin();
     }
 
@@ -311,8 +315,11 @@ public final class Registry {
             return new Executed(new AdminResult.Made(AdminResult.Verdict.NOT_POSSIBLE, number));
         }
         AdminResult.Verdict forService = judgeForService(asked, timeMillis);
+        if (forService == AdminResult.Verdict.DONE && activatesPruning(asked)) {
+            renewals.activate();
+        }
         if (forService != null) {
-            // The verdict is a rejection, because otherwise the application would have executed the operation.
+            // Any other accepted operation was executed by the application.
             return new Executed(new AdminResult.Made(forService, number));
         }
         if (asked instanceof AdminOperation.Make make) {
@@ -325,8 +332,7 @@ public final class Registry {
                     ? judgeRenewal(RecoveryAgents.replica(client), adopt.plan(), timeMillis)
                     : judge(adopt.plan(), timeMillis);
             if (verdict == AdminResult.Verdict.DONE) {
-                plans.adopt(seq, adopt.plan());
-                remember(operation);
+                adopt(seq, adopt.plan(), operation);
             }
             return new Executed(new AdminResult.Made(verdict, number));
         }
@@ -351,6 +357,22 @@ public final class Registry {
         return new Executed(proof(((AdminOperation.Proof) asked).number()));
     }
 
+    private void adopt(long seq, Plan.Approved plan, Bytes operation) {
+        plans.adopt(seq, plan);
+        remember(operation);
+        renewals.add(number, plan);
+        renewals.takeExpired().forEach((configuration, era) -> {
+            history.remove(configuration);
+            made.add(configuration);
+            plans.remove(era);
+        });
+    }
+
+    private static boolean activatesPruning(AdminOperation asked) {
+        return asked instanceof AdminOperation.Serve serve
+                && serve.change().change().service().equals(Renewal.PRUNING_SERVICE);
+    }
+
     /**
      * Returns whether the application, rather than the registry, executes this administrative operation at {@code seq}.
      */
@@ -359,7 +381,8 @@ public final class Registry {
             return false;
         }
         try {
-            return judgeForService(AdminOperation.decode(operation), timeMillis) == AdminResult.Verdict.DONE;
+            AdminOperation asked = AdminOperation.decode(operation);
+            return !activatesPruning(asked) && judgeForService(asked, timeMillis) == AdminResult.Verdict.DONE;
         } catch (MalformedMessage e) {
             return false;
         }
@@ -599,24 +622,33 @@ public final class Registry {
         }
         for (int id : changed) {
             Registration now = InvariantViolation.present(byId.get(id), "what changed is registered");
-            changes.put(key(REGISTRATION, Integer.BYTES, id), Optional.of(encoded(now)));
+            changes.put(registrationKey(id), Optional.of(encoded(now)));
             Registration founder = first.get(id);
             if (founder != null) {
                 changes.put(key(FOUNDER, Integer.BYTES, id), Optional.of(encoded(founder)));
             }
         }
         for (long one : made) {
-            changes.put(key(HISTORY, Long.BYTES, one), Optional.ofNullable(history.get(one)));
+            changes.put(historyKey(one), Optional.ofNullable(history.get(one)));
         }
         changed.clear();
         made.clear();
         plans.drain(changes);
+        renewals.drain(changes);
     }
 
     private static Bytes encoded(Registration one) {
         WireWriter content = new WireWriter();
         one.put(content);
         return content.toBytes();
+    }
+
+    static Bytes registrationKey(int id) {
+        return key(REGISTRATION, Integer.BYTES, id);
+    }
+
+    static Bytes historyKey(long number) {
+        return key(HISTORY, Long.BYTES, number);
     }
 
     private static Bytes key(byte kind, int bytes, long value) {
@@ -631,6 +663,7 @@ public final class Registry {
         first.clear();
         keysOfChanged.clear();
         history.clear();
+        renewals.load(entries);
         changesOf.clear();
         changed.clear();
         made.clear();
@@ -654,8 +687,11 @@ public final class Registry {
             } else if (kind == HISTORY) {
                 long made = key.getLong();
                 history.put(made, entry.value());
-                Change change = change(made);
-                if (change != null) {
+                AdminOperation operation = AdminOperation.decode(entry.value());
+                if (operation instanceof AdminOperation.Adopt adopt) {
+                    renewals.add(made, adopt.plan());
+                } else if (operation instanceof AdminOperation.Make make) {
+                    Change change = make.change().change();
                     changesOf
                             .computeIfAbsent(change.next().id(), none -> new TreeSet<>())
                             .add(made);

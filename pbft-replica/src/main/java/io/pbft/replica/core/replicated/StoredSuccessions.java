@@ -1,19 +1,18 @@
 package io.pbft.replica.core.replicated;
 
 import io.pbft.crypto.Bytes;
+import io.pbft.protocol.Administrators;
 import io.pbft.protocol.membership.AdminOperation;
+import io.pbft.protocol.membership.Registration;
 import io.pbft.protocol.membership.Succession;
-import io.pbft.replica.core.GenesisRegistry;
-import java.nio.ByteBuffer;
-import java.util.ArrayList;
+import io.pbft.protocol.wire.WireReader;
 import java.util.List;
 import java.util.Optional;
+import java.util.TreeMap;
 import java.util.function.Function;
 
 /** Reads the administrators' key changes from the entries that {@link Registry} stores in a checkpoint. */
 public final class StoredSuccessions {
-    private static final byte HISTORY = 'H';
-
     private StoredSuccessions() {}
 
     /**
@@ -22,16 +21,21 @@ public final class StoredSuccessions {
      * @param systemEntry looks up a key in the system keyspace of the checkpoint
      */
     public static List<Succession> read(Function<Bytes, Optional<Bytes>> systemEntry) {
-        List<Succession> found = new ArrayList<>();
-        for (long number = GenesisRegistry.FIRST_NUMBER + 1; ; number++) {
-            ByteBuffer key = ByteBuffer.allocate(1 + Long.BYTES).put(HISTORY).putLong(number);
-            Optional<Bytes> operation = systemEntry.apply(Bytes.wrap(key.array()));
-            if (operation.isEmpty()) {
-                return found;
+        TreeMap<Long, Succession> found = new TreeMap<>();
+        for (int id = Administrators.FIRST_ID; ; id++) {
+            Optional<Bytes> registered = systemEntry.apply(Registry.registrationKey(id));
+            if (registered.isEmpty()) {
+                return List.copyOf(found.values());
             }
-            if (AdminOperation.decode(operation.get()) instanceof AdminOperation.Make make
-                    && make.change().change().next().isAdministrator()) {
-                found.add(new Succession(number, make.change()));
+            // Each change names the configuration of the registration that it replaced.
+            long number = Registration.read(new WireReader(registered.get())).number();
+            while (systemEntry
+                            .apply(Registry.historyKey(number))
+                            .map(AdminOperation::decode)
+                            .orElse(null)
+                    instanceof AdminOperation.Make make) {
+                found.put(number, new Succession(number, make.change()));
+                number = make.change().change().next().number();
             }
         }
     }

@@ -3,6 +3,7 @@ package io.pbft.replica.server.status;
 import com.fasterxml.jackson.annotation.JsonIgnoreProperties;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.membership.RecoveryAgents;
+import io.pbft.protocol.membership.Renewal;
 import io.pbft.protocol.membership.ReplicaSummary;
 import io.pbft.replica.core.CoreEvent;
 import io.pbft.replica.server.ReplicaStatus;
@@ -76,6 +77,6 @@ public record Versions(
                 service.name(),
                 service.versions(),
                 service.services(),
-                List.of(ReplicaSummary.TIMER_ADMINISTRATION, RecoveryAgents.FEATURE));
+                List.of(ReplicaSummary.TIMER_ADMINISTRATION, RecoveryAgents.FEATURE, Renewal.PRUNING_FEATURE));
     }
 }

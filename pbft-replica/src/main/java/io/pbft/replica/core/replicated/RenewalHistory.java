@@ -1,0 +1,83 @@
+package io.pbft.replica.core.replicated;
+
+import io.pbft.checkpoint.StateView;
+import io.pbft.crypto.Bytes;
+import io.pbft.protocol.membership.Plan;
+import io.pbft.protocol.membership.Renewal;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.SortedMap;
+import java.util.TreeMap;
+
+/**
+ * Decides which renewals to remove from the replicated state. Every era change loads all stored plans, and proactive
+ * recovery adds plans forever, so only the latest renewals are retained. Plans that administrators signed are never removed.
+ *
+ * <p>The rules that read earlier plans need only the latest two renewals. The exception is the check for a reused key,
+ * which a correct agent never fails, and which a faulty agent can pass with a new key that it shares with the attacker.
+ *
+ * <pre>
+ * 'K' -&gt; 1, if administrators have activated pruning in a cluster that was created before release 0.4.0
+ * </pre>
+ *
+ * <p>Not thread-safe.
+ */
+final class RenewalHistory {
+    static final int RETAINED = 128;
+
+    /** Bounds the work of one renewal in a cluster that has a long history when pruning is activated. */
+    private static final int STEP_MAX = 4_096;
+
+    private static final Bytes ACTIVATED = Bytes.utf8("K");
+
+    private final boolean prunesFromStart;
+
+    /** The era of each stored renewal, by configuration number. */
+    private final TreeMap<Long, Long> eras = new TreeMap<>();
+
+    private boolean prunes;
+    private boolean changed;
+
+    RenewalHistory(boolean prunesFromStart) {
+        this.prunesFromStart = prunesFromStart;
+        this.prunes = prunesFromStart;
+    }
+
+    void activate() {
+        changed |= !prunes;
+        prunes = true;
+    }
+
+    /** Records an adopted plan if it is a renewal. A recovery key can never be an administrator's key. */
+    void add(long number, Plan.Approved approved) {
+        if (Renewal.signer(approved.plan().recovery(), approved).isPresent()) {
+            eras.put(number, approved.plan().era());
+        }
+    }
+
+    /** Returns the eras of the renewals to remove now, by configuration number. */
+    SortedMap<Long, Long> takeExpired() {
+        TreeMap<Long, Long> expired = new TreeMap<>();
+        while (prunes && eras.size() > RETAINED && expired.size() < STEP_MAX) {
+            Map.Entry<Long, Long> oldest = eras.pollFirstEntry();
+            expired.put(oldest.getKey(), oldest.getValue());
+        }
+        return expired;
+    }
+
+    void drain(Map<Bytes, Optional<Bytes>> changes) {
+        if (changed) {
+            changes.put(ACTIVATED, Optional.of(Bytes.wrap(new byte[] {1})));
+            changed = false;
+        }
+    }
+
+    /** Resets this history to a checkpoint. The caller must then {@link #add} its plans. */
+    void load(List<StateView.Entry> entries) {
+        eras.clear();
+        changed = false;
+        prunes = prunesFromStart
+                || entries.stream().anyMatch(entry -> entry.key().equals(ACTIVATED));
+    }
+}
