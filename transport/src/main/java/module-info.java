@@ -15,4 +15,5 @@ module io.pbft.transport {
     requires static transitive org.jspecify;
 
     exports io.pbft.transport;
+    exports io.pbft.transport.discovery;
 }

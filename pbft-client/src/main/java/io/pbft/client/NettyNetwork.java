@@ -1,6 +1,5 @@
 package io.pbft.client;
 
-import io.pbft.client.discovery.AnnouncedEra;
 import io.pbft.client.discovery.EraDiscovery;
 import io.pbft.client.runtime.Network;
 import io.pbft.crypto.Bytes;
@@ -15,6 +14,7 @@ import io.pbft.transport.Transport;
 import io.pbft.transport.TransportConfig;
 import io.pbft.transport.TransportStats;
 import io.pbft.transport.TransportThreads;
+import io.pbft.transport.discovery.AnnouncedEra;
 import java.util.Optional;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
@@ -37,6 +37,7 @@ final class NettyNetwork implements Network, FrameHandler {
     private volatile Listener listener = new Nobody();
 
     private volatile boolean discovering;
+    private volatile @Nullable Thread discovery;
     private volatile long nextDiscoveryNanos = System.nanoTime();
 
     /** The number of unknown replica keys that the transport had counted when the last discovery ended. */
@@ -111,8 +112,7 @@ final class NettyNetwork implements Network, FrameHandler {
         Thread thread = new Thread(
                 () -> {
                     try {
-                        listener.onDiscovered(EraDiscovery.find(known, config.clientId(), config.privateKey())
-                                .config());
+                        listener.onDiscovered(EraDiscovery.newest(known, config.clientId(), config.privateKey()));
                     } finally {
                         refusedKeys = transport.stats().count(Incident.REFUSED_KEY);
                         nextDiscoveryNanos = System.nanoTime() + DISCOVERY_PAUSE_NANOS;
@@ -121,6 +121,7 @@ final class NettyNetwork implements Network, FrameHandler {
                 },
                 "pbft-discovery");
         thread.setDaemon(true);
+        discovery = thread;
         thread.start();
     }
 
@@ -158,6 +159,7 @@ final class NettyNetwork implements Network, FrameHandler {
     @Override
     public void close() {
         listener = new Nobody();
+        Optional.ofNullable(discovery).ifPresent(Thread::interrupt);
         transport.close();
         if (ownThreads) {
             threads.close();

@@ -7,6 +7,7 @@ import io.pbft.crypto.KeyFiles;
 import io.pbft.crypto.PublicKey;
 import io.pbft.crypto.Signer;
 import io.pbft.protocol.NodeId;
+import io.pbft.protocol.membership.Learners;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -235,14 +236,24 @@ final class Tls {
     }
 
     private @Nullable NodeId owner(Certificate presented) {
-        return nodesByKey.get(Bytes.wrap(presented.getPublicKey().getEncoded()));
+        NodeId owner = nodesByKey.get(Bytes.wrap(presented.getPublicKey().getEncoded()));
+        return owner != null && owner.isReplica() && greeting(presented).startsWith(TransportConfig.PROOFS_ONLY)
+                ? NodeId.client(Learners.client(owner.index()))
+                : owner;
     }
 
     /** Returns the greeting of the session's peer, which is empty if the peer sent none. */
     static Bytes greeting(SSLSession session) {
         try {
-            Certificate[] chain = session.getPeerCertificates();
-            byte[] value = chain[0] instanceof X509Certificate presented
+            return greeting(session.getPeerCertificates()[0]);
+        } catch (SSLPeerUnverifiedException e) {
+            return Bytes.EMPTY;
+        }
+    }
+
+    private static Bytes greeting(Certificate certificate) {
+        try {
+            byte[] value = certificate instanceof X509Certificate presented
                     ? presented.getExtensionValue(GREETING.getId())
                     : null;
             if (value == null) {
@@ -250,7 +261,7 @@ final class Tls {
             }
             byte[] content = ASN1OctetString.getInstance(value).getOctets();
             return Bytes.wrap(ASN1OctetString.getInstance(content).getOctets());
-        } catch (SSLPeerUnverifiedException | IllegalArgumentException e) {
+        } catch (IllegalArgumentException e) {
             // A malformed greeting counts as absent.
             return Bytes.EMPTY;
         }

@@ -19,6 +19,7 @@ import io.pbft.crypto.Bytes;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.NodeId;
+import io.pbft.protocol.membership.Learners;
 import io.pbft.protocol.wire.Addresses;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -282,6 +283,11 @@ public final class Transport implements AutoCloseable {
             before.forEach((node, key) -> {
                 if (!key.equals(all.get(node))) {
                     connections.of(node).forEach(PeerConnection::retire);
+                    if (node.isReplica()) {
+                        connections
+                                .of(NodeId.client(Learners.client(node.index())))
+                                .forEach(PeerConnection::retire);
+                    }
                 }
             });
         }

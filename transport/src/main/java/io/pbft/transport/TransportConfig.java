@@ -6,6 +6,7 @@ import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.NodeId;
+import io.pbft.protocol.membership.Learners;
 import io.pbft.protocol.membership.RecoveryAgents;
 import java.net.InetSocketAddress;
 import java.util.Collections;
@@ -45,6 +46,13 @@ public record TransportConfig(
      * The maximum greeting size in bytes. The greeting is part of the certificate, and TLS limits the handshake size.
      */
     static final int GREETING_BYTES_MAX = 16 << 10;
+
+    /**
+     * The start of the greeting with which a replica connects only to fetch era transition proofs. Its peer treats such a
+     * connection as one from the client {@link Learners#client}, so that either replica of a pair may dial it and it does not
+     * replace their regular connection.
+     */
+    public static final Bytes PROOFS_ONLY = Bytes.utf8("purpose=proofs\n");
 
     /** The largest frame that a client may send, in bytes. It fits a request of the maximum size and its envelope. */
     static final int CLIENT_FRAME_BYTES_MAX = 2 * Limits.REQUEST_BYTES_MAX;

@@ -13,6 +13,7 @@ import io.pbft.cli.support.StandardOutput;
 import io.pbft.crypto.NativeProvider;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.replica.server.disk.BackupFile;
+import io.pbft.replica.server.disk.BackupHeads;
 import java.io.BufferedOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -92,6 +93,12 @@ public final class BackupCommand implements Callable<Integer> {
                 BackupSource.open(folder, cluster, id == null ? OptionalInt.empty() : OptionalInt.of(id), err);
         StateSnapshot state = source.state();
         try {
+            long earliest = BackupHeads.earliestEra(source.head());
+            if (earliest > 0) {
+                err.println("pbft: warning: replica " + source.replica() + " lacks the transition proof of era "
+                        + earliest + ", so verify this backup with a cluster.json of that era or a later one."
+                        + " A replica that has been a member for longer may have all proofs");
+            }
             ProgressReporter passing =
                     new ProgressReporter(err, "written", source.head().entries());
             Writing writing = out -> {

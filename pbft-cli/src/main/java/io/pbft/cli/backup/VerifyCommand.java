@@ -116,14 +116,14 @@ public final class VerifyCommand implements Callable<Integer> {
             }
             return Equivocation.isOne(content)
                     ? evidence(eras, content)
-                    : receipt(signers(eras, content, ReceiptHistory.read(input, err)), content);
+                    : receipt(ReceiptHistory.read(input, err, history -> signers(eras, content, history)), content);
         } catch (IOException e) {
             throw input.unreadable(e);
         }
     }
 
     /** Selects the configuration of the receipt's era, or else a known one in which the signers have the same keys. */
-    private static ClusterConfig signers(KnownEras known, Bytes content, EraProofChain.Answer history) {
+    private static ClusterConfig signers(KnownEras known, Bytes content, Iterable<EraProofChain.Answer> history) {
         try {
             Receipt receipt = Receipt.decode(content);
             KnownEras eligible = known.forSeq(receipt.leaf().seq());
@@ -180,8 +180,8 @@ public final class VerifyCommand implements Callable<Integer> {
         try {
             Equivocation evidence = Equivocation.decode(content);
             document.put("accused", evidence.accused().toString());
-            ClusterConfig cluster = known.find(Math.max(0, Era.of(evidence.first())), EraProofChain.Answer.NONE)
-                    .orElse(known.given());
+            ClusterConfig cluster =
+                    known.find(Math.max(0, Era.of(evidence.first())), List.of()).orElse(known.given());
             if (evidence.verify(new Verifier(cluster, new Ed25519(), 0))) {
                 document.put("valid", true);
                 document.put("first", describe(evidence.first().statement()));

@@ -13,8 +13,10 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.Supplier;
@@ -85,20 +87,38 @@ public record KnownEras(ClusterConfig given, List<ClusterConfig> all, List<Repli
     /**
      * Returns the configuration of {@code era}, if it is stored here or follows from an earlier one.
      *
-     * @param history untrusted era transition proofs, which are verified before they are used
+     * @param history untrusted era transition proofs, which are verified before they are used. They are iterated once
      */
-    public Optional<ClusterConfig> find(long era, EraProofChain.Answer history) {
-        List<Link> links = history.links().stream()
-                .filter(link -> link.plan().plan().era() <= era)
-                .toList();
-        EraProofChain.Answer upToEra = new EraProofChain.Answer(links, history.successions());
-        return all.stream()
+    public Optional<ClusterConfig> find(long era, Iterable<EraProofChain.Answer> history) {
+        List<ClusterConfig> starts = new ArrayList<>();
+        for (ClusterConfig known : all.stream()
                 .filter(known -> known.era().number() <= era)
                 .sorted(Comparator.comparingLong(known -> era - known.era().number()))
-                .map(known -> EraProofChain.follow(followLocalLinks(known, era), upToEra, new Ed25519())
-                        .proven())
-                .filter(reached -> reached.era().number() == era)
-                .findFirst();
+                .toList()) {
+            ClusterConfig reached = followLocalLinks(known, era);
+            if (reached.era().number() == era) {
+                return Optional.of(reached);
+            }
+            starts.add(reached);
+        }
+        for (EraProofChain.Answer page : history) {
+            List<Link> links = page.links().stream()
+                    .filter(link -> link.plan().plan().era() <= era)
+                    .toList();
+            EraProofChain.Answer upToEra = new EraProofChain.Answer(links, page.successions());
+            // Starting points that have converged are followed only once.
+            Map<List<Object>, ClusterConfig> distinct = new LinkedHashMap<>();
+            for (ClusterConfig start : starts) {
+                ClusterConfig reached =
+                        EraProofChain.follow(start, upToEra, new Ed25519()).proven();
+                if (reached.era().number() == era) {
+                    return Optional.of(reached);
+                }
+                distinct.putIfAbsent(List.of(reached.era().id(), reached.administrators()), reached);
+            }
+            starts = List.copyOf(distinct.values());
+        }
+        return Optional.empty();
     }
 
     private ClusterConfig followLocalLinks(ClusterConfig from, long era) {

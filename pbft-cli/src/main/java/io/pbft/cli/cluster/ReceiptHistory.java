@@ -8,13 +8,20 @@ import io.pbft.client.ClientConfig;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.MalformedMessage;
+import io.pbft.protocol.proof.EraHistory;
 import io.pbft.protocol.proof.EraProofChain;
+import java.io.BufferedInputStream;
+import java.io.DataInputStream;
+import java.io.EOFException;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.PrintWriter;
+import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Optional;
+import java.util.function.Function;
 
 /**
  * The file {@code RECEIPT.eras}, which holds the era transition proofs that lead from an earlier {@code cluster.json}
@@ -33,14 +40,12 @@ public final class ReceiptHistory {
             return;
         }
         ClientKey key = new ClientKey(client.clientId(), client.privateKey());
-        Optional<Bytes> history = HistoryQuery.fetch(key, client.cluster(), fromEra, receiptEra, client.deadline());
         String warning = "pbft: warning: the receipt may verify only with the cluster.json of era " + receiptEra + ": ";
-        if (history.isEmpty()) {
-            err.println(warning + "no replica supplied the changes since era " + fromEra);
-            return;
-        }
         try {
-            Files.write(file(receipt), history.get().toByteArray());
+            if (!HistoryQuery.save(file(receipt), key, client.cluster(), fromEra, receiptEra, client.deadline())) {
+                err.println(warning + "no replica supplied the changes since era " + fromEra);
+                return;
+            }
             err.println("pbft: keep " + file(receipt) + " with the receipt, to verify it with a cluster.json of era "
                     + fromEra);
         } catch (IOException e) {
@@ -48,17 +53,32 @@ public final class ReceiptHistory {
         }
     }
 
-    /** Reads the proofs that accompany a receipt. The caller must verify them. */
-    public static EraProofChain.Answer read(InputFile receipt, PrintWriter err) {
+    /** Passes the proofs that accompany a receipt to {@code reader}, which must verify them, and returns its result. */
+    public static <T> T read(InputFile receipt, PrintWriter err, Function<Iterable<EraProofChain.Answer>, T> reader) {
         if (!receipt.isRegularFile() || !Files.exists(file(receipt.path()))) {
-            return EraProofChain.Answer.NONE;
+            return reader.apply(List.of());
         }
         Path file = file(receipt.path());
-        try (InputStream in = Files.newInputStream(file)) {
-            return EraProofChain.readAnswer(Bytes.wrap(in.readNBytes(Limits.FRAME_BYTES_MAX)));
-        } catch (IOException | MalformedMessage e) {
+        try (BufferedInputStream in = new BufferedInputStream(Files.newInputStream(file))) {
+            return reader.apply(
+                    EraProofChain.isAnswer(InputFile.peek(in, 1))
+                            ? List.of(EraProofChain.readAnswer(Bytes.wrap(in.readNBytes(Limits.FRAME_BYTES_MAX))))
+                            : EraHistory.once(() -> readPage(in)));
+        } catch (IOException | UncheckedIOException | MalformedMessage e) {
             err.println("pbft: warning: ignoring " + file + ", which is unreadable or corrupt: " + e.getMessage());
-            return EraProofChain.Answer.NONE;
+            return reader.apply(List.of());
+        }
+    }
+
+    private static Optional<EraProofChain.Answer> readPage(InputStream in) {
+        try {
+            return EraHistory.read(new DataInputStream(in));
+        } catch (EOFException e) {
+            throw new UncheckedIOException("it is truncated", e);
+        } catch (MalformedMessage e) {
+            throw new UncheckedIOException(e.getMessage(), new IOException(e));
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
         }
     }
 }

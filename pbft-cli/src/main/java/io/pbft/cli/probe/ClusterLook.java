@@ -46,7 +46,7 @@ public final class ClusterLook {
     /** Returns the newest configuration that the replicas can prove, or {@code known} if none proves a change. */
     public static ClusterConfig follow(ClientKey client, ClusterConfig known, Duration patience) {
         if (known.era().recovery().isEnabled()) {
-            return EraDiscovery.find(known, client.id(), client.privateKey()).config();
+            return EraDiscovery.newest(known, client.id(), client.privateKey());
         }
         List<ReplicaQuestion> questions = new ArrayList<>();
         long deadline = System.nanoTime() + patience.toNanos();
@@ -56,9 +56,13 @@ public final class ClusterLook {
                     questions.add(new ReplicaQuestion(known, client, replica.id(), threads));
                 }
                 questions.forEach(ReplicaQuestion::ask);
-                return each(questions, question -> question.follow(deadline)).stream()
+                ClusterConfig newest = each(questions, question -> question.follow(deadline)).stream()
                         .max(Comparator.comparingLong(found -> found.era().number()))
                         .orElse(known);
+                // Recovery may have been enabled since, and a long history outlasts the deadline.
+                return newest.era().recovery().isEnabled() || questions.stream().anyMatch(ReplicaQuestion::hasOtherKey)
+                        ? EraDiscovery.newest(newest.with(known.administrators()), client.id(), client.privateKey())
+                        : newest;
             } finally {
                 questions.parallelStream().forEach(ReplicaQuestion::close);
             }

@@ -4,8 +4,10 @@ import io.pbft.client.discovery.EraDiscovery;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Ed25519;
 import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.Link;
 import io.pbft.protocol.MalformedMessage;
 import io.pbft.protocol.NodeId;
+import io.pbft.protocol.proof.EraHistory;
 import io.pbft.protocol.proof.EraProofChain;
 import io.pbft.transport.FrameHandler;
 import io.pbft.transport.Inbound;
@@ -13,72 +15,150 @@ import io.pbft.transport.Lane;
 import io.pbft.transport.Transport;
 import io.pbft.transport.TransportConfig;
 import io.pbft.transport.TransportThreads;
+import java.io.BufferedOutputStream;
+import java.io.DataOutputStream;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
-import java.util.Optional;
-import java.util.concurrent.CompletableFuture;
+import java.util.Map;
+import java.util.concurrent.ArrayBlockingQueue;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Fetches the era transition proofs between two eras from the first replica that has all of them. */
+/** Saves the era transition proofs between two eras from the first replica that has all of them. */
 public final class HistoryQuery implements FrameHandler {
     private static final Logger LOG = LoggerFactory.getLogger(HistoryQuery.class);
 
     private final ClusterConfig known;
     private final long fromEra;
     private final long toEra;
+    private final Duration timeout;
     private final Transport transport;
-    private final CompletableFuture<Optional<Bytes>> history = new CompletableFuture<>();
 
-    private HistoryQuery(ClientKey client, ClusterConfig known, long fromEra, long toEra, TransportThreads threads) {
+    /** The replicas in the order of their first responses. */
+    private final BlockingQueue<NodeId> responders = new LinkedBlockingQueue<>();
+
+    /** The unread response of each replica. Unsolicited responses are dropped. */
+    private final Map<NodeId, BlockingQueue<Bytes>> responses = new ConcurrentHashMap<>();
+
+    private HistoryQuery(
+            ClientKey client,
+            ClusterConfig known,
+            long fromEra,
+            long toEra,
+            Duration timeout,
+            TransportThreads threads) {
         this.known = known;
         this.fromEra = fromEra;
         this.toEra = toEra;
+        this.timeout = timeout;
         NodeId self = NodeId.client(client.id());
         // Proactive recovery may have replaced every key in the known configuration.
-        ClusterConfig current = known.era().number() < toEra
-                ? EraDiscovery.find(known, client.id(), client.privateKey()).config()
-                : known;
+        ClusterConfig current =
+                known.era().number() < toEra ? EraDiscovery.newest(known, client.id(), client.privateKey()) : known;
         this.transport = new Transport(
                 TransportConfig.client(current, self, known.key(self), client.privateKey()), this, threads);
     }
 
-    /** Returns an encoded {@link EraProofChain.Answer}, or empty if no replica supplies one in time. */
-    public static Optional<Bytes> fetch(
-            ClientKey client, ClusterConfig known, long fromEra, long toEra, Duration timeout) {
+    /**
+     * Writes the proofs to {@code file}, as one {@link EraProofChain} answer if they fit and otherwise as an {@link
+     * EraHistory}. Returns false and leaves no file if no replica supplies them.
+     *
+     * @param timeout the longest wait for one response
+     */
+    public static boolean save(
+            Path file, ClientKey client, ClusterConfig known, long fromEra, long toEra, Duration timeout)
+            throws IOException {
         try (TransportThreads threads = new TransportThreads("history", 1)) {
-            HistoryQuery query = new HistoryQuery(client, known, fromEra, toEra, threads);
+            HistoryQuery query = new HistoryQuery(client, known, fromEra, toEra, timeout, threads);
             try (Transport transport = query.transport) {
                 transport.start();
-                return query.history
-                        .completeOnTimeout(Optional.empty(), timeout.toMillis(), TimeUnit.MILLISECONDS)
-                        .join();
+                if (query.save(file)) {
+                    return true;
+                }
+            } catch (InterruptedException e) {
+                Thread.currentThread().interrupt();
             }
         }
+        Files.deleteIfExists(file);
+        return false;
+    }
+
+    private boolean save(Path file) throws IOException, InterruptedException {
+        for (NodeId replica = next(responders); replica != null; replica = next(responders)) {
+            try (DataOutputStream out = new DataOutputStream(new BufferedOutputStream(Files.newOutputStream(file)))) {
+                if (copy(replica, out)) {
+                    return true;
+                }
+            } catch (MalformedMessage e) {
+                LOG.debug("{} sent a malformed era history: {}", replica, e.getMessage());
+            }
+        }
+        return false;
+    }
+
+    /** Proofs from before the known era cannot be verified here. If they are invalid, their reader rejects them. */
+    private boolean copy(NodeId replica, DataOutputStream out) throws IOException, InterruptedException {
+        ClusterConfig proven = known;
+        long era = fromEra;
+        while (era < toEra) {
+            Bytes frame = next(responses(replica));
+            if (frame == null) {
+                return false;
+            }
+            EraProofChain.Answer page = EraProofChain.readAnswer(frame);
+            long before = era;
+            for (Link link : page.links()) {
+                era += link.plan().plan().era() == era + 1 ? 1 : 0;
+            }
+            proven = EraProofChain.follow(proven, page, new Ed25519()).proven();
+            if (era == before || proven.era().number() < Math.min(era, toEra)) {
+                return false;
+            }
+            if (before == fromEra && era >= toEra) {
+                // Earlier releases read only this form.
+                out.write(frame.toByteArray());
+                return true;
+            }
+            EraHistory.write(out, page);
+            ask(replica, era);
+        }
+        EraHistory.writeEnd(out);
+        return true;
+    }
+
+    private <T> @Nullable T next(BlockingQueue<T> queue) throws InterruptedException {
+        return queue.poll(timeout.toMillis(), TimeUnit.MILLISECONDS);
+    }
+
+    private BlockingQueue<Bytes> responses(NodeId replica) {
+        return responses.computeIfAbsent(replica, first -> {
+            responders.add(first);
+            return new ArrayBlockingQueue<>(1);
+        });
+    }
+
+    private void ask(NodeId replica, long era) {
+        transport.send(replica, Lane.BULK, EraProofChain.question(new EraProofChain.Known(era, 0)));
     }
 
     @Override
     public void onPeer(NodeId peer, boolean up) {
         if (up) {
-            transport.send(peer, Lane.BULK, EraProofChain.question(new EraProofChain.Known(fromEra, 0)));
+            ask(peer, fromEra);
         }
     }
 
     @Override
     public void onFrame(Inbound from, Bytes frame) {
-        try {
-            if (EraProofChain.isAnswer(frame) && isComplete(EraProofChain.readAnswer(frame))) {
-                history.complete(Optional.of(frame));
-            }
-        } catch (MalformedMessage e) {
-            LOG.debug("{} sent a malformed era history: {}", from.peer(), e.getMessage());
+        if (EraProofChain.isAnswer(frame)) {
+            responses(from.peer()).offer(frame);
         }
-    }
-
-    /** Proofs from before the known era cannot be verified here. If they are invalid, their reader rejects them. */
-    private boolean isComplete(EraProofChain.Answer answer) {
-        ClusterConfig proven =
-                EraProofChain.follow(known, answer, new Ed25519()).proven();
-        return answer.links().size() >= toEra - fromEra && proven.era().number() >= toEra;
     }
 }

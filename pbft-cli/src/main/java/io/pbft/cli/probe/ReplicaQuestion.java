@@ -156,9 +156,14 @@ final class ReplicaQuestion implements FrameHandler, AutoCloseable {
         });
     }
 
+    /** Returns whether the replica presented a different key than the known one. */
+    boolean hasOtherKey() {
+        return transport.stats().count(Incident.REFUSED_KEY) > 0;
+    }
+
     private String problem() {
         TransportStats stats = transport.stats();
-        if (stats.count(Incident.REFUSED_KEY) > 0) {
+        if (hasOtherKey()) {
             return ProbeResult.OTHER_KEY;
         }
         if (stats.count(Incident.CLOSED_BEFORE_ACCEPTED) > 0) {

@@ -7,9 +7,9 @@ import io.pbft.crypto.KeyFiles;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Link;
-import io.pbft.protocol.codec.Codec;
+import io.pbft.protocol.proof.EraHistory;
 import io.pbft.replica.server.DurableFile;
-import io.pbft.replica.server.KeptEras;
+import io.pbft.replica.server.ProofFiles;
 import io.pbft.replica.server.ReplicaFolder;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
@@ -21,7 +21,6 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.security.SecureRandom;
 import java.util.List;
 import java.util.Optional;
-import java.util.stream.LongStream;
 
 /**
  * The files of a recovery agent, which the replica's user cannot access. The agent trusts nothing else on the machine.
@@ -30,7 +29,7 @@ import java.util.stream.LongStream;
  * key.pem             the recovery key
  * cluster.first.json  the configuration with which the agent was created
  * cluster.json        the newest era that the agent has verified, with the first clients and administrators
- * era-N               the transition proofs, which the replica serves to nodes that were offline
+ * eras-N              the transition proofs, which the replica serves to nodes that were offline
  * next.pem            the replica's next key, until it is installed
  * prepared            the public half of the key for which the data directory was last rebuilt
  * stopped             a marker that the agent has stopped the replica and must start it again
@@ -48,7 +47,12 @@ record AgentDirectory(Path path) {
         requirePrivate();
         if (!Files.exists(keyFile())) {
             write("cluster.first.json", cluster);
-            advance(cluster, new KeptEras(replica).links(cluster.era().number()));
+            // Decode the files instead of copying them, because the agent can read more than the replica's user.
+            ProofFiles stored = new ProofFiles(replica.path());
+            long era = cluster.era().number();
+            EraHistory.pages(stored.after(stored.earliestEra(era), era), List.of())
+                    .forEach(page -> proofs().add(page.links()));
+            write("cluster.json", cluster);
             KeyFiles.writePrivate(keyFile(), Ed25519.newPrivateKey(new SecureRandom()));
         }
         return publicKey(recoveryKey());
@@ -91,9 +95,9 @@ record AgentDirectory(Path path) {
 
     /** Stores a verified configuration after the proofs that lead to it, so that a crash leaves no gap. */
     void advance(ClusterConfig next, List<Link> links) {
-        for (Link link : links) {
-            DurableFile.write(path.resolve("era-" + link.plan().plan().era()), Codec.encode(link));
-        }
+        proofs().add(links);
+        // Release 0.3.0 wrote a file for each proof.
+        proofs().merge(next.era().number());
         write("cluster.json", next);
     }
 
@@ -101,12 +105,8 @@ record AgentDirectory(Path path) {
         DurableFile.write(path.resolve(file), config.toJson().getBytes(StandardCharsets.UTF_8));
     }
 
-    /** Returns the files of the transition proofs up to {@code era}. */
-    List<Path> linkFiles(long era) {
-        return LongStream.rangeClosed(1, era)
-                .mapToObj(number -> path.resolve("era-" + number))
-                .filter(Files::exists)
-                .toList();
+    ProofFiles proofs() {
+        return new ProofFiles(path);
     }
 
     private Path nextKeyFile() {

@@ -155,7 +155,7 @@ final class RecoveryAgent {
 
     /** Finishes a recovery whose key is in effect and returns true. Otherwise restarts a replica that it left stopped. */
     private boolean resume() throws IOException, InterruptedException {
-        ClusterConfig cluster = follow(peers.discover(known.config()));
+        ClusterConfig cluster = discover();
         Optional<Bytes> next = nextKey.filter(key -> isInEffect(cluster, key));
         if (next.isPresent()) {
             stop();
@@ -164,6 +164,15 @@ final class RecoveryAgent {
             start();
         }
         return next.isPresent();
+    }
+
+    private ClusterConfig discover() {
+        EraDiscovery.Found found;
+        do {
+            found = peers.discover(known.config());
+            follow(found);
+        } while (found.isPartial());
+        return known.config();
     }
 
     /**
@@ -361,7 +370,7 @@ final class RecoveryAgent {
             storeKnown();
             own.keepNextKey(next);
             own.setStopped(true);
-            data.rebuild(first, cluster, own.linkFiles(cluster.era().number()));
+            data.rebuild(first, cluster, own.proofs());
             own.setPreparedFor(key);
         }
         data.installKey(next);

@@ -4,6 +4,7 @@ import io.pbft.crypto.Bytes;
 import io.pbft.crypto.KeyFiles;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.replica.server.DurableFile;
+import io.pbft.replica.server.ProofFiles;
 import io.pbft.replica.server.ReplicaFolder;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -68,7 +69,7 @@ record ReplicaDirectory(Path path, int id) {
      * @param first an earlier configuration from which the links lead to {@code cluster}. A backup of the era's first
      *     checkpoint needs it, because the previous era signed that checkpoint
      */
-    void rebuild(ClusterConfig first, ClusterConfig cluster, List<Path> linkFiles) throws IOException {
+    void rebuild(ClusterConfig first, ClusterConfig cluster, ProofFiles proofs) throws IOException {
         Path quarantine =
                 Files.createTempDirectory(path, QUARANTINE + cluster.era().number() + "-");
         // A replica also adopts a later era from the directories of its neighbors, so those must go as well.
@@ -80,9 +81,7 @@ record ReplicaDirectory(Path path, int id) {
         ReplicaFolder replica = replica();
         Files.createDirectory(
                 replica.path(), PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
-        for (Path link : linkFiles) {
-            DurableFile.write(replica.path().resolve(link.getFileName()), Files.readAllBytes(link));
-        }
+        proofs.copyTo(replica.path(), cluster.era().number());
         replica.keepFirstCluster(first);
         // The new key has never signed anything, so an empty journal is a complete record of its votes.
         replica.markNew();

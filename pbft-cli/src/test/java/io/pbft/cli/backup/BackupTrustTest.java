@@ -21,7 +21,6 @@ import io.pbft.protocol.membership.Plan;
 import io.pbft.protocol.message.Checkpoint;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.Signed;
-import io.pbft.protocol.proof.EraProofChain;
 import io.pbft.replica.server.disk.BackupFile;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -108,6 +107,6 @@ class BackupTrustTest {
             Checkpoint vote = new Checkpoint(seq, STATE, id, era, Optional.empty());
             proof.add(sealer.seal(vote).message());
         }
-        return new BackupFile.Head(named, new CheckpointCertificate(seq, STATE, proof), 0, EraProofChain.Answer.NONE);
+        return new BackupFile.Head(named, new CheckpointCertificate(seq, STATE, proof), 0, List.of());
     }
 }

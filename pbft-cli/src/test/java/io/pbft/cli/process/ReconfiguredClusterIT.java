@@ -173,14 +173,15 @@ class ReconfiguredClusterIT {
 
     @Test
     void historyIsRejectedWithoutProofOfTheAdministratorsNewKey() throws IOException {
-        BackupFile.Head head =
-                withHistory(head(3), new EraProofChain.Answer(head(3).history().links(), List.of()));
+        BackupFile.Head head = withHistory(
+                head(3),
+                new EraProofChain.Answer(head(3).history().iterator().next().links(), List.of()));
         assertThatThrownBy(() -> BackupTrust.require(head, KnownEras.read(config(0))))
                 .hasMessageContaining("too few of the signers");
     }
 
     private static BackupFile.Head withHistory(BackupFile.Head head, EraProofChain.Answer history) {
-        return new BackupFile.Head(head.cluster(), head.checkpoint(), head.entries(), history);
+        return new BackupFile.Head(head.cluster(), head.checkpoint(), head.entries(), List.of(history));
     }
 
     /** A configuration of {@code era} that shares the keys of exactly {@code count} of the backup's signers. */

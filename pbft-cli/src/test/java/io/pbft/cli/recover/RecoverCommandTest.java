@@ -13,9 +13,11 @@ import io.pbft.client.PbftException;
 import io.pbft.client.kv.KvClient;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
+import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.KeyFiles;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.replica.kv.KvStateMachine;
+import io.pbft.replica.server.ProofFiles;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.server.disk.BackupFile;
@@ -72,22 +74,7 @@ class RecoverCommandTest {
         Path dir = temporary.resolve("operator");
         ClusterFolder operator = new ClusterFolder(dir);
         ClusterConfig first = operator.create(new ClusterFolder.Plan("127.0.0.1", FreePorts.on("127.0.0.1", 4), 1));
-        List<Object> enable = new ArrayList<>(List.of("recover", "enable", "--dir", dir, "--period", "1s"));
-        for (int id = 0; id < 4; id++) {
-            Files.copy(operator.configFile(), Files.createDirectory(data(id)).resolve("cluster.json"));
-            Files.move(operator.replica(id), ReplicaFolder.of(data(id), id).path());
-            start(id);
-            String key = run(
-                    "recover",
-                    "init",
-                    "--dir",
-                    data(id),
-                    "--id",
-                    id,
-                    "--agent-dir",
-                    agentDirectory(id).path());
-            enable.addAll(List.of("--agent", id + "=" + key));
-        }
+        List<Object> enable = startReplicas(operator, 4);
         run("incr", "--dir", dir, "counter");
         giveReplicaTheFormerAdministratorKey(dir);
         assertThat(CommandRun.of(enable.subList(0, enable.size() - 2).toArray()).err())
@@ -132,6 +119,82 @@ class RecoverCommandTest {
                 .isInstanceOf(PbftException.class);
         run("recover", "disable", "--dir", dir);
         run("incr", "--dir", dir, "counter");
+    }
+
+    /** Replica 0 dials none of its peers, and they all dial it with keys that it does not know. */
+    @Test
+    void replicaCatchesUpAfterAllItsPeersRenewedTheirKeys() throws Exception {
+        ClusterFolder operator = startWithRecovery(6);
+        ClusterConfig first = ClusterConfig.read(data(0).resolve("cluster.json"), new Ed25519());
+        servers.remove(0).close();
+        for (int id = 1; id < 6; id++) {
+            recover(id);
+        }
+
+        start(0);
+
+        awaitVoting(0, 6);
+        assertThat(new ProofFiles(ReplicaFolder.of(data(0), 0).path()).after(0, 6))
+                .hasSize(6);
+        // The administrator's file is from before recovery was enabled.
+        Files.writeString(operator.configFile(), first.toJson());
+        run("recover", "enable", "--dir", operator.path(), "--prune-history");
+        Files.writeString(operator.configFile(), first.toJson());
+        run("status", "--dir", operator.path());
+        assertThat(operator.read().era().number()).isEqualTo(6);
+    }
+
+    @Test
+    void movedReplicaKeepsItsAddressThroughRecoveries() throws Exception {
+        Path operator = startWithRecovery(4).path();
+        int port = FreePorts.on("127.0.0.1", 1).get(0);
+        assertThat(CommandRun.of("member", "move", "--dir", operator, 3).err()).contains("--host, --port or both");
+
+        assertThat(run("member", "move", "--dir", operator, 3, "--port", port, "--json"))
+                .contains("\"changed\"", "true");
+
+        recover(0);
+        recover(3);
+        awaitVoting(3, 4);
+        assertThat(servers.get(3).listenAddress().getPort()).isEqualTo(port);
+    }
+
+    private void awaitVoting(int id, long era) {
+        Eventually.holds(
+                "replica " + id + " votes in era " + era,
+                () -> servers.get(id).status().era() == era
+                        && servers.get(id).status().state().equals("NORMAL"));
+    }
+
+    private ClusterFolder startWithRecovery(int replicas) throws IOException {
+        ClusterFolder operator = new ClusterFolder(temporary.resolve("operator"));
+        operator.create(new ClusterFolder.Plan("127.0.0.1", FreePorts.on("127.0.0.1", replicas), 1));
+        List<Object> enable = startReplicas(operator, replicas);
+        servers.keySet().forEach(id -> awaitVoting(id, 0));
+        run(enable.toArray());
+        servers.keySet().forEach(id -> awaitVoting(id, 1));
+        return operator;
+    }
+
+    /** Gives each replica its own directory and agent, and returns the command that enables recovery. */
+    private List<Object> startReplicas(ClusterFolder operator, int replicas) throws IOException {
+        List<Object> enable = new ArrayList<>(List.of("recover", "enable", "--dir", operator.path(), "--period", "1s"));
+        for (int id = 0; id < replicas; id++) {
+            Files.copy(operator.configFile(), Files.createDirectory(data(id)).resolve("cluster.json"));
+            Files.move(operator.replica(id), ReplicaFolder.of(data(id), id).path());
+            start(id);
+            String key = run(
+                    "recover",
+                    "init",
+                    "--dir",
+                    data(id),
+                    "--id",
+                    id,
+                    "--agent-dir",
+                    agentDirectory(id).path());
+            enable.addAll(List.of("--agent", id + "=" + key));
+        }
+        return enable;
     }
 
     /** The files of all replicas and agents still list this key as the administrator's. */

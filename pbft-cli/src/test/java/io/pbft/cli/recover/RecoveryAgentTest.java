@@ -31,6 +31,7 @@ import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.proof.EraProofChain;
 import io.pbft.replica.server.DurableFile;
+import io.pbft.replica.server.ProofFiles;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.ReplicaStatus;
 import io.pbft.replica.server.status.ProbeResult;
@@ -154,7 +155,8 @@ class RecoveryAgentTest {
                 .isEqualTo(cluster.key(NodeId.replica(0)));
         assertThat(new ClusterFolder(temporary.resolve("data")).read()).isEqualTo(cluster);
         assertThat(replica.journal().resolve("votes")).doesNotExist();
-        assertThat(replica.path().resolve("era-" + cluster.era().number())).exists();
+        assertThat(new ProofFiles(replica.path()).after(0, cluster.era().number()))
+                .containsExactlyElementsOf(links);
         assertThat(own.nextKey()).isEmpty();
         assertThat(running).isTrue();
     }
@@ -475,7 +477,7 @@ class RecoveryAgentTest {
         PublicKey stolen = cluster.key(NodeId.replica(0));
         // Dangling links make every write fail as on a full disk, even for root.
         List<Path> obstacles = new ArrayList<>();
-        for (String file : List.of("era-1.new", "next.pem", "stopped")) {
+        for (String file : List.of("eras-0.new", "next.pem", "stopped")) {
             obstacles.add(Files.createSymbolicLink(own.path().resolve(file), temporary.resolve("missing/file")));
         }
         RecoveryAgent agent = agent();

@@ -16,7 +16,7 @@ import java.util.List;
  * @param terms the execution parameters in ascending order of sequence number; the first entry applies from the start
  * @param founders the initial registrations in the replicated state
  * @param era the current era, which defines the voting members and the sequence number at which they start
- * @param links the known transition proofs from earlier eras to this one, for peers that are still in an earlier era
+ * @param links the transition proofs of the most recent eras, for peers that are still in an earlier era
  */
 public record Config(
         int self,

@@ -28,7 +28,7 @@ import java.util.Optional;
  * cluster.last.json   the last cluster.json that all replicas agreed on
  * cluster.first.json  the initial configuration, if the replicated state defines the clients
  * cluster.era.json    the configuration of the newest era, after a reconfiguration
- * era-N               the transition proof for era N, served to replicas that were offline
+ * era-N, eras-N       the transition proofs, served to nodes that were offline
  * key.next.pem        the private key for the next era
  * service             the name and versions of the service, if it is versioned
  * evidence/           proofs that other replicas misbehaved
@@ -92,11 +92,6 @@ public record ReplicaFolder(Path path) {
      */
     public ClusterConfig inEra(ClusterConfig earlier, long era) {
         return new KeptEras(this).inEra(earlier, era);
-    }
-
-    /** Returns the file with the transition proof that leads to {@code era}. */
-    Path link(long era) {
-        return path.resolve("era-" + era);
     }
 
     /** Returns the file with the replica's private key for the next era. */

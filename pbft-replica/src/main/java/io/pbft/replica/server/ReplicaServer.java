@@ -15,6 +15,7 @@ import io.pbft.replica.server.disk.Storage;
 import io.pbft.replica.server.net.ReplicaIdentity;
 import io.pbft.replica.server.runtime.EraHandoff;
 import io.pbft.replica.server.runtime.EraServer;
+import io.pbft.replica.server.runtime.ProofMerger;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
@@ -51,6 +52,7 @@ public final class ReplicaServer implements AutoCloseable {
 
     private volatile EraServer running;
     private final ProtocolUpgradeWatcher preparation;
+    private final ProofMerger merger;
 
     /** Stays open on the same port across eras. */
     private final AdminEndpoint admin;
@@ -113,8 +115,10 @@ public final class ReplicaServer implements AutoCloseable {
         this.stateMachine = stateMachine;
         this.options = options;
         this.storage = storage;
+        this.merger = new ProofMerger(id, new ProofFiles(folder.path()));
         synchronized (lifecycle) {
             this.running = open(cluster, options, null);
+            merger.onEra(cluster.era().number());
         }
         this.preparation = new ProtocolUpgradeWatcher(folder, this::cluster, this::crosses);
         this.admin = admin(options);
@@ -146,7 +150,7 @@ public final class ReplicaServer implements AutoCloseable {
     }
 
     private EraServer open(ClusterConfig cluster, ServerOptions chosen, @Nullable EraHandoff before) {
-        return new EraServer(cluster, id, folder, stateMachine, chosen, storage, before, this::crosses);
+        return new EraServer(cluster, id, folder, stateMachine, chosen, storage, before, this::crosses, this::skipsTo);
     }
 
     private ClusterConfig cluster() {
@@ -155,16 +159,29 @@ public final class ReplicaServer implements AutoCloseable {
 
     /** Switches eras on a new thread, because the caller is a thread of the server that must be closed. */
     private void crosses(ClusterConfig next) {
-        Thread thread = new Thread(() -> goOn(next), "pbft-replica-" + id + "-era");
+        switchTo(next, false);
+    }
+
+    /** Moves to a later era that the peers have proven, although the core has not ended the current one. */
+    private void skipsTo(ClusterConfig next) {
+        switchTo(next, true);
+    }
+
+    private void switchTo(ClusterConfig next, boolean skips) {
+        Thread thread = new Thread(() -> goOn(next, skips), "pbft-replica-" + id + "-era");
         thread.setDaemon(true);
         thread.start();
     }
 
-    private void goOn(ClusterConfig next) {
+    private void goOn(ClusterConfig next, boolean skips) {
         try {
             synchronized (lifecycle) {
-                if (!closed) {
-                    running = following(running, next);
+                // The core and the search for missed eras may both request a switch.
+                long era = cluster().era().number();
+                boolean isOutdated = era > 0 && next.era().number() <= era;
+                if (!closed && !isOutdated && !(skips && status().halted() != null)) {
+                    running = following(running, next, skips);
+                    merger.onEra(next.era().number());
                 }
             }
         } catch (RuntimeException | Error cause) {
@@ -187,17 +204,21 @@ public final class ReplicaServer implements AutoCloseable {
 
     /** Ends the current era and starts the next. */
     @GuardedBy("lifecycle")
-    private EraServer following(EraServer before, ClusterConfig next) {
+    private EraServer following(EraServer before, ClusterConfig next, boolean skips) {
         InetSocketAddress listening = before.listenAddress();
         boolean stays =
                 ReplicaIdentity.address(before.cluster(), id, folder).equals(ReplicaIdentity.address(next, id, folder));
         // A protocol upgrade for administrators restarts in the same era and hands nothing over.
         boolean endsEra = next.era().number() > before.cluster().era().number();
         @Nullable EraHandoff crossing = null;
-        if (stays && endsEra) {
+        if (stays && endsEra && !skips) {
             crossing = before.leave(next.era().base());
         } else {
             before.close();
+        }
+        if (skips) {
+            // The closed core can no longer overwrite this with an earlier era.
+            new KeptEras(folder).keep(next);
         }
         // The rejoin option applies only to the first start. Keep the bound port, because peers already use it.
         options = options.withRejoin(false);
@@ -246,6 +267,7 @@ public final class ReplicaServer implements AutoCloseable {
             preparation.close();
             running.handOver();
             running.close();
+            merger.close();
         }
     }
 }

@@ -14,12 +14,15 @@ import io.pbft.protocol.ConfigException;
 import io.pbft.protocol.Link;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.ProtocolParameters;
+import io.pbft.protocol.codec.Codec;
 import io.pbft.protocol.membership.Plan;
 import io.pbft.protocol.message.Checkpoint;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.Signed;
 import io.pbft.replica.core.ExecutionParameters;
 import io.pbft.replica.server.config.KeptConfiguration;
+import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -34,6 +37,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** Tests that the stored era takes precedence over cluster.json. */
 class KeptErasTest {
     private static final long BORDER = 320;
+    private static final List<ReplicaInfo> MEMBERS = replicas(0, 1, 2, 3);
 
     private final ClusterConfig first = cluster(1);
 
@@ -99,6 +103,56 @@ class KeptErasTest {
         assertThat(newest.replicas()).isEqualTo(next.replicas());
         assertThat(newest.clients()).hasSize(3);
         assertThat(eras.newest(next)).isEqualTo(next);
+    }
+
+    /** Every older file is corrupt, so the test fails if an era change reads one. */
+    @Test
+    void eraChangeReadsOnlyRecentProofs() throws IOException {
+        int newest = 1_000;
+        for (int era = 1; era <= newest; era++) {
+            boolean isRecent = era > newest - KeptEras.RECENT_LINKS;
+            Files.write(directory.resolve("era-" + era), isRecent ? Codec.encode(link(era)) : new byte[] {-1});
+        }
+
+        assertThat(new KeptEras(folder).links(newest)).hasSize(128).endsWith(link(newest));
+    }
+
+    @Test
+    void proofsAreMergedIntoSegmentsAndCopiedAsSegments(@TempDir Path copy) throws IOException {
+        List<Link> links =
+                IntStream.rangeClosed(1, 2_050).mapToObj(KeptErasTest::link).toList();
+        ProofFiles proofs = new ProofFiles(directory);
+        // The replica joined in era 5, and fetched eras 1,000 to 1,099 after it had been offline.
+        for (int era = 6; era <= 2_050; era++) {
+            if (era / 100 != 10) {
+                Files.write(proofs.single(era), Codec.encode(links.get(era - 1)));
+            }
+        }
+        assertThat(proofs.earliestEra(2_050)).isEqualTo(1_099);
+        proofs.add(links.subList(999, 1_099));
+
+        proofs.merge(2_050);
+        proofs.copyTo(copy, 2_050);
+
+        assertThat(directory.toFile().list())
+                .containsExactlyInAnyOrder("eras-0", "eras-1024", "era-2048", "era-2049", "era-2050");
+        assertThat(copy.toFile().list()).containsExactlyInAnyOrder("eras-0", "eras-1024", "eras-2048");
+        for (ProofFiles files : List.of(proofs, new ProofFiles(copy))) {
+            assertThat(files.earliestEra(2_050)).isEqualTo(5);
+            assertThat(files.after(4, 2_050)).isEmpty();
+            assertThat(files.after(5, 2_050)).containsExactlyElementsOf(links.subList(5, 2_050));
+        }
+    }
+
+    @Test
+    void corruptSegmentIsNamed() throws IOException {
+        Files.write(directory.resolve("eras-0"), new byte[100]);
+
+        assertThatThrownBy(() -> new ProofFiles(directory).read(1)).hasMessageContainingAll("eras-0", "corrupt");
+    }
+
+    private static Link link(int era) {
+        return link(new Plan(era, MEMBERS, ProtocolParameters.DEFAULT, 2, 1_000));
     }
 
     /** The registry accepts a key that a client or administrator has rotated away from, but the file still lists it. */

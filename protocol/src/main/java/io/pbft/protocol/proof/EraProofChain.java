@@ -46,7 +46,7 @@ public final class EraProofChain {
      */
     public static final int BYTES_MAX = 1 << 20;
 
-    private static final int LINKS_MAX = 4_096;
+    static final int LINKS_MAX = 4_096;
 
     private EraProofChain() {}
 
@@ -113,40 +113,40 @@ public final class EraProofChain {
      * @param successions the successions in ascending order, of which the response includes as many as fit
      */
     public static Optional<Bytes> answer(Known known, Iterable<Link> links, List<Succession> successions) {
-        WireWriter later = new WireWriter();
-        int changes = 0;
+        List<Succession> later = new ArrayList<>();
+        WireWriter size = new WireWriter();
         for (Succession succession : successions) {
-            if (succession.number() > known.configuration() && later.size() < BYTES_MAX) {
-                succession.put(later);
-                changes++;
+            if (succession.number() > known.configuration() && size.size() < BYTES_MAX) {
+                succession.put(size);
+                later.add(succession);
             }
         }
-        List<byte[]> behind = behind(known.era(), links);
-        if (behind.isEmpty() && changes == 0) {
-            return Optional.empty();
-        }
-        WireWriter out = new WireWriter();
-        out.u8(ANSWER);
-        out.u32(behind.size());
-        behind.forEach(frame -> out.bytes(Bytes.wrap(frame)));
-        out.u32(changes);
-        out.raw(later.toBytes().toByteArray());
-        return Optional.of(out.toBytes());
+        Answer answer = new Answer(behind(known.era(), links), later);
+        return answer.equals(Answer.NONE) ? Optional.empty() : Optional.of(encode(answer));
     }
 
-    private static List<byte[]> behind(long era, Iterable<Link> links) {
-        List<byte[]> behind = new ArrayList<>();
+    static Bytes encode(Answer answer) {
+        WireWriter out = new WireWriter();
+        out.u8(ANSWER);
+        out.u32(answer.links().size());
+        answer.links().forEach(link -> out.bytes(Bytes.wrap(Codec.encode(link))));
+        out.u32(answer.successions().size());
+        answer.successions().forEach(succession -> succession.put(out));
+        return out.toBytes();
+    }
+
+    private static List<Link> behind(long era, Iterable<Link> links) {
+        List<Link> behind = new ArrayList<>();
         long bytes = 0;
         for (Link link : links) {
             if (link.plan().plan().era() != era + 1 + behind.size()) {
                 continue;
             }
-            byte[] frame = Codec.encode(link);
-            bytes += frame.length;
+            bytes += Codec.encode(link).length;
             if (behind.size() == LINKS_MAX || (!behind.isEmpty() && bytes > BYTES_MAX)) {
                 break;
             }
-            behind.add(frame);
+            behind.add(link);
         }
         return behind;
     }

@@ -28,7 +28,7 @@ public final class FormerMembers {
      * Returns the encoded proofs to send for each key that no longer belongs to a member.
      *
      * @param first the keys of the first era, as far as this replica knows them
-     * @param links the proofs in ascending order
+     * @param links the proofs of the most recent eras, in ascending order
      */
     public static Map<PublicKey, List<Bytes>> told(ClusterConfig now, List<PublicKey> first, List<Link> links) {
         Set<PublicKey> current = new HashSet<>();

@@ -13,6 +13,7 @@ import io.pbft.protocol.MalformedMessage;
 import io.pbft.protocol.Verifier;
 import io.pbft.protocol.codec.Codec;
 import io.pbft.protocol.message.CheckpointCertificate;
+import io.pbft.protocol.proof.EraHistory;
 import io.pbft.protocol.proof.EraProofChain;
 import io.pbft.replica.core.execution.FirstState;
 import java.io.DataInputStream;
@@ -35,11 +36,12 @@ import org.jspecify.annotations.Nullable;
  * signed.
  *
  * <pre>
- * "PBFTBKUP", version (1): 1, or 2 if the backup has a history
+ * "PBFTBKUP", version (1): 1 without era transition proofs, 2 if they fit one page, and otherwise 3
  * size (4), cluster.json
  * size (4), the checkpoint certificate in wire format
- * only in version 2: size (4), the era transition proofs as a {@link EraProofChain} answer, their SHA-256 (32)
+ * only in version 2: one page of an {@link EraHistory}
  * number of entries (8)
+ * only in version 3: an {@link EraHistory}
  * each entry, in state tree order: kind (01 application, 02 system) | size (2), key | size (4), value
  * 00
  * </pre>
@@ -49,7 +51,8 @@ import org.jspecify.annotations.Nullable;
 public final class BackupFile {
     private static final byte[] MAGIC = "PBFTBKUP".getBytes(StandardCharsets.US_ASCII);
     private static final byte VERSION_PLAIN = 1;
-    private static final byte VERSION_WITH_HISTORY = 2;
+    private static final byte VERSION_WITH_PAGE = 2;
+    private static final byte VERSION_WITH_HISTORY = 3;
 
     private static final int END = 0;
     private static final int APPLICATION = 1;
@@ -80,10 +83,14 @@ public final class BackupFile {
      *
      * @param cluster the configuration stored in the backup, which is not authenticated
      * @param entries the number of entries, including system entries
-     * @param history consecutive era transition proofs, with which an earlier {@code cluster.json} verifies the backup
+     * @param history consecutive era transition proofs, with which an earlier {@code cluster.json} verifies the backup.
+     *     In a head that was read from a stream, they can be iterated only once, before the entries
      */
     public record Head(
-            ClusterConfig cluster, CheckpointCertificate checkpoint, long entries, EraProofChain.Answer history) {}
+            ClusterConfig cluster,
+            CheckpointCertificate checkpoint,
+            long entries,
+            Iterable<EraProofChain.Answer> history) {}
 
     /**
      * A summary of the entries that were read or written.
@@ -108,16 +115,7 @@ public final class BackupFile {
      */
     public static Passed write(OutputStream out, Head head, StateSnapshot state, Progress progress) throws IOException {
         DataOutputStream data = new DataOutputStream(out);
-        data.write(MAGIC);
-        Optional<Bytes> history = encode(head.history());
-        data.writeByte(history.isPresent() ? VERSION_WITH_HISTORY : VERSION_PLAIN);
-        put(data, head.cluster().toJson().getBytes(StandardCharsets.UTF_8));
-        put(data, Codec.encode(head.checkpoint()));
-        if (history.isPresent()) {
-            put(data, history.get().toByteArray());
-            data.write(Digest.of(history.get()).toBytes().toByteArray());
-        }
-        data.writeLong(head.entries());
+        writeHead(data, head);
         Counting written = new Counting(state.entries(), progress, entry -> put(data, entry));
         require(head, written);
         data.writeByte(END);
@@ -125,11 +123,26 @@ public final class BackupFile {
         return written.passed();
     }
 
-    private static Optional<Bytes> encode(EraProofChain.Answer history) {
-        return history.links().stream()
-                .findFirst()
-                .map(first -> new EraProofChain.Known(first.plan().plan().era() - 1, 0))
-                .flatMap(start -> EraProofChain.answer(start, history.links(), history.successions()));
+    /** Writes a header in the lowest sufficient version, so that earlier releases can read the backup if possible. */
+    public static void writeHead(DataOutputStream out, Head head) throws IOException {
+        Iterator<EraProofChain.Answer> pages = head.history().iterator();
+        EraProofChain.Answer first = pages.hasNext() ? pages.next() : null;
+        boolean isLong = pages.hasNext();
+        out.write(MAGIC);
+        out.writeByte(first == null ? VERSION_PLAIN : isLong ? VERSION_WITH_HISTORY : VERSION_WITH_PAGE);
+        put(out, head.cluster().toJson().getBytes(StandardCharsets.UTF_8));
+        put(out, Codec.encode(head.checkpoint()));
+        if (first != null && !isLong) {
+            EraHistory.write(out, first);
+        }
+        out.writeLong(head.entries());
+        if (first != null && isLong) {
+            EraHistory.write(out, first);
+            while (pages.hasNext()) {
+                EraHistory.write(out, pages.next());
+            }
+            EraHistory.writeEnd(out);
+        }
     }
 
     private static void put(DataOutputStream out, byte[] content) throws IOException {
@@ -144,33 +157,37 @@ public final class BackupFile {
         put(out, entry.value().toByteArray());
     }
 
-    /** Reads the header and leaves {@code in} at the first entry. */
+    /** Reads the header. The caller continues with {@link #readEntries}. */
     public static Head readHead(DataInputStream in) throws IOException {
         try {
             if (!Arrays.equals(in.readNBytes(MAGIC.length), MAGIC)) {
                 throw new NotWhole("it is not a backup");
             }
             int version = in.readUnsignedByte();
-            if (version != VERSION_PLAIN && version != VERSION_WITH_HISTORY) {
-                throw new NotWhole("it has format " + version + ", and this version reads formats 1 and 2");
+            if (version < VERSION_PLAIN || version > VERSION_WITH_HISTORY) {
+                throw new NotWhole("it has format " + version + ", and this version reads formats 1 to 3");
             }
             ClusterConfig cluster = ClusterConfig.parse("cluster.json in the backup", content(in), new Ed25519());
             CheckpointCertificate checkpoint = Codec.decodeCheckpointCertificate(Bytes.wrap(content(in)));
-            EraProofChain.Answer history =
-                    version == VERSION_WITH_HISTORY ? readHistory(in) : EraProofChain.Answer.NONE;
+            Iterable<EraProofChain.Answer> history = switch (version) {
+                case VERSION_WITH_PAGE -> readPage(in).stream().toList();
+                case VERSION_WITH_HISTORY -> EraHistory.once(() -> readPage(in));
+                default -> List.of();
+            };
             return new Head(cluster, checkpoint, in.readLong(), history);
         } catch (MalformedMessage | ConfigException | EOFException e) {
             throw new NotWhole("its header is damaged: " + e.getMessage());
         }
     }
 
-    /** The digest reveals corruption even if the verifier's configuration makes the history unnecessary. */
-    private static EraProofChain.Answer readHistory(DataInputStream in) throws IOException {
-        Bytes history = Bytes.wrap(content(in));
-        if (!Digest.of(history).toBytes().equals(Bytes.wrap(in.readNBytes(Digest.SIZE)))) {
+    private static Optional<EraProofChain.Answer> readPage(DataInputStream in) {
+        try {
+            return EraHistory.read(in);
+        } catch (MalformedMessage | EOFException e) {
             throw new NotWhole("its era history is corrupt");
+        } catch (IOException e) {
+            throw new NotWhole("its era history cannot be read: " + e.getMessage());
         }
-        return EraProofChain.readAnswer(history);
     }
 
     private static byte[] content(DataInputStream in) throws IOException {
@@ -223,6 +240,8 @@ public final class BackupFile {
      * @throws NotWhole if the entries do not match the certificate
      */
     public static Passed readEntries(DataInputStream in, Head head, Progress progress, Sink sink) throws IOException {
+        // Skip the proofs that the caller did not need.
+        head.history().forEach(page -> {});
         Counting read = new Counting(new Reading(in), progress, sink);
         require(head, read);
         if (in.read() >= 0) {

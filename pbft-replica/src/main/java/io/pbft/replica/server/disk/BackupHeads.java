@@ -1,16 +1,22 @@
 package io.pbft.replica.server.disk;
 
+import io.pbft.checkpoint.StorageFailure;
 import io.pbft.checkpoint.durable.StateSnapshot;
 import io.pbft.crypto.Ed25519;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Link;
+import io.pbft.protocol.membership.Succession;
 import io.pbft.protocol.message.CheckpointCertificate;
+import io.pbft.protocol.proof.EraHistory;
 import io.pbft.protocol.proof.EraProofChain;
 import io.pbft.replica.core.replicated.StoredSuccessions;
-import io.pbft.replica.server.KeptEras;
+import io.pbft.replica.server.ProofFiles;
 import io.pbft.replica.server.ReplicaFolder;
 import java.nio.file.Files;
+import java.util.Iterator;
 import java.util.List;
+import java.util.Optional;
+import java.util.stream.LongStream;
 
 /** Collects the proofs that a backup carries from the data directory of a replica. */
 public final class BackupHeads {
@@ -25,16 +31,16 @@ public final class BackupHeads {
             ReplicaFolder folder, ClusterConfig local, CheckpointCertificate stable, StateSnapshot state) {
         ClusterConfig cluster = folder.newest(local);
         long era = cluster.era().number();
-        List<Link> links = consecutiveUpTo(era, new KeptEras(folder).links(era));
-        if (links.isEmpty()) {
-            return new BackupFile.Head(cluster, stable, state.size(), EraProofChain.Answer.NONE);
+        ProofFiles proofs = new ProofFiles(folder.path());
+        Optional<Link> last = proofs.read(era);
+        if (last.isEmpty()) {
+            return new BackupFile.Head(cluster, stable, state.size(), List.of());
         }
-        EraProofChain.Answer history = new EraProofChain.Answer(links, StoredSuccessions.read(state::systemEntry));
+        Iterable<EraProofChain.Answer> history = history(proofs, era, StoredSuccessions.read(state::systemEntry));
         if (stable.equals(cluster.era().base()) && Files.exists(folder.firstCluster())) {
             // The checkpoint that starts an era has no signatures in that era. The previous era signed it.
             ClusterConfig previous = folder.inEra(ClusterConfig.read(folder.firstCluster(), new Ed25519()), era - 1);
-            BackupFile.Head signed =
-                    new BackupFile.Head(previous, links.get(links.size() - 1).border(), state.size(), history);
+            BackupFile.Head signed = new BackupFile.Head(previous, last.get().border(), state.size(), history);
             if (BackupFile.isCertified(signed)) {
                 return signed;
             }
@@ -43,11 +49,21 @@ public final class BackupHeads {
     }
 
     /** A replica lacks the links from before it joined, and a link is useless without the ones that follow it. */
-    private static List<Link> consecutiveUpTo(long era, List<Link> links) {
-        int first = links.size();
-        while (first > 0 && links.get(first - 1).plan().plan().era() == era - (links.size() - first)) {
-            first--;
-        }
-        return links.subList(first, links.size());
+    public static Iterable<EraProofChain.Answer> history(ProofFiles proofs, long era, List<Succession> successions) {
+        long earliest = proofs.earliestEra(era);
+        Iterable<Link> links = () -> LongStream.rangeClosed(earliest + 1, era)
+                .mapToObj(number -> proofs.read(number)
+                        .orElseThrow(() -> new StorageFailure("the proof of era " + number + " was removed from "
+                                + proofs.directory() + " during the backup. Repeat the backup")))
+                .iterator();
+        return EraHistory.pages(links, successions);
+    }
+
+    /** Returns the earliest era from which the proofs in a head that {@link #of} built lead to the backup. */
+    public static long earliestEra(BackupFile.Head head) {
+        Iterator<EraProofChain.Answer> pages = head.history().iterator();
+        return pages.hasNext()
+                ? pages.next().links().get(0).plan().plan().era() - 1
+                : head.cluster().era().number();
     }
 }

@@ -104,6 +104,7 @@ public final class EraServer implements AutoCloseable {
 
     private final Consumer<ClusterConfig> next;
     private final KeptEras eras;
+    private final MissedEras missedEras;
     private final ReplicaFolder folder;
     private final String name;
     private final Quorum quorum;
@@ -159,6 +160,7 @@ public final class EraServer implements AutoCloseable {
      *
      * @param before the handoff from the previous era in this process, or null
      * @param next called on one of the server's threads with the next configuration when this era ends
+     * @param missed called on one of the server's threads if the peers prove a later era, which is not stored yet
      */
     public EraServer(
             ClusterConfig cluster,
@@ -168,13 +170,15 @@ public final class EraServer implements AutoCloseable {
             ServerOptions options,
             Storage storage,
             @Nullable EraHandoff before,
-            Consumer<ClusterConfig> next) {
+            Consumer<ClusterConfig> next,
+            Consumer<ClusterConfig> missed) {
         this.id = id;
         this.cluster = cluster;
         this.learns = !cluster.era().members().has(id);
         this.ownStatus = new OwnStatus(id, cluster, counters, connected);
         this.next = next;
         this.eras = new KeptEras(folder);
+        this.missedEras = opened(new MissedEras(id, cluster, folder, connected, missed));
         this.early = new EarlyFrames(cluster.era().number());
         this.folder = folder;
         this.name = "pbft-replica-" + id;
@@ -268,6 +272,7 @@ public final class EraServer implements AutoCloseable {
 
     private void startWatching() {
         watch.start(transport.listenAddress());
+        missedEras.start(transport, neighbours.greeting());
         opened(new RemovalWatch(
                 transport, () -> !ownStatus.isRemoved() && !Readiness.hasQuorum(quorum, connected.size())));
     }
@@ -565,7 +570,10 @@ public final class EraServer implements AutoCloseable {
     private final class Frames implements FrameHandler {
         @Override
         public void onFrame(Inbound from, Bytes frame) {
+            boolean wantsOnlyProofs =
+                    from.peer().isClient() && Learners.has(from.peer().index());
             if (watch.take(from, frame)
+                    || wantsOnlyProofs
                     || (from.peer().isReplica() && peerJars.drops(from.peer().index(), frame))) {
                 return;
             }

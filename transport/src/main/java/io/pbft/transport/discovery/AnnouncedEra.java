@@ -1,4 +1,4 @@
-package io.pbft.client.discovery;
+package io.pbft.transport.discovery;
 
 import io.pbft.crypto.Bytes;
 import java.util.regex.Matcher;

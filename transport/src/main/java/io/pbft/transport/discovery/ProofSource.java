@@ -1,11 +1,11 @@
-package io.pbft.client.discovery;
+package io.pbft.transport.discovery;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ClusterConfig.ReplicaInfo;
-import io.pbft.protocol.Link;
+import io.pbft.protocol.ConfigException;
 import io.pbft.protocol.MalformedMessage;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.proof.EraProofChain;
@@ -17,14 +17,11 @@ import io.pbft.transport.Transport;
 import io.pbft.transport.TransportConfig;
 import io.pbft.transport.TransportThreads;
 import java.net.InetSocketAddress;
-import java.util.ArrayList;
-import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -37,34 +34,29 @@ final class ProofSource implements AutoCloseable {
     private static final long POLL_MILLIS = 20;
     private static final long ASK_AGAIN_MILLIS = 100;
 
+    /** A replica discards the requests that are waiting when its era ends. */
+    private static final long RESEND_MILLIS = 2_000;
+
+    private final ProofSearch search;
     private final ClusterConfig known;
-    private final NodeId self;
-    private final Bytes privateKey;
     private final ReplicaInfo replica;
     private final NodeId peer;
-    private final long awaitedEra;
+    private final ProvenChain chain;
     private final TransportThreads threads;
     private final Thread thread;
-    private volatile EraDiscovery.Found found;
 
-    /** @param awaitedEra the era to request even if the peer has not announced it */
+    /** Whether the peer knows no later era than the proven one. Confined to {@link #thread}. */
+    private boolean exhausted;
+
     ProofSource(
-            ClusterConfig known,
-            int client,
-            Bytes privateKey,
-            ReplicaInfo replica,
-            long awaitedEra,
-            TransportThreads threads,
-            Consumer<ProofSource> finished) {
+            ProofSearch search, ClusterConfig known, ReplicaInfo replica, ProvenChain chain, TransportThreads threads) {
+        this.search = search;
         this.known = known;
-        this.self = NodeId.client(client);
-        this.privateKey = privateKey;
         this.replica = replica;
         this.peer = NodeId.replica(replica.id());
-        this.awaitedEra = awaitedEra;
+        this.chain = chain;
         this.threads = threads;
-        this.found = new EraDiscovery.Found(known, List.of());
-        this.thread = new Thread(() -> run(finished), "pbft-discovery-" + replica.id());
+        this.thread = new Thread(this::run, "pbft-discovery-" + replica.id());
         thread.setDaemon(true);
     }
 
@@ -72,21 +64,16 @@ final class ProofSource implements AutoCloseable {
         thread.start();
     }
 
-    /** Returns the newest configuration that is proven so far. */
-    EraDiscovery.Found found() {
-        return found;
-    }
-
-    private void run(Consumer<ProofSource> finished) {
+    private void run() {
         try {
             Optional<PublicKey> other = query(replica.publicKey());
             if (other.isPresent()) {
                 query(other.get());
             }
-        } catch (InterruptedException | MalformedMessage | IllegalArgumentException e) {
+        } catch (InterruptedException | MalformedMessage | ConfigException | IllegalArgumentException e) {
             LOG.debug("No further transition proofs from {}: {}", replica.address(), e.toString());
         } finally {
-            finished.accept(this);
+            chain.finish(exhausted);
         }
     }
 
@@ -94,18 +81,18 @@ final class ProofSource implements AutoCloseable {
     private Optional<PublicKey> query(PublicKey key) throws InterruptedException {
         Inbox inbox = new Inbox();
         TransportConfig config = TransportConfig.client(
-                self,
-                privateKey,
+                search.self(),
+                search.privateKey(),
                 Map.of(peer, InetSocketAddress.createUnresolved(replica.host(), replica.port())),
-                Map.of(self, new Ed25519().signer(privateKey).publicKey(), peer, key));
-        try (Transport transport = new Transport(config, inbox, threads)) {
+                Map.of(search.self(), new Ed25519().signer(search.privateKey()).publicKey(), peer, key));
+        try (Transport transport = new Transport(config.withGreeting(search.greeting()), inbox, threads)) {
             transport.start();
             while (inbox.connected.poll(POLL_MILLIS, TimeUnit.MILLISECONDS) == null) {
                 if (transport.lastUnknownKey().isPresent() || hasFailed(transport)) {
                     return transport.lastUnknownKey();
                 }
             }
-            follow(transport, inbox);
+            exhausted = follow(transport, inbox);
             return Optional.empty();
         }
     }
@@ -115,40 +102,33 @@ final class ProofSource implements AutoCloseable {
                 || transport.stats().count(Incident.CLOSED_BEFORE_ACCEPTED) > 0;
     }
 
-    private void follow(Transport transport, Inbox inbox) throws InterruptedException {
-        ClusterConfig from = known;
-        List<Link> links = new ArrayList<>();
-        while (from.era().number() < Math.max(inbox.era, awaitedEra)) {
+    /** Returns whether the era that the peer announced is proven. */
+    private boolean follow(Transport transport, Inbox inbox) throws InterruptedException {
+        ClusterConfig from = chain.skipProven(known);
+        while (from.era().number() < Math.max(inbox.era, search.awaitedEra())) {
+            long era = from.era().number();
             transport.send(peer, Lane.BULK, EraProofChain.question(from));
             // Until a replica has a later era, it sends no response, or one with only administrator key changes.
-            Bytes frame = from.era().number() < inbox.era
-                    ? inbox.answers.take()
-                    : inbox.answers.poll(ASK_AGAIN_MILLIS, TimeUnit.MILLISECONDS);
-            if (frame == null) {
-                continue;
-            }
-            EraProofChain.Answer answer = EraProofChain.readAnswer(frame);
-            if (answer.links().isEmpty() && from.era().number() >= inbox.era) {
-                Thread.sleep(ASK_AGAIN_MILLIS);
-                continue;
-            }
-            EraProofChain.Reached reached = EraProofChain.follow(from, answer, new Ed25519());
-            long era = from.era().number();
-            // Verification used the first proof for each era.
-            for (Link link : answer.links()) {
-                if (era < reached.proven().era().number() && link.plan().plan().era() == era + 1) {
-                    links.add(link);
-                    era++;
+            Bytes frame = inbox.answers.poll(era < inbox.era ? RESEND_MILLIS : ASK_AGAIN_MILLIS, TimeUnit.MILLISECONDS);
+            if (frame != null) {
+                EraProofChain.Answer answer = EraProofChain.readAnswer(frame);
+                boolean isOutdated = answer.links().isEmpty()
+                        ? era >= inbox.era
+                        : answer.links().stream()
+                                .allMatch(link -> link.plan().plan().era() <= era);
+                if (isOutdated) {
+                    Thread.sleep(ASK_AGAIN_MILLIS);
+                } else {
+                    Optional<ClusterConfig> next = chain.follow(from, answer);
+                    if (next.isEmpty()) {
+                        return false;
+                    }
+                    from = next.get();
                 }
             }
-            if (era > from.era().number()) {
-                found = new EraDiscovery.Found(reached.proven(), links);
-            }
-            if (!reached.isBehind(from)) {
-                return;
-            }
-            from = reached.next();
+            from = chain.skipProven(from);
         }
+        return true;
     }
 
     @Override

@@ -1,0 +1,261 @@
+package io.pbft.cli.recover;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.pbft.cli.backup.BackupTrust;
+import io.pbft.cli.cluster.KnownEras;
+import io.pbft.cli.cluster.ReceiptHistory;
+import io.pbft.cli.probe.ClientKey;
+import io.pbft.cli.probe.HistoryQuery;
+import io.pbft.cli.support.InputFile;
+import io.pbft.client.discovery.EraDiscovery;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.crypto.Ed25519;
+import io.pbft.crypto.PublicKey;
+import io.pbft.crypto.Signer;
+import io.pbft.protocol.Administrators;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.ClusterConfig.ReplicaInfo;
+import io.pbft.protocol.Link;
+import io.pbft.protocol.NodeId;
+import io.pbft.protocol.ProtocolParameters;
+import io.pbft.protocol.Sealer;
+import io.pbft.protocol.membership.Plan;
+import io.pbft.protocol.membership.RecoveryPolicy;
+import io.pbft.protocol.membership.Renewal;
+import io.pbft.protocol.message.Checkpoint;
+import io.pbft.protocol.message.CheckpointCertificate;
+import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.proof.EraProofChain;
+import io.pbft.replica.server.ProofFiles;
+import io.pbft.replica.server.disk.BackupFile;
+import io.pbft.replica.server.disk.BackupHeads;
+import io.pbft.replica.server.net.FreePorts;
+import io.pbft.transport.FrameHandler;
+import io.pbft.transport.Inbound;
+import io.pbft.transport.Lane;
+import io.pbft.transport.Transport;
+import io.pbft.transport.TransportConfig;
+import io.pbft.transport.discovery.ProofSearch;
+import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
+import java.io.DataInputStream;
+import java.io.DataOutputStream;
+import java.io.IOException;
+import java.io.PrintWriter;
+import java.io.StringWriter;
+import java.net.InetSocketAddress;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Follows a chain of renewals that needs several responses or pages, from the configuration before recovery was enabled. */
+@Tag("slow")
+class LongHistoryTest {
+    private static final int ERAS = 1_200;
+    private static final Duration TIMEOUT = Duration.ofMinutes(1);
+    private static final List<Link> LINKS = new ArrayList<>();
+    private static final String[] KEYS = {"r0", "r1", "r2", "r3"};
+
+    private static ClusterConfig first;
+    private static ClusterConfig last;
+
+    @TempDir
+    Path directory;
+
+    private final List<Transport> servers = new ArrayList<>();
+
+    private static Bytes key(String name) {
+        return Digest.of(Bytes.utf8(name)).toBytes();
+    }
+
+    private static Signer signer(String name) {
+        return new Ed25519().signer(key(name));
+    }
+
+    @BeforeAll
+    static void signChain() {
+        List<Integer> ports = FreePorts.on("127.0.0.1", 4);
+        first = new ClusterConfig(
+                Digest.of(Bytes.utf8("long")),
+                IntStream.range(0, 4)
+                        .mapToObj(id -> new ReplicaInfo(
+                                id, "127.0.0.1", ports.get(id), signer(KEYS[id]).publicKey()))
+                        .toList(),
+                List.of(new ClusterConfig.ClientInfo(0, signer("client").publicKey())),
+                ProtocolParameters.DEFAULT,
+                new Administrators(1, List.of(signer("admin").publicKey())));
+        last = first;
+        List<RecoveryPolicy.Agent> agents = IntStream.range(0, 4)
+                .mapToObj(
+                        id -> new RecoveryPolicy.Agent(id, signer("agent" + id).publicKey(), 1))
+                .toList();
+        Plan plan = new Plan(1, first.replicas(), first.parameters(), 0, 1, new RecoveryPolicy(3_600, 0, agents));
+        adopt(plan, "admin");
+        for (int era = 2; era <= ERAS; era++) {
+            int id = era % 4;
+            plan = Renewal.plan(plan, id, signer("key" + era).publicKey(), (id + 1) % 4, era * 900_000L);
+            adopt(plan, "agent" + id);
+            KEYS[id] = "key" + era;
+        }
+    }
+
+    private static void adopt(Plan plan, String approver) {
+        LINKS.add(link(last, List.of(KEYS), plan, approver));
+        last = last.next(LINKS.get(LINKS.size() - 1));
+    }
+
+    private static Link link(ClusterConfig before, List<String> keys, Plan plan, String approver) {
+        long seq = 320 * plan.era();
+        return new Link(
+                plan.approve(before.clusterId(), List.of(signer(approver))),
+                certificate(before, keys, seq, Optional.of(new Checkpoint.Border(seq, plan.digest()))));
+    }
+
+    private static CheckpointCertificate certificate(
+            ClusterConfig cluster, List<String> keys, long seq, Optional<Checkpoint.Border> border) {
+        List<Signed<Checkpoint>> votes = IntStream.range(0, 3)
+                .mapToObj(id -> new Sealer(cluster.clusterId(), NodeId.replica(id), signer(keys.get(id)))
+                        .in(cluster.era())
+                        .seal(new Checkpoint(seq, Digest.ZERO, id, cluster.era().number(), border))
+                        .message())
+                .toList();
+        return new CheckpointCertificate(seq, Digest.ZERO, votes);
+    }
+
+    /** Starts a stub that has the replica's last key and serves the given proofs. */
+    private void serve(int id, List<Link> links) {
+        Map<NodeId, PublicKey> keys = Map.of(
+                NodeId.replica(id), signer(KEYS[id]).publicKey(),
+                NodeId.client(0), signer("client").publicKey(),
+                NodeId.client(Administrators.FIRST_ID), signer("admin").publicKey());
+        InetSocketAddress address =
+                new InetSocketAddress("127.0.0.1", first.replicas().get(id).port());
+        TransportConfig config = TransportConfig.replica(NodeId.replica(id), key(KEYS[id]), address, Map.of(), keys)
+                .withGreeting(Bytes.utf8("era=" + ERAS + "\n"));
+        Transport server = new Transport(config, new FrameHandler() {
+            @Override
+            public void onPeer(NodeId peer, boolean up) {}
+
+            @Override
+            public void onFrame(Inbound from, Bytes frame) {
+                EraProofChain.readQuestion(frame)
+                        .flatMap(known -> EraProofChain.answer(known, links, List.of()))
+                        .ifPresent(answer -> from.answer(Lane.BULK, answer));
+            }
+        });
+        servers.add(server);
+        server.start();
+    }
+
+    @AfterEach
+    void close() {
+        servers.forEach(Transport::close);
+    }
+
+    private static List<Link> search() {
+        List<Link> proven = new ArrayList<>();
+        new ProofSearch(NodeId.client(0), key("client"), Bytes.EMPTY, 0, TIMEOUT)
+                .run(first, first.replicas(), proven::addAll);
+        return proven;
+    }
+
+    @Test
+    void administratorReachesTheLastEraThroughTheOnlyReplicaThatHasNotMoved() {
+        serve(2, LINKS);
+
+        assertThat(EraDiscovery.refresh(first, Administrators.FIRST_ID, key("admin")))
+                .isEqualTo(last);
+    }
+
+    @Test
+    void everyProofIsAcceptedOnceEvenIfAReplicaLacksSome() {
+        serve(0, LINKS.subList(0, 5));
+        serve(1, LINKS);
+        serve(2, LINKS);
+
+        assertThat(search()).isEqualTo(LINKS);
+    }
+
+    @Test
+    void retiredReplicaKeysProveNoOtherHistory() {
+        ClusterConfig enabled = first.next(LINKS.get(0));
+        Plan stolen =
+                Renewal.plan(LINKS.get(0).plan().plan(), 2, signer("intruder").publicKey(), 0, 900_000);
+        List<Link> forged = List.of(LINKS.get(0), link(enabled, List.of("r0", "r1", "r2"), stolen, "r2"));
+        IntStream.range(0, 4).forEach(id -> serve(id, forged));
+
+        assertThat(search()).containsExactly(LINKS.get(0));
+    }
+
+    @Test
+    void backupCarriesEveryProof() throws IOException {
+        byte[] file = backupHead(ERAS);
+
+        BackupFile.Head head = readHead(file);
+        BackupTrust.require(head, firstOnly());
+        List<Link> read = new ArrayList<>();
+        readHead(file).history().forEach(page -> read.addAll(page.links()));
+        assertThat(read).isEqualTo(LINKS);
+        assertThat(file["PBFTBKUP".length()]).isEqualTo((byte) 3);
+        file[file.length - 100] ^= 1;
+        assertThatThrownBy(() -> BackupTrust.require(readHead(file), firstOnly()))
+                .hasMessageContaining("era history is corrupt");
+    }
+
+    @Test
+    void backupWithFewProofsKeepsTheEarlierFormatAndReportsItsGap() throws IOException {
+        byte[] file = backupHead(10);
+
+        assertThat(file["PBFTBKUP".length()]).isEqualTo((byte) 2);
+        assertThat(BackupHeads.earliestEra(readHead(file))).isEqualTo(ERAS - 10);
+    }
+
+    private KnownEras firstOnly() {
+        return KnownEras.around(directory.resolve("cluster.json"), first);
+    }
+
+    /** Returns the header of a backup from a replica that has the last {@code count} proofs. */
+    private byte[] backupHead(int count) throws IOException {
+        ProofFiles proofs = new ProofFiles(directory);
+        proofs.add(LINKS.subList(ERAS - count, ERAS));
+        long seq = last.era().base().seq() + last.parameters().checkpointInterval();
+        CheckpointCertificate stable = certificate(last, List.of(KEYS), seq, Optional.empty());
+        ByteArrayOutputStream bytes = new ByteArrayOutputStream();
+        BackupFile.writeHead(
+                new DataOutputStream(bytes),
+                new BackupFile.Head(last, stable, 0, BackupHeads.history(proofs, ERAS, List.of())));
+        return bytes.toByteArray();
+    }
+
+    private static BackupFile.Head readHead(byte[] file) throws IOException {
+        return BackupFile.readHead(new DataInputStream(new ByteArrayInputStream(file)));
+    }
+
+    @Test
+    void receiptCarriesEveryProof() throws IOException {
+        serve(1, LINKS);
+        Path receipt = Files.createFile(directory.resolve("receipt"));
+        ClientKey client = new ClientKey(0, key("client"));
+
+        assertThat(HistoryQuery.save(directory.resolve("receipt.eras"), client, last, 1, ERAS, TIMEOUT))
+                .isTrue();
+
+        KnownEras known = KnownEras.around(directory.resolve("cluster.json"), first.next(LINKS.get(0)));
+        Optional<ClusterConfig> signers = ReceiptHistory.read(
+                new InputFile(receipt), new PrintWriter(new StringWriter()), history -> known.find(ERAS, history));
+        assertThat(signers).contains(last);
+    }
+}
