@@ -75,8 +75,9 @@ public final class Main {
     }
 
     public static CommandLine commandLine() {
-        Failures failures = new Failures();
-        CommandLine command = new CommandLine(new PbftCommand());
+        PbftCommand root = new PbftCommand(Main::run);
+        Failures failures = new Failures(root::isVerbose);
+        CommandLine command = new CommandLine(root);
         command.addSubcommand(new DoctorCommand());
         command.addSubcommand(new PackCommand());
         command.addSubcommand(new ProvisionCommand());
@@ -89,7 +90,7 @@ public final class Main {
                 // Keys and values may start with @, which picocli would otherwise treat as an argument file.
                 .setExpandAtFiles(false)
                 .setExecutionStrategy(parsed -> {
-                    PbftCommand.setUpLog(parsed);
+                    root.setUpLog(parsed);
                     protectTerminal(parsed);
                     return new RunLast().execute(parsed);
                 })

@@ -37,9 +37,10 @@ import io.pbft.cli.run.UpCommand;
 import io.pbft.cli.run.ZookeeperCommand;
 import io.pbft.cli.sim.SimCommand;
 import io.pbft.cli.sim.TraceCommand;
+import io.pbft.cli.support.CommandRunner;
 import io.pbft.cli.support.Log;
 import io.pbft.cli.support.Version;
-import picocli.CommandLine;
+import java.io.PrintWriter;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
@@ -100,7 +101,9 @@ import picocli.CommandLine.Spec;
             TraceCommand.class,
             WarmUpCommand.class
         })
-public final class PbftCommand implements Runnable {
+public final class PbftCommand implements Runnable, CommandRunner {
+    private final CommandRunner runner;
+
     @Spec
     private CommandSpec spec;
 
@@ -110,27 +113,35 @@ public final class PbftCommand implements Runnable {
             description = "Enable debug logging and print stack traces for errors.")
     private boolean verbose;
 
+    PbftCommand(CommandRunner runner) {
+        this.runner = runner;
+    }
+
     @Override
     public void run() {
         throw new ParameterException(spec.commandLine(), "missing command");
     }
 
-    public static boolean isVerbose(CommandLine command) {
-        return root(command.getCommandSpec()).verbose;
+    @Override
+    public int run(PrintWriter out, PrintWriter err, String... args) {
+        return runner.run(out, err, args);
+    }
+
+    boolean isVerbose() {
+        return verbose;
     }
 
     /**
      * Configures logging before the command runs. Servers log at INFO; all other commands log only warnings and errors.
      */
-    static void setUpLog(ParseResult parsed) {
-        PbftCommand root = root(parsed.commandSpec());
+    void setUpLog(ParseResult parsed) {
         ParseResult last = parsed;
         while (last.hasSubcommand()) {
             last = last.subcommand();
         }
         Object command = last.commandSpec().userObject();
         if (command instanceof ReplicaCommand replica) {
-            Log.setUp(Level.INFO, root.verbose, replica.logFormat());
+            Log.setUp(Level.INFO, verbose, replica.logFormat());
         } else {
             Log.setUp(
                     command instanceof EtcdCommand
@@ -138,11 +149,7 @@ public final class PbftCommand implements Runnable {
                                     || command instanceof RecoverCommand.Run
                             ? Level.INFO
                             : Level.WARN,
-                    root.verbose);
+                    verbose);
         }
-    }
-
-    private static PbftCommand root(CommandSpec spec) {
-        return (PbftCommand) spec.root().userObject();
     }
 }

@@ -53,9 +53,6 @@ public final class AdminSession extends AdminConnection implements KeyRotation.R
     /** Long enough for a busy cluster to advance by a full log window. */
     private static final Duration BEGIN_PATIENCE = Duration.ofSeconds(60);
 
-    /** File name of a pending new key, which is stored next to the administrator's or client's current key. */
-    static final String NEXT_KEY = "next.pem";
-
     private final ClusterFolder folder;
 
     /** The active era as read before this session rotated its own key, after which the replicas reject its requests. */
@@ -101,7 +98,7 @@ public final class AdminSession extends AdminConnection implements KeyRotation.R
      * the key file.
      */
     static void endRotation(ClusterFolder folder, Path keyFile) {
-        Path next = keyFile.resolveSibling(NEXT_KEY);
+        Path next = keyFile.resolveSibling(KeyRotation.NEXT_KEY);
         ClusterConfig cluster = folder.read();
         if (!Files.exists(next)
                 || !Files.exists(keyFile)

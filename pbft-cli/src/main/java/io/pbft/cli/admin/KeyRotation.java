@@ -21,6 +21,9 @@ import java.util.function.Supplier;
  * the key could lock the node out.
  */
 public final class KeyRotation {
+    /** File name of a pending new key, which is stored next to the administrator's or client's current key. */
+    static final String NEXT_KEY = "next.pem";
+
     /** The cluster operations that a rotation uses. */
     public interface Replicas extends AutoCloseable {
         Configuration configuration();
@@ -45,7 +48,7 @@ public final class KeyRotation {
      */
     public KeyRotation(Path file, Supplier<? extends Replicas> connect) {
         this.file = file;
-        this.next = file.resolveSibling(AdminSession.NEXT_KEY);
+        this.next = file.resolveSibling(NEXT_KEY);
         this.connect = connect;
     }
 

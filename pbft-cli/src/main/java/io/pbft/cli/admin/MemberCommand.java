@@ -117,7 +117,7 @@ public final class MemberCommand extends CommandGroup {
                 if (local) {
                     ReplicaFolder.of(options.folder().path(), id).markJoining(joining.address());
                 } else if (!options.dryRun()) {
-                    PublicPack.write(options.folder(), session.updatedConfig(), joining);
+                    PublicPack.write(options.folder().publicPack(joining.id()), session.updatedConfig(), joining);
                 }
                 sent = true;
                 make(id, replicas, () -> change.stage(replicas));

@@ -71,7 +71,7 @@ public final class BackupCheck {
                 head, BackupFile.readEntries(in, head, new ProgressReporter(err, doing, head.entries()), sink));
     }
 
-    static VerifyCommand.Finding of(InputStream in, Optional<KnownEras> known, PrintWriter err) throws IOException {
+    static Finding of(InputStream in, Optional<KnownEras> known, PrintWriter err) throws IOException {
         ObjectNode document = Json.object();
         document.put("kind", "backup");
         Whole whole;
@@ -80,19 +80,18 @@ public final class BackupCheck {
         } catch (BackupFile.NotWhole e) {
             document.put("valid", false);
             document.put("reason", e.getMessage());
-            return new VerifyCommand.Finding(
-                    false, List.of("This backup cannot be used: " + e.getMessage() + "."), document);
+            return new Finding(false, List.of("This backup cannot be used: " + e.getMessage() + "."), document);
         }
         document.put("valid", true);
         describe(document, whole.head(), whole.passed());
-        return new VerifyCommand.Finding(
+        return new Finding(
                 true,
                 List.of(
                         "The backup is valid.",
                         sentence(whole.head(), whole.passed()),
                         known.isPresent()
-                                ? "Replicas " + signers(whole.head()) + " of the cluster signed this state."
-                                : "Replicas " + signers(whole.head())
+                                ? "Replicas " + BackupTrust.signers(whole.head()) + " of the cluster signed this state."
+                                : "Replicas " + BackupTrust.signers(whole.head())
                                         + " signed it, according to the keys in the backup itself. To check"
                                         + " that it comes from your cluster, add --config cluster.json"),
                 document);
@@ -111,12 +110,6 @@ public final class BackupCheck {
         document.put("timeMillis", passed.timeMillis());
         document.put("entries", passed.entries());
         document.put("bytes", passed.bytes());
-        signers(head).forEach(document.putArray("replicas")::add);
-    }
-
-    public static List<Integer> signers(BackupFile.Head head) {
-        return head.checkpoint().proof().stream()
-                .map(signed -> signed.statement().replica())
-                .toList();
+        BackupTrust.signers(head).forEach(document.putArray("replicas")::add);
     }
 }

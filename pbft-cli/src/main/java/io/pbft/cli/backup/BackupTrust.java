@@ -5,6 +5,7 @@ import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.replica.server.disk.BackupFile;
+import java.util.List;
 import java.util.Optional;
 
 /**
@@ -63,8 +64,14 @@ public final class BackupTrust {
                 && base.state().equals(checkpoint.state());
     }
 
+    public static List<Integer> signers(BackupFile.Head head) {
+        return head.checkpoint().proof().stream()
+                .map(signed -> signed.statement().replica())
+                .toList();
+    }
+
     private static long signersIn(ClusterConfig trusted, BackupFile.Head head) {
-        return BackupCheck.signers(head).stream()
+        return signers(head).stream()
                 .map(NodeId::replica)
                 .filter(signer -> trusted.has(signer)
                         && trusted.key(signer).equals(head.cluster().key(signer)))

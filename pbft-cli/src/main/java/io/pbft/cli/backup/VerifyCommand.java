@@ -77,13 +77,6 @@ public final class VerifyCommand implements Callable<Integer> {
             description = "A receipt, evidence or a backup; - for standard input.")
     private Path file;
 
-    /** The result of a verification, as text and as JSON. */
-    record Finding(boolean valid, List<String> sentences, ObjectNode document) {
-        Finding {
-            sentences = List.copyOf(sentences);
-        }
-    }
-
     @Override
     public Integer call() {
         if (Files.isDirectory(file)) {

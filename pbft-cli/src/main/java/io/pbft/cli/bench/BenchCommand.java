@@ -168,7 +168,7 @@ public final class BenchCommand implements Callable<Integer> {
         PrintWriter err = spec.commandLine().getErr();
         err.println(Failures.count(clients, "client")
                 + (rate > 0
-                        ? ", " + BenchReport.number(rate, 0) + " operations/s"
+                        ? ", " + Numbers.format(rate, 0) + " operations/s"
                         : " with " + outstanding + " outstanding each")
                 + "; measuring " + seconds + " s after a warm-up of " + warmUp + " s");
         Bench.Result result;

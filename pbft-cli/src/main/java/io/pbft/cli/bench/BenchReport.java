@@ -90,14 +90,23 @@ record BenchReport(int clients, Bench.Plan plan, Bench.Result result) {
                     out,
                     COST_ROW,
                     "replica " + cost.id(),
-                    number(perThousand(cost.cpuSeconds()), 3),
-                    number(cost.perOperation(cost.bytesIn()), 0),
-                    number(cost.perOperation(cost.bytesOut()), 0),
-                    number(cost.perOperation(cost.syncWrites()), 3),
-                    number(cost.perOperation((double) cost.contextSwitches()), 2),
-                    number(cost.residentBytes() / MIB, 0));
+                    Numbers.format(perThousand(cost.cpuSeconds()), 3),
+                    Numbers.format(cost.perOperation(cost.bytesIn()), 0),
+                    Numbers.format(cost.perOperation(cost.bytesOut()), 0),
+                    Numbers.format(cost.perOperation(cost.syncWrites()), 3),
+                    Numbers.format(cost.perOperation((double) cost.contextSwitches()), 2),
+                    Numbers.format(cost.residentBytes() / MIB, 0));
         }
-        line(out, COST_ROW, "this client", number(perThousand(result.clientCpuSeconds()), 3), "", "", "", "", "");
+        line(
+                out,
+                COST_ROW,
+                "this client",
+                Numbers.format(perThousand(result.clientCpuSeconds()), 3),
+                "",
+                "",
+                "",
+                "",
+                "");
         out.println();
         result.stages().table(out);
     }
@@ -111,17 +120,13 @@ record BenchReport(int clients, Bench.Plan plan, Bench.Result result) {
                 out,
                 ROW,
                 name,
-                number((double) micros.getTotalCount(), 0),
-                number(micros.getTotalCount() / measured.seconds(), 0),
-                number(millis(micros, 50), 2),
-                number(millis(micros, 90), 2),
-                number(millis(micros, 99), 2),
-                number(millis(micros, 99.9), 2),
-                number(micros.getMaxValue() / 1e3, 2));
-    }
-
-    static String number(double value, int digits) {
-        return String.format(Locale.ROOT, "%,." + digits + "f", value);
+                Numbers.format((double) micros.getTotalCount(), 0),
+                Numbers.format(micros.getTotalCount() / measured.seconds(), 0),
+                Numbers.format(millis(micros, 50), 2),
+                Numbers.format(millis(micros, 90), 2),
+                Numbers.format(millis(micros, 99), 2),
+                Numbers.format(millis(micros, 99.9), 2),
+                Numbers.format(micros.getMaxValue() / 1e3, 2));
     }
 
     @FormatMethod

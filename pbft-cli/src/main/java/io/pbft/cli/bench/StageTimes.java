@@ -123,7 +123,7 @@ record StageTimes(String notKnown, int primary, Map<Stage, Double> millis, Optio
             return;
         }
         row(out, "", "mean ms", "waiting for (measured by the primary, replica " + primary + ")");
-        millis.forEach((stage, mean) -> row(out, name(stage), BenchReport.number(mean, 3), what(stage)));
+        millis.forEach((stage, mean) -> row(out, name(stage), Numbers.format(mean, 3), what(stage)));
         if (latencyMillis.isEmpty()) {
             out.println("These means include operations of other clients.");
             return;
@@ -132,11 +132,11 @@ record StageTimes(String notKnown, int primary, Map<Stage, Double> millis, Optio
         row(
                 out,
                 "elsewhere",
-                BenchReport.number(rest, 3),
+                Numbers.format(rest, 3),
                 rest < 0
                         ? "other replicas answered before the primary did"
                         : "this client, the network, f + 1 replies");
-        row(out, "total", BenchReport.number(latencyMillis.getAsDouble(), 3), "the mean latency");
+        row(out, "total", Numbers.format(latencyMillis.getAsDouble(), 3), "the mean latency");
     }
 
     private static String what(Stage stage) {

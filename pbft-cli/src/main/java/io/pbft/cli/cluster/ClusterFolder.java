@@ -214,7 +214,7 @@ public record ClusterFolder(Path path) {
                     ReplicaFolder.of(path, replica.id()).markNew();
                     ReplicaFolder.of(path, replica.id()).keepFirstCluster(config);
                 } else {
-                    PublicPack.write(this, config, replica);
+                    PublicPack.write(publicPack(replica.id()), config, replica);
                 }
             }
             prepare.accept(config);

@@ -20,14 +20,13 @@ public final class PublicPack {
     private PublicPack() {}
 
     /** Writes the pack of a founding member of {@code cluster}, or of a replica that is to join it. */
-    public static void write(ClusterFolder folder, ClusterConfig cluster, ClusterConfig.ReplicaInfo replica) {
+    public static void write(Path file, ClusterConfig cluster, ClusterConfig.ReplicaInfo replica) {
         ObjectNode pack = Json.object();
         pack.put("replica", replica.id()).put("publicKey", replica.publicKey().toString());
         pack.put("cluster", cluster.toJson());
         if (cluster.replica(replica.id()).isEmpty()) {
             pack.put("joins", replica.address());
         }
-        Path file = folder.publicPack(replica.id());
         try {
             Files.createDirectories(file.resolveSibling(""));
             Files.writeString(file, pack.toString());
@@ -40,16 +39,16 @@ public final class PublicPack {
         return pack.path("publicKey").asText().matches("[0-9a-f]{64}");
     }
 
-    static void requireGeneratedHere(Path file, JsonNode pack, ClusterFolder folder) {
-        if (!new GeneratedKeys(folder.path()).contains(key(pack))) {
+    static void requireGeneratedHere(Path file, JsonNode pack, Path directory) {
+        if (!new GeneratedKeys(directory).contains(key(pack))) {
             throw CliException.usage("Cannot unpack " + file + ": its key " + key(pack) + " was not generated in "
-                    + folder.path() + ", or was already used. Use the machine and --dir where 'pbft key generate'"
+                    + directory + ", or was already used. Use the machine and --dir where 'pbft key generate'"
                     + " printed that key. If the key is lost, replace the replica with 'pbft member replace'.");
         }
     }
 
-    static void installKey(JsonNode pack, ClusterFolder folder, int id) throws IOException {
-        new GeneratedKeys(folder.path()).install(key(pack), folder.replica(id));
+    static void installKey(JsonNode pack, Path directory, Path replicaDirectory) throws IOException {
+        new GeneratedKeys(directory).install(key(pack), replicaDirectory);
     }
 
     private static PublicKey key(JsonNode pack) {

@@ -97,7 +97,7 @@ public final class ReplicaPack {
             // Packs from older builds contain only one configuration.
             ClusterConfig first = pack.has("firstCluster") ? cluster(file, pack, "firstCluster") : cluster;
             if (PublicPack.isPublic(pack)) {
-                PublicPack.requireGeneratedHere(file, pack, folder);
+                PublicPack.requireGeneratedHere(file, pack, folder.path());
                 lay(folder, cluster, id, pack, ReplicaFolder::markNew, first);
                 return id;
             }
@@ -192,7 +192,7 @@ public final class ReplicaPack {
         Files.createDirectory(
                 folder.replica(id), PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
         if (PublicPack.isPublic(pack)) {
-            PublicPack.installKey(pack, folder, id);
+            PublicPack.installKey(pack, folder.path(), folder.replica(id));
         } else {
             Path keyFile = folder.replica(id).resolve("key.pem");
             Files.createFile(

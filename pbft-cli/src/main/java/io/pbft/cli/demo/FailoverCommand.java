@@ -3,6 +3,7 @@ package io.pbft.cli.demo;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.cli.support.CliException;
+import io.pbft.cli.support.CommandRunner;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Json;
 import io.pbft.crypto.NativeProvider;
@@ -115,10 +116,11 @@ public final class FailoverCommand implements Callable<Integer> {
     }
 
     private int change() throws InterruptedException {
+        CommandRunner commands = (CommandRunner) spec.root().userObject();
         List<ReconfigurationBenchmark.Step> done;
         try (DemoCluster cluster = DemoCluster.temporary(replicas, clients, List.of())) {
             try {
-                done = new ReconfigurationBenchmark(cluster, seconds, this::say).run(clients, 1);
+                done = new ReconfigurationBenchmark(cluster, commands, seconds, this::say).run(clients, 1);
             } catch (RuntimeException e) {
                 cluster.lastLines().forEach(this::say);
                 throw e;

@@ -2,9 +2,9 @@ package io.pbft.cli.demo;
 
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.pbft.cli.Main;
 import io.pbft.cli.cluster.ReplicaRow;
 import io.pbft.cli.support.CliException;
+import io.pbft.cli.support.CommandRunner;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Json;
 import io.pbft.protocol.ClusterConfig;
@@ -32,12 +32,15 @@ final class ReconfigurationBenchmark {
     record Step(String command, double pauseMillis, double seconds) {}
 
     private final DemoCluster cluster;
+    private final CommandRunner commands;
     private final int secondsBetween;
     private final Consumer<String> progress;
     private final List<Step> steps = new ArrayList<>();
 
-    ReconfigurationBenchmark(DemoCluster cluster, int secondsBetween, Consumer<String> progress) {
+    ReconfigurationBenchmark(
+            DemoCluster cluster, CommandRunner commands, int secondsBetween, Consumer<String> progress) {
         this.cluster = cluster;
+        this.commands = commands;
         this.secondsBetween = secondsBetween;
         this.progress = progress;
     }
@@ -126,7 +129,7 @@ final class ReconfigurationBenchmark {
         StringWriter err = new StringWriter();
         List<String> words = new ArrayList<>(List.of(command));
         words.addAll(List.of("--dir", cluster.folder().path().toString()));
-        int code = Main.run(new PrintWriter(out, true), new PrintWriter(err, true), words.toArray(new String[0]));
+        int code = commands.run(new PrintWriter(out, true), new PrintWriter(err, true), words.toArray(new String[0]));
         if (code != Exit.OK) {
             throw CliException.failed("pbft " + String.join(" ", command) + " ended with " + code + ": "
                     + err.toString().strip());

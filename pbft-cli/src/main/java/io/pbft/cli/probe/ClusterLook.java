@@ -13,9 +13,6 @@ import java.util.function.Function;
 
 /** Queries all replicas concurrently over the network. Stateless and thread-safe. */
 public final class ClusterLook {
-    /** The problem of a connection for which this machine could not assign a source address and port. */
-    public static final String NO_LOCAL_PORT = "this machine has no address or free port for the connection";
-
     /** The factor by which the timeout is extended if no replica has responded. */
     private static final int SLOW_HERE = 4;
 

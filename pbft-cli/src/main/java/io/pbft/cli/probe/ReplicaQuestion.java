@@ -185,7 +185,7 @@ final class ReplicaQuestion implements FrameHandler, AutoCloseable {
         } catch (SocketTimeoutException e) {
             return ProbeResult.NO_MACHINE;
         } catch (BindException e) {
-            return ClusterLook.NO_LOCAL_PORT;
+            return ProbeResult.NO_LOCAL_PORT;
         } catch (ConnectException e) {
             return ProbeResult.NOBODY_LISTENS;
         } catch (IOException e) {

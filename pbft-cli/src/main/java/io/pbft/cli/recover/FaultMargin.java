@@ -1,6 +1,5 @@
 package io.pbft.cli.recover;
 
-import io.pbft.cli.probe.ClusterLook;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.replica.server.ReplicaStatus;
 import io.pbft.replica.server.status.ProbeResult;
@@ -56,7 +55,7 @@ record FaultMargin(ClusterConfig cluster, List<ProbeResult> peers) {
 
     /** Returns whether a connection failed because all local ports were in use. */
     boolean lacksLocalPorts() {
-        return peers.stream().anyMatch(peer -> peer.problem().equals(ClusterLook.NO_LOCAL_PORT));
+        return peers.stream().anyMatch(peer -> peer.problem().equals(ProbeResult.NO_LOCAL_PORT));
     }
 
     private static boolean hasResponded(ProbeResult peer) {

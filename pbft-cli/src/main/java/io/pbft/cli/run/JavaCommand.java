@@ -1,6 +1,5 @@
 package io.pbft.cli.run;
 
-import io.pbft.cli.Main;
 import java.io.File;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
@@ -11,6 +10,8 @@ import java.util.List;
 
 /** Builds the command line of a child process that uses the same Java installation and jar as this process. */
 public final class JavaCommand {
+    private static final String MAIN_CLASS = "io.pbft.cli.Main";
+
     /**
      * An initial heap that fits a busy replica's live data, because each heap expansion requires a full collection.
      * Untouched pages use no memory, and {@link HeapKeeper} keeps garbage from filling them.
@@ -76,7 +77,7 @@ public final class JavaCommand {
             // Running from class directories, for example in an IDE.
             command.add("-cp");
             command.add(classPath);
-            command.add(Main.class.getName());
+            command.add(MAIN_CLASS);
         }
         command.addAll(arguments);
         return command;

@@ -5,24 +5,22 @@ import io.pbft.cli.support.EndSignal;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /** Keeps a container running on an empty volume, so that the operator can run {@code pbft provision} in it. */
 final class Provisioning {
-    private static final Logger LOG = LoggerFactory.getLogger(ReplicaCommand.class);
     private static final long POLL_MILLIS = 250;
 
     private Provisioning() {}
 
     /** Waits for {@code cluster.json}, which provisioning writes last. Returns false if the process must stop. */
-    static boolean await(ClusterFolder folder) throws Exception {
+    static boolean await(ClusterFolder folder, Logger log) throws Exception {
         if (folder.hasConfig()) {
             return true;
         }
         CountDownLatch stop = new CountDownLatch(1);
         return EndSignal.during(
                 () -> {
-                    LOG.warn(
+                    log.warn(
                             "{} is not provisioned, so this replica waits. If it has never run, execute 'pbft provision"
                                     + " --first-start' in this container. If its volume was lost, execute 'pbft"
                                     + " provision --rejoin'",

@@ -4,7 +4,7 @@ import io.pbft.cli.cluster.ClusterDirOption;
 import io.pbft.cli.cluster.ClusterFolder;
 import io.pbft.cli.cluster.ReplicaPack;
 import io.pbft.cli.service.ServiceOptions;
-import io.pbft.cli.sim.SimCommand;
+import io.pbft.cli.sim.SimArguments;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.EndSignal;
 import io.pbft.cli.support.Exit;
@@ -154,7 +154,7 @@ public final class ReplicaCommand implements Callable<Integer> {
         NativeProvider.register();
         HeapKeeper.start();
         ClusterFolder folder = dir.folder();
-        return awaitProvisioning && !Provisioning.await(folder) ? Exit.OK : serve(folder);
+        return awaitProvisioning && !Provisioning.await(folder, LOG) ? Exit.OK : serve(folder);
     }
 
     private int serve(ClusterFolder folder) throws Exception {
@@ -255,7 +255,7 @@ public final class ReplicaCommand implements Callable<Integer> {
             throw CliException.usage("--byzantine: a cluster tolerates at most f faulty replicas. If this is a test,"
                     + " add --i-know-this-is-a-test");
         }
-        List<BehaviourSpec> specs = SimCommand.options(
+        List<BehaviourSpec> specs = SimArguments.parse(
                 words -> BehaviourSpec.ofReplica("--byzantine", words.get(0)), List.of(byzantine.get()));
         try {
             return Optional.of(new LiveLiar(

@@ -53,7 +53,7 @@ final class SimCampaignCommand implements Callable<Integer> {
             }
             words.addAll(0, List.of("--threads", "1"));
         }
-        CampaignOptions options = SimCommand.options(CampaignOptions::parse, words);
+        CampaignOptions options = SimArguments.parse(CampaignOptions::parse, words);
         CampaignResult result =
                 Campaign.run(options, new PrintStream(System.err, true, StandardCharsets.UTF_8), service.runner());
         if (options.base().output().json()) {

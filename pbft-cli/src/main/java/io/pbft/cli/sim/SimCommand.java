@@ -4,7 +4,6 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Json;
-import io.pbft.simulator.OptionError;
 import io.pbft.simulator.Runner;
 import io.pbft.simulator.SimOptions;
 import io.pbft.simulator.SimResult;
@@ -17,11 +16,9 @@ import java.io.PrintWriter;
 import java.nio.file.Files;
 import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
-import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
 import java.util.concurrent.Callable;
-import java.util.function.Function;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
@@ -117,7 +114,8 @@ public final class SimCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        SimOptions options = options(SimOptions::parse, spec.commandLine().getUnmatchedArguments());
+        SimOptions options =
+                SimArguments.parse(SimOptions::parse, spec.commandLine().getUnmatchedArguments());
         runner = service.runner();
         SimResult result = run(
                 options,
@@ -187,17 +185,6 @@ public final class SimCommand implements Callable<Integer> {
                 + " options, " + options.ops() + " operations, "
                 + found.result().plan().size() + " random faults");
         err.flush();
-    }
-
-    /** Parses simulator options and converts their errors into usage errors. */
-    public static <T> T options(Function<List<String>, T> parser, List<String> words) {
-        try {
-            return parser.apply(words);
-        } catch (OptionError e) {
-            throw CliException.usage(String.valueOf(e.getMessage()), e);
-        } catch (IllegalArgumentException e) {
-            throw CliException.usage("invalid combination of options: " + e.getMessage(), e);
-        }
     }
 
     private static void write(String option, String file, String content) {

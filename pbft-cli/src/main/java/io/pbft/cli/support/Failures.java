@@ -1,7 +1,6 @@
 package io.pbft.cli.support;
 
 import io.pbft.checkpoint.StorageFailure;
-import io.pbft.cli.PbftCommand;
 import io.pbft.client.ConfigException;
 import io.pbft.client.NotAuthorisedException;
 import io.pbft.client.OperationFailedException;
@@ -17,6 +16,7 @@ import java.io.PrintWriter;
 import java.nio.file.AccessDeniedException;
 import java.nio.file.NoSuchFileException;
 import java.util.Locale;
+import java.util.function.BooleanSupplier;
 import picocli.CommandLine;
 import picocli.CommandLine.IExecutionExceptionHandler;
 import picocli.CommandLine.IParameterExceptionHandler;
@@ -29,6 +29,13 @@ import picocli.CommandLine.UnmatchedArgumentException;
  * --verbose}.
  */
 public final class Failures implements IExecutionExceptionHandler, IParameterExceptionHandler {
+    private final BooleanSupplier verbose;
+
+    /** @param verbose whether {@code --verbose} was given, which is known only after parsing */
+    public Failures(BooleanSupplier verbose) {
+        this.verbose = verbose;
+    }
+
     @Override
     public int handleParseException(ParameterException error, String[] args) {
         CommandLine command = error.getCommandLine();
@@ -51,7 +58,7 @@ public final class Failures implements IExecutionExceptionHandler, IParameterExc
             err.println("If this persists, raise the limit: pbft params set --dir D resultBytesMax=BYTES (default "
                     + ProtocolParameters.NEW_CLUSTER.resultBytesMax() + ").");
         }
-        if (PbftCommand.isVerbose(command)) {
+        if (verbose.getAsBoolean()) {
             err.println(StackTraces.of(error));
         } else if (isUnexpected(error)) {
             err.println("This is a defect in pbft. Run the command with --verbose for a stack trace.");

@@ -36,7 +36,7 @@ class KeyRotationTest {
     @BeforeEach
     void makeKey() {
         file = directory.resolve("key.pem");
-        next = directory.resolve(AdminSession.NEXT_KEY);
+        next = directory.resolve(KeyRotation.NEXT_KEY);
         KeyFiles.writePrivate(file, Digest.of(Bytes.utf8("first")).toBytes());
         cluster = new Cluster(publicKey(file));
     }

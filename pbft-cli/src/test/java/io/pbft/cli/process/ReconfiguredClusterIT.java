@@ -8,7 +8,6 @@ import io.pbft.cli.CommandRun;
 import io.pbft.cli.Eventually;
 import io.pbft.cli.Main;
 import io.pbft.cli.PbftProcess;
-import io.pbft.cli.backup.BackupCheck;
 import io.pbft.cli.backup.BackupTrust;
 import io.pbft.cli.cluster.ClusterFolder;
 import io.pbft.cli.cluster.KnownEras;
@@ -186,7 +185,7 @@ class ReconfiguredClusterIT {
 
     /** A configuration of {@code era} that shares the keys of exactly {@code count} of the backup's signers. */
     private static KnownEras trusting(BackupFile.Head head, int count, int era) {
-        List<Integer> shared = BackupCheck.signers(head).subList(0, count);
+        List<Integer> shared = BackupTrust.signers(head).subList(0, count);
         List<ReplicaInfo> replicas = new ArrayList<>();
         for (ReplicaInfo replica : head.cluster().replicas()) {
             Bytes otherKey = Digest.of(Bytes.utf8("other " + replica.id())).toBytes();

@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
 import io.pbft.cli.cluster.ClusterFolder;
-import io.pbft.cli.probe.ClusterLook;
 import io.pbft.client.discovery.EraDiscovery;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
@@ -380,7 +379,7 @@ class RecoveryAgentTest {
     @Test
     void replicaCannotPostponeItsRecoveryByUsingUpPortsWhileItStops() throws Exception {
         create(4);
-        duringStop = () -> IntStream.rangeClosed(1, 3).forEach(id -> hidden.put(id, ClusterLook.NO_LOCAL_PORT));
+        duringStop = () -> IntStream.rangeClosed(1, 3).forEach(id -> hidden.put(id, ProbeResult.NO_LOCAL_PORT));
         probesUntilVisible = 2;
 
         agent().step();

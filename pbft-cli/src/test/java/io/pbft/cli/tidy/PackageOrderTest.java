@@ -36,6 +36,16 @@ class PackageOrderTest {
     }
 
     @Test
+    void subPackagesOfTheCliDoNotUseItsRoot() {
+        Pattern rootClass = Pattern.compile("import (static )?io\\.pbft\\.cli\\.[A-Z]");
+        assertThat(MAIN.stream()
+                        .filter(source -> source.packageName().startsWith("io.pbft.cli."))
+                        .filter(source -> rootClass.matcher(source.code()).find())
+                        .map(Source::path))
+                .isEmpty();
+    }
+
+    @Test
     void upwardReferenceAndUnlistedPackageAreReported() {
         String path = "checkpoint/src/main/java/A.java";
         String use = "import io.pbft.checkpoint.tree.StateTree;";

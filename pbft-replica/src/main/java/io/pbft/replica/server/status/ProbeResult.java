@@ -28,6 +28,9 @@ public record ProbeResult(
     public static final String NO_MACHINE =
             "the connection timed out: the machine is down, or a firewall or network failure blocks it";
 
+    /** The problem of a connection for which this machine could not assign a source address and port. */
+    public static final String NO_LOCAL_PORT = "this machine has no address or free port for the connection";
+
     public static final String NOBODY_LISTENS =
             "connection refused: the replica is not running, or" + " listens on a different address";
 
